@@ -5,46 +5,89 @@
 #include "runtime/crash.h"
 #include "runtime/log.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-bool damage_note_open(struct damage_note *note, const struct datadir *datadir)
+/* No release has written an empty file. */
+static void file_take(struct damage_note *note)
+{
+    char reason[DAMAGE_REASON_BYTES];
+    const ssize_t n = file_load(AT_FDCWD, note->path, reason, sizeof(reason));
+    if (n < 0 && errno == ENOENT) {
+        damage_note_set(note, FINDING_NOTHING, "", "");
+    } else if (n == 0) {
+        damage_note_set(note, FINDING_ORDER, "tiers not opened", "an empty file `damaged` says so");
+    } else {
+        damage_note_set(note, FINDING_NOTE, "tiers not opened",
+                        n > 0 ? reason : "the file `damaged` cannot be read");
+    }
+}
+
+void damage_note_open(struct damage_note *note, const struct datadir *datadir)
 {
     char index_path[PATH_MAX];
-    note->is_kept = note->is_kept && note->state == datadir->state;
-    note->state = datadir->state;
-    note->is_begun = note->is_found = false;
+    assert(datadir->state != 0);
     snprintf(note->path, sizeof(note->path), "%s/%" PRIu64 "/damaged", datadir->state_directory,
              datadir->state);
     snprintf(index_path, sizeof(index_path), "%s/data.mdb", datadir->warm_path);
     crash_watch(index_path, note->path);
-    return note->is_kept ||
-           file_load(AT_FDCWD, note->path, note->reason, sizeof(note->reason)) >= 0;
-}
-
-void damage_note_found(struct damage_note *note, const char *part, const char *reason)
-{
-    if (!atomic_exchange(&note->is_begun, true)) {
-        note->part = part;
-        snprintf(note->reason, sizeof(note->reason), "%s", reason);
-        note->is_found = true;
+    if (note->state != datadir->state) {
+        note->state = datadir->state;
+        file_take(note);
     }
 }
 
-void damage_note_keep(struct damage_note *note)
+static void finding_put(struct damage_note *note, enum damage_finding finding, const char *part,
+                        const char *reason)
 {
-    if (!note->is_kept && file_replace(note->path, note->reason, strlen(note->reason)) != 0) {
+    note->part = part;
+    snprintf(note->reason, sizeof(note->reason), "%s", reason);
+    note->finding = finding;
+}
+
+void damage_note_report(struct damage_note *note, enum damage_finding finding, const char *part,
+                        const char *reason)
+{
+    assert(finding != FINDING_NOTHING);
+    pthread_mutex_lock(&note->mutex);
+    if (note->finding == FINDING_NOTHING) {
+        finding_put(note, finding, part, reason);
+    }
+    pthread_mutex_unlock(&note->mutex);
+}
+
+void damage_note_set(struct damage_note *note, enum damage_finding finding, const char *part,
+                     const char *reason)
+{
+    pthread_mutex_lock(&note->mutex);
+    finding_put(note, finding, part, reason);
+    pthread_mutex_unlock(&note->mutex);
+}
+
+void damage_note_reason(struct damage_note *note, char *ret_reason, size_t size)
+{
+    pthread_mutex_lock(&note->mutex);
+    snprintf(ret_reason, size, "%s", note->reason);
+    pthread_mutex_unlock(&note->mutex);
+}
+
+void damage_note_keep(const struct damage_note *note)
+{
+    assert(note->finding != FINDING_NOTHING);
+    const char *text = *note->reason != '\0' ? note->reason : note->part;
+    if (file_replace(note->path, text, strlen(text)) != 0) {
         log_warning("the next start may not know that the state is damaged",
                     LOG_TEXT("file", note->path), LOG_TEXT("reason", strerror(errno)));
     }
-    note->is_kept = true;
 }
 
 void damage_note_remove(struct damage_note *note)
 {
-    /* If it stays, the next start checks the index again. */
-    (void)file_unlink(AT_FDCWD, note->path);
-    note->is_kept = false;
+    if (note->finding != FINDING_NOTHING) {
+        (void)file_unlink(AT_FDCWD, note->path); /* If it stays, the next process checks again */
+        damage_note_set(note, FINDING_NOTHING, "", "");
+    }
 }

@@ -1,33 +1,43 @@
-/* Remembers that the live state is damaged, from the finding until the rebuild (cluster/replica/rebuild.h).
+/* Holds the finding about the live state, while the node closes and opens again.
  *
  * A start does not check a large index. So the reason also goes to the file DIR/state/N/damaged, which vanishes with
- * its state. Main thread, unless marked otherwise. */
+ * its state. To the next process that file is a reason to check, and no proof. Main thread, unless marked otherwise. */
 #ifndef TIERKV_NODE_DAMAGE_NOTE_H
 #define TIERKV_NODE_DAMAGE_NOTE_H
 
+#include "node/damage_policy.h"
 #include "node/datadir.h"
 
 #include <limits.h>
-#include <stdatomic.h>
+#include <pthread.h>
 
-/* Begins as zeros, and lasts as long as the process. */
+#define DAMAGE_REASON_BYTES 2048
+
+/* Begins as zeros, but for the mutex, and lasts as long as the process. */
 struct damage_note {
-    uint64_t state; /* Of the data directory */
+    uint64_t state; /* Of the data directory. 0: the next damage_note_open reads the file */
     char path[PATH_MAX];
-    bool is_kept; /* The state is to be rebuilt, even if the file could not be written */
-    atomic_bool is_begun, is_found; /* Others may read the rest once it is found */
-    const char *part;
-    char reason[512];
+    pthread_mutex_t mutex;
+    _Atomic enum damage_finding
+        finding;      /* While there is one, only the main thread changes the rest */
+    const char *part; /* Who has met it */
+    char reason[DAMAGE_REASON_BYTES];
 };
 
-/* Before the engine opens. Forgets what was found in this run, unless it is kept. Returns whether the live state is
- * to be rebuilt; `reason` then says why. From now on a crash within the index writes the file, too. */
-bool damage_note_open(struct damage_note *note, const struct datadir *datadir);
+/* Before the engine opens. If the live state is another one than before, the finding becomes what its file says. From now
+ * on a crash within the index writes the file, too. */
+void damage_note_open(struct damage_note *note, const struct datadir *datadir);
 /* Any thread. Only the first finding counts. `part` is borrowed for ever. */
-void damage_note_found(struct damage_note *note, const char *part, const char *reason);
-/* After a finding: the next start rebuilds the state. */
-void damage_note_keep(struct damage_note *note);
-/* A node without other members has done what it can. */
+void damage_note_report(struct damage_note *note, enum damage_finding finding, const char *part,
+                        const char *reason);
+/* Replaces the finding. */
+void damage_note_set(struct damage_note *note, enum damage_finding finding, const char *part,
+                     const char *reason);
+/* Any thread. */
+void damage_note_reason(struct damage_note *note, char *ret_reason, size_t size);
+/* Writes the file. There must be a finding. */
+void damage_note_keep(const struct damage_note *note);
+/* Forgets the finding, and removes the file. */
 void damage_note_remove(struct damage_note *note);
 
 #endif

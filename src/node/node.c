@@ -1,20 +1,50 @@
 /* See node.h. */
 #include "node/node.h"
 
+#include "cluster/replica/rebuild.h"
 #include "node/boot_id.h"
-#include "node/rejoin.h"
 #include "node/restore.h"
 #include "node/tracing.h"
+#include "runtime/listeners.h"
 #include "runtime/log.h"
 #include "runtime/service.h"
 #include "runtime/signals.h"
-#include "tiers/repair.h"
 
+#include <assert.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
 
 #define ERROR_TEXT_BYTES 512
+
+void node_enter(struct node *node, enum node_state state)
+{
+    switch (state) {
+    case NODE_OPENING:
+        assert(node->state == NODE_CLOSED);
+        break;
+    case NODE_CHECKING:
+    case NODE_REBUILDING:
+    case NODE_SALVAGING:
+        assert(node->state == NODE_OPENING && node->datadir_opened);
+        assert(node->storage.tiers == NULL && node->replica == NULL);
+        assert(state == NODE_SALVAGING || node->damage.finding != FINDING_NOTHING);
+        break;
+    case NODE_SERVING:
+    case NODE_ISOLATED:
+        assert(node->state == NODE_OPENING);
+        assert(node->storage.tiers != NULL && node->replica != NULL);
+        break;
+    case NODE_CLOSING:
+        assert(node->state != NODE_CLOSED && node->state != NODE_CLOSING);
+        break;
+    case NODE_CLOSED:
+        assert(node->state == NODE_CLOSING && !node->datadir_opened);
+        assert(node->storage.tiers == NULL && node->replica == NULL);
+        break;
+    }
+    node->state = state;
+}
 
 int node_fail(const char *what, const char *reason)
 {
@@ -22,25 +52,34 @@ int node_fail(const char *what, const char *reason)
     return -1;
 }
 
-/* The main thread takes it from here: see is_to_rebuild. */
-void node_on_damaged(void *context, const char *part, const char *reason)
+/* ---- Events of the parts, on their threads. triage_turn takes a finding from here ---- */
+
+static void on_tiers_stopped(void *context, enum tiers_finding found, const char *reason)
 {
-    damage_note_found(&((struct node *)context)->damage, part, reason);
+    if (found == TIERS_FOUND_OTHER) {
+        service_fail("tiers", reason);
+    }
+    damage_note_report(&((struct node *)context)->damage, damage_finding_of(found, 0), "tiers",
+                       reason);
 }
 
 static void on_replica_damaged(void *context, const char *reason)
 {
     struct node *node = context;
     tiers_apply_abandon(node->storage.tiers);
-    node_on_damaged(node, "raft", reason);
+    const bool is_unread = tiers_finding(node->storage.tiers) == TIERS_FOUND_READ_ERROR;
+    damage_note_report(&node->damage, is_unread ? FINDING_READ_ERROR : FINDING_DAMAGED_STATE,
+                       "raft", reason);
 }
 
 /* An engine that has stopped takes the replica with it. A rebuild has no engine. */
 static void on_replica_failed(void *context, const char *reason)
 {
     const struct node *node = context;
-    if (node->storage.tiers == NULL ||
-        (!node->damage.is_begun && !tiers_index_is_damaged(node->storage.tiers))) {
+    const enum tiers_finding found =
+        node->storage.tiers != NULL ? tiers_finding(node->storage.tiers) : TIERS_FOUND_OTHER;
+    if (found == TIERS_FOUND_OTHER ||
+        (found == TIERS_FOUND_NOTHING && node->damage.finding == FINDING_NOTHING)) {
         service_fail("raft", reason);
     }
     on_replica_damaged(context, reason);
@@ -56,7 +95,7 @@ static void on_upgraded(void *context, unsigned cluster_version)
 }
 
 /* False: the node is in no cluster yet. */
-bool node_directory_sign(const struct node *node)
+static bool directory_sign(const struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
     const int result = datadir_sign(&node->datadir, error_text, sizeof(error_text));
@@ -66,11 +105,13 @@ bool node_directory_sign(const struct node *node)
     return result != DATADIR_NO_CLUSTER;
 }
 
-bool node_directory_sign_later(void *context)
+static bool directory_sign_later(void *context)
 {
     const struct node *node = context;
-    return node->signs_later && node_directory_sign(node);
+    return node->signs_later && directory_sign(node);
 }
+
+/* ---- Sizes ---- */
 
 static unsigned cores(void)
 {
@@ -88,7 +129,7 @@ unsigned node_http_loops(const struct node *node)
 
 /* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
  * crash as long. */
-uint64_t node_dirty_bytes_max(const struct node *node)
+static uint64_t dirty_bytes_max(const struct node *node)
 {
     const uint64_t most = 128ull << 20;
     if (node->config.dirty_bytes_max != 0) {
@@ -97,14 +138,13 @@ uint64_t node_dirty_bytes_max(const struct node *node)
     return node->memory.hot.bytes / 2 < most ? node->memory.hot.bytes / 2 : most;
 }
 
-/* After a reload. */
 int node_resize(void *context, char *error_text, size_t error_text_size)
 {
     struct node *node = context;
     const struct config *config = &node->config;
     const struct memory_budget before = node->memory;
 
-    if (node->rebuild != NULL) {
+    if (node->storage.tiers == NULL) {
         return 0; /* The next start shares the memory anew */
     }
     if (memory_reshare(config, node_http_loops(node), &node->memory, error_text, error_text_size) !=
@@ -112,7 +152,7 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
         return -1;
     }
     const struct storage_place place = {.hot_bytes = node->memory.hot.bytes,
-                                        .dirty_bytes_max = node_dirty_bytes_max(node)};
+                                        .dirty_bytes_max = dirty_bytes_max(node)};
     if (storage_resize(&node->storage, config, &place, error_text, error_text_size) != 0) {
         node->memory = before;
         return -1;
@@ -120,6 +160,8 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
     memory_allocator_fit(config);
     return 0;
 }
+
+/* ---- What the replica needs ---- */
 
 static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
                        size_t error_text_size)
@@ -178,7 +220,6 @@ struct replica_options node_replica_options(struct node *node)
         .initial_voters = node->joining.initial_voters,
         .joins_as_observer = config->observer,
         .force_new_cluster = config->force_new_cluster,
-        .follows_salvage = node->follows_salvage,
         .restored_cluster_id = node->restored_cluster_id,
         .boot_id = boot_id_read(),
         .neighbour_ask = on_neighbour_ask,
@@ -217,7 +258,9 @@ struct replica_options node_replica_options(struct node *node)
     return options;
 }
 
-int node_directory_open(struct node *node)
+/* ---- Opening and closing ---- */
+
+int node_protection_open(struct node *node)
 {
     const struct config *config = &node->config;
     char error_text[ERROR_TEXT_BYTES] = "";
@@ -225,10 +268,13 @@ int node_directory_open(struct node *node)
         return node_fail("security not set up", error_text);
     }
     joining_prepare(&node->joining, config, node->protection.tls);
-    if (rejoin_prepare(config, &node->joining.node_client, node->standing == MEMBERSHIP_NONE,
-                       error_text, sizeof(error_text)) != 0) {
-        return node_fail("cluster not rejoined", error_text);
-    }
+    return 0;
+}
+
+static int directory_open(struct node *node)
+{
+    const struct config *config = &node->config;
+    char error_text[ERROR_TEXT_BYTES] = "";
     if (*config->restore != '\0' && !node->restored &&
         restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
         return node_fail("backup not restored", error_text);
@@ -248,7 +294,7 @@ int node_directory_open(struct node *node)
                : node_fail("data directory not opened", error_text);
 }
 
-int node_ports_open(struct node *node)
+static int ports_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
     const char *what =
@@ -256,11 +302,78 @@ int node_ports_open(struct node *node)
     return what == NULL ? 0 : node_fail(what, error_text);
 }
 
-int node_trace_open(struct node *node)
+static int trace_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
     return node->trace != NULL || tracing_open(&node->config, &node->datadir, &node->trace,
                                                error_text, sizeof(error_text)) == 0
                ? 0
                : node_fail("access trace not opened", error_text);
+}
+
+int node_place_open(struct node *node)
+{
+    return directory_open(node) == 0 && ports_open(node) == 0 && trace_open(node) == 0 ? 0 : -1;
+}
+
+enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t size)
+{
+    const struct storage_place place = {.warm_path = node->datadir.warm_path,
+                                        .cold_path = node->datadir.cold_path,
+                                        .hot_bytes = node->memory.hot.bytes,
+                                        .dirty_bytes_max = dirty_bytes_max(node),
+                                        .cold_chore = directory_sign_later,
+                                        .on_stopped = on_tiers_stopped,
+                                        .context = node};
+    assert(node->datadir_opened && node->storage.tiers == NULL);
+    return damage_finding_of(storage_open(&node->storage, &node->config, &place, ret_reason, size),
+                             0);
+}
+
+/* The engine has accepted the directories. */
+static void directory_adopt(const struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    if (datadir_adopt(&node->datadir, error_text, sizeof(error_text)) != 0) {
+        log_warning("directories not marked as this node's", LOG_TEXT("reason", error_text));
+    }
+    if (node->config.history_remove && node->config.history_bytes == 0 &&
+        datadir_history_remove(&node->datadir, error_text, sizeof(error_text)) != 0) {
+        log_warning("history not removed", LOG_TEXT("reason", error_text));
+    }
+}
+
+enum damage_finding node_replica_open(struct node *node, const struct replica_options *options,
+                                      char *ret_reason, size_t size)
+{
+    assert(options->tiers != NULL && node->replica == NULL);
+    directory_adopt(node);
+    if (replica_start(options, &node->replica, ret_reason, size) != 0) {
+        return rebuild_is_needed(options) ? FINDING_DAMAGED_STATE : FINDING_BAD_LOG;
+    }
+    node->signs_later = !directory_sign(node);
+    listeners_close(&node->addresses.raft.reserved);
+    storage_lead_to(&node->storage, node->replica);
+    joining_await_objection(&node->joining, node->replica);
+    return FINDING_NOTHING;
+}
+
+void node_replica_close(struct node *node)
+{
+    if (node->replica != NULL) {
+        storage_lead_to(&node->storage, NULL);
+        replica_stop(node->replica);
+    }
+    node->replica = NULL;
+}
+
+void node_place_close(struct node *node)
+{
+    protection_close(&node->protection);
+    if (node->datadir_opened) {
+        datadir_close(&node->datadir);
+    }
+    addresses_release(&node->addresses);
+    node->datadir_opened = false;
+    node->signs_later = false;
 }

@@ -154,11 +154,3 @@ int rejoin_run(const struct config *config, struct node_client *node_client, con
                 LOG_TEXT("reason", loss));
     return datadir_empty(config->data_dir, config->cold_dir, &member, error_text, error_text_size);
 }
-
-int rejoin_prepare(const struct config *config, struct node_client *node_client,
-                   bool replaces_rebuild, char *error_text, size_t error_text_size)
-{
-    const char *loss = replaces_rebuild ? "its state is damaged, and it is no longer a member"
-                                        : rejoin_loss(config);
-    return loss != NULL ? rejoin_run(config, node_client, loss, error_text, error_text_size) : 0;
-}

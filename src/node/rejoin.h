@@ -21,8 +21,5 @@ const char *rejoin_loss(const struct config *config);
 /* Leaves and deletes for that reason, unless the data comes back meanwhile. 0, or -1 with one sentence. */
 int rejoin_run(const struct config *config, struct node_client *node_client, const char *loss,
                char *error_text, size_t error_text_size);
-/* Does nothing without the setting, or if the data is whole or absent. 0, or -1 with the reason. */
-int rejoin_prepare(const struct config *config, struct node_client *node_client,
-                   bool replaces_rebuild, char *error_text, size_t error_text_size);
 
 #endif

@@ -648,6 +648,7 @@ static void a_state_that_has_crashed_stays_until_the_lost_key_is_deleted(void **
     struct cluster *cluster = filled(state, 3, quick);
     rare_put(cluster, "rare");
     rare_lose(cluster, 2);
+    assert_int_equal(damage_place(path_of(cluster, 2, "state/1/warm/data.mdb"), 0, DAMAGE_ZERO), 1);
     note_write(cluster, 2, "the process crashed while it read the index");
     cluster_node_start(cluster, 2);
     eventually(NODE(cluster, 2), "GET /readyz", 503, "~may have the last copy");

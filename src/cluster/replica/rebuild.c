@@ -10,7 +10,7 @@
 #include "state/machine/state.h"
 #include "tiers/repair.h"
 
-#include <limits.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,26 +39,35 @@ struct rebuild {
     bool succeeded;
 };
 
-static bool identity_read(const struct replica_options *options, struct identity *ret_identity)
+static bool is_absent(const char *path)
 {
-    char wrong_path[PATH_MAX], ignored[1];
-    snprintf(wrong_path, sizeof(wrong_path), "%s.wrong", options->identity_path);
-    return access(options->identity_path, F_OK) == 0 && access(wrong_path, F_OK) != 0 &&
-           identity_open(options->identity_path, options->name, ret_identity, ignored,
-                         sizeof(ignored)) == 0 &&
-           ret_identity->cluster_id != 0 &&
-           (!options->force_new_cluster || ret_identity->recovery == IDENTITY_RECOVERY_DONE);
+    return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-static struct rebuild *rebuild_new(const struct replica_options *options)
+/* Reads the identity and the sources. Returns as rebuild_sources does. */
+static int sources_read(struct rebuild *rebuild, const struct replica_options *options,
+                        char *error_text, size_t error_text_size)
 {
-    struct rebuild *rebuild = calloc(1, sizeof(*rebuild));
+    const struct identity *identity = &rebuild->identity;
     struct raft_configuration members;
-    if (rebuild == NULL || !identity_read(options, &rebuild->identity) ||
-        backend_look(options->directory, BACKEND_ANY_STATE, &members, &rebuild->sources_index) !=
-            0) {
-        free(rebuild);
-        return NULL;
+    if (is_absent(options->identity_path) ||
+        (options->former_directory != NULL && is_absent(options->directory) &&
+         !is_absent(options->former_directory))) {
+        return 0;
+    }
+    if (identity_open(options->identity_path, options->name, &rebuild->identity, error_text,
+                      error_text_size) != 0) {
+        return -1;
+    }
+    if (identity->cluster_id == 0 ||
+        (options->force_new_cluster && identity->recovery != IDENTITY_RECOVERY_DONE)) {
+        return 0;
+    }
+    if (backend_look(options->directory, BACKEND_ANY_STATE, &members, &rebuild->sources_index) !=
+        0) {
+        snprintf(error_text, error_text_size,
+                 "Its log in %s is missing or damaged, or cannot be read", options->directory);
+        return -1;
     }
     for (unsigned i = 0; i < members.n && rebuild->n_sources < STATE_MEMBERS_MAX; i++) {
         const struct raft_server *server = &members.servers[i];
@@ -71,7 +80,14 @@ static struct rebuild *rebuild_new(const struct replica_options *options)
         }
     }
     raft_configuration_close(&members);
-    if (rebuild->n_sources == 0) {
+    return (int)rebuild->n_sources;
+}
+
+static struct rebuild *rebuild_new(const struct replica_options *options)
+{
+    char ignored[1];
+    struct rebuild *rebuild = calloc(1, sizeof(*rebuild));
+    if (rebuild == NULL || sources_read(rebuild, options, ignored, sizeof(ignored)) <= 0) {
         free(rebuild);
         return NULL;
     }
@@ -82,12 +98,16 @@ static struct rebuild *rebuild_new(const struct replica_options *options)
     return rebuild;
 }
 
-bool rebuild_is_possible(const struct replica_options *options)
+int rebuild_sources(const struct replica_options *options, char *error_text, size_t error_text_size)
 {
-    struct rebuild *rebuild = rebuild_new(options);
-    const bool is_possible = rebuild != NULL;
+    struct rebuild *rebuild = calloc(1, sizeof(*rebuild));
+    if (rebuild == NULL) {
+        snprintf(error_text, error_text_size, "Memory is short");
+        return -1;
+    }
+    const int n = sources_read(rebuild, options, error_text, error_text_size);
     free(rebuild);
-    return is_possible;
+    return n;
 }
 
 static void erasure_skip(void *context, const struct state_erasure *erasure)
@@ -228,6 +248,15 @@ struct rebuild *rebuild_start(const struct replica_options *options, const char 
         return NULL;
     }
     return rebuild;
+}
+
+bool rebuild_waits(struct rebuild *rebuild)
+{
+    thread_lock(&rebuild->download.thread);
+    const bool waits =
+        rebuild->asked == NULL && *rebuild->sources[rebuild->n_sources - 1].refusal != '\0';
+    thread_unlock(&rebuild->download.thread);
+    return waits;
 }
 
 void rebuild_describe(struct rebuild *rebuild, char *ret_text, size_t size)

@@ -12,9 +12,11 @@
 
 struct rebuild;
 
-/* Whether the log is sound and names other members, and the node is not about to go on without them. */
-bool rebuild_is_possible(const struct replica_options *options);
-/* After replica_start has failed: whether a new state would mend that. The engine is open. */
+/* How many members could send a state, by the log. None if the node is about to go on without them.
+ * -1: that is unknown, and error_text says why. No replica or rebuild may run. */
+int rebuild_sources(const struct replica_options *options, char *error_text,
+                    size_t error_text_size);
+/* After replica_start has failed: whether a new state would help. The engine is open. */
 bool rebuild_is_needed(const struct replica_options *options);
 
 /* Starts a thread that asks the members in turn, until one has sent its state. It then calls state_received.
@@ -22,6 +24,8 @@ bool rebuild_is_needed(const struct replica_options *options);
  * Borrows them, and the texts of the options. Returns NULL if it is not possible, or memory is short. */
 struct rebuild *rebuild_start(const struct replica_options *options, const char *warm,
                               const char *cold);
+/* Whether every member has been asked, and none sends its state now. */
+bool rebuild_waits(struct rebuild *rebuild);
 /* Any thread. Says in words what the rebuild does, or what it waits for. */
 void rebuild_describe(struct rebuild *rebuild, char *ret_text, size_t size);
 /* Frees the rebuild, which may be NULL. Returns whether the next start has a new state. */

@@ -16,8 +16,9 @@ struct salvage_losses {
 
 /* Before the engine opens: see tiers_vital_restore. Returns whether it has restored a page. */
 bool salvage_pages_restore(const char *warm_path);
-/* Mends LMDB's pages, before the engine opens. Returns the codes of tiers_reindex (tiers/reindex.h). */
-int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,
+/* Before the engine opens. Returns the codes of tiers_reindex (tiers/reindex.h). Only with `is_lossy` may a page that
+ * cannot be read cost keys. */
+int salvage_reindex(const char *warm_path, const char *cold_path, bool is_lossy, char *error_text,
                     size_t error_text_size);
 /* The setting `salvage`, before the engine opens. SALVAGE_KEYS_LOST; 0 if no key or lease is lost, also if nothing is damaged; or -1
  * with error_text. A preview changes nothing. */

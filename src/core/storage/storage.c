@@ -4,9 +4,7 @@
 #include "core/storage/cold_watch.h"
 #include "core/storage/salvage.h"
 #include "runtime/log.h"
-#include "runtime/service.h"
 #include "runtime/settings/config_prefixes.h"
-#include "tiers/repair.h"
 #include "tiers/resize.h"
 
 #include <errno.h>
@@ -27,13 +25,12 @@ static void on_failed(void *context, int error, const char *detail)
     char reason[ERROR_TEXT_BYTES];
     snprintf(reason, sizeof(reason), "%s: %s", tiers_strerror(error), detail);
     pthread_mutex_lock(&storage->mutex);
-    const bool is_damaged = error == TIERS_CORRUPT ||
-                            (storage->tiers != NULL && tiers_index_is_damaged(storage->tiers));
+    /* The mover begins before the opening returns. */
+    const enum tiers_finding found = storage->tiers != NULL   ? tiers_finding(storage->tiers)
+                                     : error == TIERS_CORRUPT ? TIERS_FOUND_DAMAGED_INDEX
+                                                              : TIERS_FOUND_OTHER;
     pthread_mutex_unlock(&storage->mutex);
-    if (!is_damaged || place->on_damaged == NULL) {
-        service_fail("tiers", reason);
-    }
-    place->on_damaged(place->context, "tiers", reason);
+    place->on_stopped(place->context, found, reason);
 }
 
 static void on_event(void *context, enum tiers_event_level level, const char *event,
@@ -110,9 +107,10 @@ static int cold_watch_open(struct storage *storage, const struct config *config,
 }
 
 /* Adds the prefixes of the list, which config_load has checked, to the options. Then opens the engine,
- * or resizes it if it is open. */
+ * which sets *ret_found, or resizes it if it is open. */
 static int options_apply(struct storage *storage, struct tiers_options *options,
-                         const char *keep_warm, char *error_text, size_t error_text_size)
+                         const char *keep_warm, enum tiers_finding *ret_found, char *error_text,
+                         size_t error_text_size)
 {
     _Static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_LONG_KEY_BYTES_MAX, "any key can be a prefix");
     const size_t n = config_prefixes_count(keep_warm);
@@ -127,8 +125,9 @@ static int options_apply(struct storage *storage, struct tiers_options *options,
         options->keep_warm = keys;
         options->n_keep_warm = n;
         struct tiers *tiers = storage->tiers;
-        error = tiers == NULL ? tiers_open(options, &tiers, error_text, error_text_size)
-                              : tiers_resize(tiers, options, error_text, error_text_size);
+        error = tiers == NULL
+                    ? tiers_open_finding(options, &tiers, ret_found, error_text, error_text_size)
+                    : tiers_resize(tiers, options, error_text, error_text_size);
         pthread_mutex_lock(&storage->mutex);
         storage->tiers = tiers;
         pthread_mutex_unlock(&storage->mutex);
@@ -188,27 +187,22 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     return options;
 }
 
-/* The engine has one code for damage and for folders that do not belong together, and one for errors of either disk.
- * Only its text tells them apart. */
-static bool is_damage(int error, const char *error_text)
-{
-    return error == TIERS_CORRUPT ? strstr(error_text, "Nothing was changed") == NULL
-                                  : error == TIERS_IO && strstr(error_text, "/data.mdb") != NULL &&
-                                        strstr(error_text, strerror(EIO)) != NULL;
-}
-
-int storage_open(struct storage *storage, const struct config *config,
-                 const struct storage_place *place, char *error_text, size_t error_text_size)
+enum tiers_finding storage_open(struct storage *storage, const struct config *config,
+                                const struct storage_place *place, char *error_text,
+                                size_t error_text_size)
 {
     struct tiers_options options = options_make(storage, config, place);
+    enum tiers_finding found = TIERS_FOUND_OTHER;
     storage->place = *place;
     (void)salvage_pages_restore(place->warm_path);
-    const int error =
-        options_apply(storage, &options, config->keep_warm, error_text, error_text_size);
-    if (error != 0) {
-        return is_damage(error, error_text) ? STORAGE_DAMAGED : -1;
+    if (options_apply(storage, &options, config->keep_warm, &found, error_text, error_text_size) !=
+        0) {
+        return found;
     }
-    return cold_watch_open(storage, config, place, error_text, error_text_size);
+    snprintf(error_text, error_text_size, "a block or an item of data.mdb fails its check");
+    return cold_watch_open(storage, config, place, error_text, error_text_size) == 0
+               ? found
+               : TIERS_FOUND_OTHER;
 }
 
 bool storage_lacks_index(const char *warm_path, char *ret_reason, size_t size)
@@ -233,7 +227,8 @@ int storage_resize(struct storage *storage, const struct config *config,
         return -1;
     }
     struct tiers_options options = options_make(storage, config, place);
-    return options_apply(storage, &options, config->keep_warm, error_text, error_text_size) == 0
+    return options_apply(storage, &options, config->keep_warm, NULL, error_text, error_text_size) ==
+                   0
                ? 0
                : -1;
 }

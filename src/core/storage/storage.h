@@ -5,7 +5,7 @@
 
 #include "cluster/replica/replica.h"
 #include "runtime/settings/config.h"
-#include "tiers/tiers.h"
+#include "tiers/finding.h"
 
 #include <pthread.h>
 
@@ -14,8 +14,8 @@ struct storage_place {
     const char *warm_path, *cold_path; /* Valid until storage_close */
     uint64_t hot_bytes, dirty_bytes_max;
     bool (*cold_chore)(void *context); /* See cold_watch_options.chore */
-    /* Any thread. The engine has stopped because its index is damaged. NULL: that ends the process. */
-    void (*on_damaged)(void *context, const char *part, const char *reason);
+    /* Any thread. The engine has stopped. */
+    void (*on_stopped)(void *context, enum tiers_finding found, const char *reason);
     void *context;
 };
 
@@ -33,12 +33,10 @@ struct storage {
     struct replica_cold_disk cold_disk;
 };
 
-#define STORAGE_DAMAGED (-2)
-
-/* Main thread. 0; or STORAGE_DAMAGED or -1, and error_text says why. Folders of different stores or times are no
- * damage. A later failure of the engine ends the process, but see on_damaged. */
-int storage_open(struct storage *storage, const struct config *config,
-                 const struct storage_place *place, char *error_text, size_t error_text_size);
+/* Main thread. error_text describes a finding. The engine may be open in spite of one: call storage_close in any case. */
+enum tiers_finding storage_open(struct storage *storage, const struct config *config,
+                                const struct storage_place *place, char *error_text,
+                                size_t error_text_size);
 /* Whether the index is missing or empty, so that storage_open would make a new one. If so, ret_reason says it. */
 bool storage_lacks_index(const char *warm_path, char *ret_reason, size_t size);
 /* Applies the sizes of the tiers and keep_warm while the node serves. Of `place` it reads the sizes.

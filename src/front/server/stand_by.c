@@ -3,23 +3,22 @@
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "cluster/replica/rebuild.h"
 
 #include <string.h>
 
 #define REASON_BYTES 1024
 #define DRAIN_MS     200
 
-static void error_write(struct rebuild *rebuild, const char *code, struct text *body)
+static void error_write(const struct stand_by *stand_by, const char *code, struct text *body)
 {
     char reason[REASON_BYTES];
-    rebuild_describe(rebuild, reason, sizeof(reason));
+    stand_by->describe(stand_by->context, reason, sizeof(reason));
     for (char *at = reason; *at != '\0'; at++) { /* It may have a path */
         *at = *at < ' ' || *at > '~' || *at == '"' || *at == '\\' ? '?' : *at;
     }
     text_add_string(body, "{\"error\":{\"code\":\"");
     text_add_string(body, code);
-    text_add_string(body, "\",\"message\":\"rebuilding: ");
+    text_add_string(body, "\",\"message\":\"");
     text_add_string(body, reason);
     text_add_string(body, "\",\"outcome\":\"not applied\"}}\n");
 }
@@ -40,12 +39,11 @@ static int page(void *context, const char *path, const char *query, struct text 
     return 503;
 }
 
-int stand_by_start(struct stand_by *stand_by, struct rebuild *rebuild, const char *listen,
-                   const char *metrics_listen, struct tls *tls, char *error_text,
-                   size_t error_text_size)
+int stand_by_start(struct stand_by *stand_by, const char *listen, const char *metrics_listen,
+                   struct tls *tls, char *error_text, size_t error_text_size)
 {
     struct metrics_port_pages pages = {
-        .page = page, .refusal = refusal, .context = rebuild, .tls = tls};
+        .page = page, .refusal = refusal, .context = stand_by, .tls = tls};
     stand_by->clients = metrics_port_start_with(listen, &pages, error_text, error_text_size);
     if (stand_by->clients == NULL || *metrics_listen == '\0') {
         return stand_by->clients != NULL ? 0 : -1;

@@ -1,10 +1,12 @@
 /* Damage in LMDB's own pages costs an index that is alone no key. Where rows go too, no look-up gets a wrong answer. */
 #include "lib/test.h"
 
+#include "base/file.h"
 #include "lib/damage.h"
 #include "lib/random.h"
 #include "lib/whole_file.h"
 #include "tiers/cold/header.h"
+#include "tiers/finding.h"
 #include "tiers/record/record.h"
 #include "tiers/reindex.h"
 #include "tiers/salvage.h"
@@ -15,8 +17,10 @@
 #include "tiers/warm/vital.h"
 #include "unit/tiers/warm/fixture.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SPACES        2
@@ -395,6 +399,62 @@ static void a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys(void **state)
         n_tried++;
     }
     assert_true(n_tried >= 2);
+}
+
+static struct {
+    ino_t inode;
+    uint64_t from, to, times;
+} failing;
+
+static int read_fail(void *context, const struct file_op *op)
+{
+    struct stat status;
+    if (op->kind != FILE_READ || op->offset >= failing.to ||
+        op->offset + op->bytes <= failing.from || failing.times == 0 ||
+        fstat(op->fd, &status) != 0 || status.st_ino != failing.inode) {
+        return 0;
+    }
+    failing.times--;
+    return EIO;
+}
+
+static void a_read_error_costs_keys_only_if_it_lasts_and_may(void **state)
+{
+    static const struct file_faults faults = {.before = read_fail};
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    struct stat status;
+    uint64_t offset = 0;
+    const unsigned char *block = NULL;
+    store_make(f, true);
+    for (size_t i = 2; block == NULL && i < story.n_structure; i++) {
+        block = edge_block(story.structure[i], false);
+    }
+    assert_non_null(block);
+    assert_int_equal(stat(story.path, &status), 0);
+    failing.inode = status.st_ino;
+    failing.to = failing.times = UINT64_MAX;
+    file_faults_set(&faults);
+    assert_int_equal(tiers_index_check(f->folder, &offset, NULL, 0), TIERS_FOUND_READ_ERROR);
+
+    failing.from = (uint64_t)(block - story.image);
+    failing.to = failing.from + PAGE_BYTES;
+    assert_int_equal(tiers_index_check(f->folder, &offset, NULL, 0), TIERS_FOUND_UNREADABLE_PAGE);
+    assert_int_equal(offset, failing.from);
+    failing.times = UINT64_MAX;
+    assert_int_equal(tiers_reindex_strict(f->folder, f->folder, 200, &result, NULL, 0), TIERS_IO);
+
+    /* The disk recovers when the new index is all but in place. */
+    failing.times = UINT64_MAX - failing.times;
+    assert_int_equal(reindex(f, &result), TIERS_IO);
+    assert_int_equal(tiers_index_check(f->folder, &offset, NULL, 0), TIERS_FOUND_NOTHING);
+    assert_int_equal(keys_expect(f), 0);
+
+    failing.times = UINT64_MAX;
+    assert_int_equal(reindex(f, &result), 0);
+    assert_false(result.is_whole);
+    assert_int_equal(tiers_index_check(f->folder, &offset, NULL, 0), TIERS_FOUND_DAMAGED_BLOCKS);
+    file_faults_set(NULL);
 }
 
 /* The leaf before still names its last block, which must not vouch for the gap behind it. */
@@ -815,6 +875,7 @@ int main(void)
         TEST(nor_a_long_key),
         TEST(a_leaf_from_a_time_in_a_cluster_brings_no_wrong_answer),
         TEST(a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys),
+        TEST(a_read_error_costs_keys_only_if_it_lasts_and_may),
         TEST(so_it_does_behind_a_damaged_block),
         TEST(a_block_with_a_long_name_takes_only_its_keys),
         TEST(many_zeroed_pages_bring_no_wrong_answer),

@@ -1,0 +1,449 @@
+/* See triage.h. */
+#include "node/triage.h"
+
+#include "base/clock.h"
+#include "base/number.h"
+#include "cluster/replica/rebuild.h"
+#include "core/storage/salvage.h"
+#include "node/rejoin.h"
+#include "node/replay.h"
+#include "runtime/log.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ASK_PAUSE_MS   1000
+#define CHECK_PAUSE_MS 1000
+/* Between the checks of a rebuild that waits. They also take at most a tenth of the time. */
+#define RECHECK_PAUSE_MS_MAX 30000
+#define RECHECK_SHARE        10
+
+/* Who has met a finding. They are also the events of the log that end a start. */
+static const char by_tiers[] = "tiers not opened", by_raft[] = "raft not started",
+                  by_check[] = "index check failed";
+
+/* ---- Facts ---- */
+
+static enum damage_sources sources_of(const struct triage *triage, char *ret_cause, size_t size)
+{
+    const struct replica_options options = node_replica_options(triage->node);
+    const int n = rebuild_sources(&options, ret_cause, size);
+    return n > 0 ? SOURCES_SOME : n == 0 ? SOURCES_NONE : SOURCES_UNKNOWN;
+}
+
+static struct damage_facts facts_with(const struct triage *triage, enum damage_finding finding,
+                                      enum damage_sources sources)
+{
+    const struct config *config = &triage->node->config;
+    return (struct damage_facts){.finding = finding,
+                                 .sources = sources,
+                                 .salvage = strcmp(config->salvage, "off") == 0  ? SALVAGE_OFF
+                                            : strcmp(config->salvage, "on") == 0 ? SALVAGE_ON
+                                                                                 : SALVAGE_PREVIEW,
+                                 .may_rejoin = config->rejoin,
+                                 .tried = triage->tried};
+}
+
+/* Reads the log only if the action depends on it. Nothing may write to the log meanwhile. */
+static enum damage_action action_for(const struct triage *triage, enum damage_finding finding)
+{
+    char ignored[1];
+    assert(triage->node->replica == NULL && triage->rebuild == NULL);
+    struct damage_facts facts = facts_with(triage, finding, 0);
+    const enum damage_action first = damage_policy_decide(&facts);
+    while (++facts.sources < SOURCES_N) {
+        if (damage_policy_decide(&facts) != first) {
+            facts.sources = sources_of(triage, ignored, sizeof(ignored));
+            return damage_policy_decide(&facts);
+        }
+    }
+    return first;
+}
+
+/* What can be seen without opening the state. */
+static enum damage_finding finding_at_rest(struct node *node)
+{
+    char reason[DAMAGE_REASON_BYTES], wrong_path[PATH_MAX];
+    damage_note_open(&node->damage, &node->datadir);
+    snprintf(wrong_path, sizeof(wrong_path), "%s.wrong", node->datadir.identity_path);
+    if (access(wrong_path, F_OK) == 0) {
+        return FINDING_WRONG_DATA;
+    }
+    if (storage_lacks_index(node->datadir.warm_path, reason, sizeof(reason))) {
+        damage_note_report(&node->damage, FINDING_NO_INDEX, by_tiers, reason);
+    }
+    return node->damage.finding;
+}
+
+static enum damage_finding index_check(struct triage *triage, char *ret_reason, size_t size)
+{
+    const uint64_t offset = triage->check.offset;
+    const enum tiers_finding found =
+        tiers_index_check(triage->node->datadir.warm_path, &triage->check.offset, ret_reason, size);
+    const uint64_t now_ms = clock_now_ms();
+    if (found != TIERS_FOUND_UNREADABLE_PAGE) {
+        triage->check.unreadable_since_ms = 0;
+    } else if (triage->check.unreadable_since_ms == 0 || triage->check.offset != offset) {
+        triage->check.unreadable_since_ms = now_ms;
+    }
+    triage->check.due_ms = now_ms + CHECK_PAUSE_MS;
+    if (found == TIERS_FOUND_NOTHING) {
+        log_info("the index is sound: starting on it");
+        damage_note_remove(&triage->node->damage);
+    }
+    return damage_finding_of(found, now_ms - triage->check.unreadable_since_ms);
+}
+
+/* ---- Actions ---- */
+
+static enum triage_result refuse_with(const struct damage_note *note, const char *advice)
+{
+    char text[2 * DAMAGE_REASON_BYTES + 128];
+    snprintf(text, sizeof(text), "%s. This node cannot get a new state from another member. %s",
+             note->reason, advice);
+    return node_fail(note->part, text);
+}
+
+static enum triage_result refuse(const struct triage *triage)
+{
+    const struct damage_note *note = &triage->node->damage;
+    const struct damage_facts as_member = facts_with(triage, note->finding, SOURCES_SOME);
+    char cause[DAMAGE_REASON_BYTES] = "";
+    if (damage_policy_decide(&as_member) != ACTION_REBUILD) {
+        return node_fail(note->part, note->reason);
+    }
+    if (sources_of(triage, cause, sizeof(cause)) == SOURCES_UNKNOWN) {
+        return refuse_with(note, cause);
+    }
+    return refuse_with(
+        note,
+        note->finding == FINDING_NO_SEGMENTS
+            ? "If it is the only member, bring its cold segments back, or restore a backup"
+            : "If it is the only member, restore a backup, or start it with --salvage=preview");
+}
+
+/* Before the directories open, since it empties them. */
+static int rejoin_if_due(struct triage *triage)
+{
+    struct node *node = triage->node;
+    char error_text[DAMAGE_REASON_BYTES] = "";
+    const bool is_removed = triage->standing == MEMBERSHIP_NONE;
+    const char *loss = is_removed ? "its state is damaged, and it is no longer a member"
+                                  : rejoin_loss(&node->config);
+    const struct damage_facts facts =
+        is_removed ? facts_with(triage, node->damage.finding, SOURCES_REMOVED)
+                   : facts_with(triage, FINDING_LOST_DISK, SOURCES_UNKNOWN);
+    if (loss == NULL || damage_policy_decide(&facts) != ACTION_REJOIN) {
+        return 0; /* The directories word the refusal */
+    }
+    if (rejoin_run(&node->config, &node->joining.node_client, loss, error_text,
+                   sizeof(error_text)) != 0) {
+        return node_fail("cluster not rejoined", error_text);
+    }
+    triage->standing = MEMBERSHIP_MEMBER;
+    node->damage.state = 0;
+    return 0;
+}
+
+static enum damage_finding replica_open(const struct triage *triage,
+                                        const struct replica_options *watches, char *ret_reason,
+                                        size_t size)
+{
+    struct replica_options options = node_replica_options(triage->node);
+    options.follows_salvage = triage->has_doubts;
+    options.on_changes = watches->on_changes;
+    options.on_compacted = watches->on_compacted;
+    options.on_erased = watches->on_erased;
+    return node_replica_open(triage->node, &options, ret_reason, size);
+}
+
+static enum triage_result opening_give_up(const struct triage *triage, enum damage_finding finding,
+                                          const char *part, const char *reason)
+{
+    struct node *node = triage->node;
+    damage_note_report(&node->damage, finding, part, reason);
+    (void)storage_close(&node->storage);
+    return action_for(triage, node->damage.finding) == ACTION_REFUSE ? refuse(triage)
+                                                                     : TRIAGE_AGAIN;
+}
+
+static enum triage_result serve(struct triage *triage, const struct replica_options *watches)
+{
+    struct node *node = triage->node;
+    char reason[DAMAGE_REASON_BYTES] = "";
+    if (strcmp(node->config.salvage, "off") != 0 &&
+        sources_of(triage, reason, sizeof(reason)) == SOURCES_SOME) {
+        log_warning("salvage is ignored: this node heals from other members");
+    }
+    damage_note_remove(&node->damage);
+    enum damage_finding finding = node_tiers_open(node, reason, sizeof(reason));
+    if (finding != FINDING_NOTHING && action_for(triage, finding) != ACTION_SERVE) {
+        return opening_give_up(triage, finding, by_tiers, reason);
+    }
+    finding = replica_open(triage, watches, reason, sizeof(reason));
+    if (finding != FINDING_NOTHING) {
+        return opening_give_up(triage, finding, by_raft, reason);
+    }
+    triage->tried = 0;
+    triage->has_doubts = false;
+    triage->standing = MEMBERSHIP_MEMBER;
+    triage->check.unreadable_since_ms = 0;
+    node_enter(node, replica_has_wrong_data(node->replica) ? NODE_ISOLATED : NODE_SERVING);
+    return TRIAGE_OPEN;
+}
+
+/* The data stays as it is for the operator, even if it is damaged, too. So does the file `damaged`. */
+static enum triage_result isolate(const struct triage *triage,
+                                  const struct replica_options *watches)
+{
+    struct node *node = triage->node;
+    char reason[DAMAGE_REASON_BYTES] = "";
+    damage_note_set(&node->damage, FINDING_NOTHING, "", "");
+    (void)node_tiers_open(node, reason, sizeof(reason));
+    if (node->storage.tiers == NULL) {
+        return node_fail(by_tiers, reason);
+    }
+    if (replica_open(triage, watches, reason, sizeof(reason)) != FINDING_NOTHING) {
+        return node_fail(by_raft, reason);
+    }
+    node_enter(node, NODE_ISOLATED);
+    return TRIAGE_OPEN;
+}
+
+static enum triage_result check_begin(struct node *node)
+{
+    log_warning("this node checks its index before it serves",
+                LOG_TEXT("reason", node->damage.reason));
+    (void)salvage_pages_restore(node->datadir.warm_path);
+    node_enter(node, NODE_CHECKING);
+    return TRIAGE_OPEN;
+}
+
+/* A rebuild opens the old state for values that its sender has lost. That must not make a new index, or crash the process.
+ * Damage that only a check has found may have crashed the last one. */
+static bool may_open(const struct node *node)
+{
+    char ignored[1];
+    const struct damage_note *note = &node->damage;
+    return !storage_lacks_index(node->datadir.warm_path, ignored, sizeof(ignored)) &&
+           (note->part != by_check || note->finding == FINDING_DAMAGED_BLOCKS);
+}
+
+static enum triage_result rebuild_begin(struct triage *triage)
+{
+    struct node *node = triage->node;
+    const struct replica_options options = node_replica_options(node);
+    log_error("the state is damaged: this node gets a new one from another member",
+              LOG_TEXT("reason", node->damage.reason));
+    node_enter(node, NODE_REBUILDING);
+    triage->check.due_ms = clock_now_ms() + CHECK_PAUSE_MS + triage->check.pause_ms;
+    triage->rebuild = rebuild_start(&options, may_open(node) ? node->datadir.warm_path : NULL,
+                                    node->datadir.cold_path);
+    if (triage->rebuild == NULL) {
+        return node_fail("rebuild not started", "the log cannot be read, or memory is short");
+    }
+    return TRIAGE_OPEN;
+}
+
+/* The codes of tiers_reindex. */
+static int reindex_run(struct node *node, bool is_lossy)
+{
+    char error_text[DAMAGE_REASON_BYTES] = "";
+    const int error = salvage_reindex(node->datadir.warm_path, node->datadir.cold_path, is_lossy,
+                                      error_text, sizeof(error_text));
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        log_error("index not mended", LOG_TEXT("reason", error_text));
+    }
+    if (error == TIERS_IO) { /* So that the next process waits for the disk */
+        damage_note_report(&node->damage, FINDING_READ_ERROR, by_tiers, error_text);
+        damage_note_keep(&node->damage);
+    }
+    return error;
+}
+
+static enum triage_result reindex(struct triage *triage, enum damage_action action)
+{
+    struct damage_note *note = &triage->node->damage;
+    log_error("the state is damaged: this node checks its index", LOG_TEXT("reason", note->reason));
+    node_enter(triage->node, NODE_SALVAGING);
+    triage->tried |= 1u << action;
+    const int error = reindex_run(triage->node, action == ACTION_REINDEX_LOSSY);
+    /* If LMDB's pages are sound, an unreadable page is a free one. A damaged record remains. */
+    if (error == 0 || (error == TIERS_NOT_FOUND && note->finding != FINDING_DAMAGED_STATE)) {
+        damage_note_remove(note);
+        return TRIAGE_AGAIN;
+    }
+    if (error == TIERS_NOT_FOUND || action_for(triage, note->finding) != ACTION_REFUSE) {
+        return TRIAGE_AGAIN;
+    }
+    return refuse_with(note, "If it is the only member, remove the cause that the line before "
+                             "names, or restore a backup");
+}
+
+/* The results of salvage_run. */
+static int salvage_try(const struct node *node, bool is_preview)
+{
+    char error_text[DAMAGE_REASON_BYTES] = "";
+    const int result =
+        salvage_run(node->datadir.warm_path, is_preview, error_text, sizeof(error_text));
+    return result >= 0
+               ? result
+               : node_fail("index not salvaged: remove the cause, or restore a backup", error_text);
+}
+
+static enum triage_result preview(struct node *node)
+{
+    char ignored[1];
+    node_enter(node, NODE_SALVAGING);
+    if (!storage_lacks_index(node->datadir.warm_path, ignored, sizeof(ignored)) &&
+        salvage_try(node, true) < 0) {
+        return TRIAGE_FAILED;
+    }
+    return node_fail("node not started", "salvage=preview changes nothing");
+}
+
+static enum triage_result salvage(struct triage *triage)
+{
+    struct node *node = triage->node;
+    node_enter(node, NODE_SALVAGING);
+    triage->tried |= 1u << ACTION_SALVAGE;
+    const int error = reindex_run(node, false);
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        return TRIAGE_FAILED;
+    }
+    damage_note_remove(&node->damage);
+    const enum replay_result replayed = replay_run(node);
+    if (replayed == REPLAY_FAILED || replayed == REPLAY_STOPPED) {
+        return replayed == REPLAY_FAILED ? TRIAGE_FAILED : TRIAGE_STOPPED;
+    }
+    const int result = salvage_try(node, false);
+    triage->has_doubts = replayed == REPLAY_STUCK && result == SALVAGE_KEYS_LOST;
+    return result < 0 ? TRIAGE_FAILED : TRIAGE_AGAIN;
+}
+
+enum triage_result triage_open(struct triage *triage, const struct replica_options *watches)
+{
+    struct node *node = triage->node;
+    assert(node->state == NODE_OPENING);
+    if (node_protection_open(node) != 0 || rejoin_if_due(triage) != 0 ||
+        node_place_open(node) != 0) {
+        return TRIAGE_FAILED;
+    }
+    const enum damage_action action = action_for(triage, finding_at_rest(node));
+    switch (action) {
+    case ACTION_SERVE:
+        return serve(triage, watches);
+    case ACTION_ISOLATE:
+        return isolate(triage, watches);
+    case ACTION_CHECK:
+        return check_begin(node);
+    case ACTION_REBUILD:
+        return rebuild_begin(triage);
+    case ACTION_REINDEX:
+    case ACTION_REINDEX_LOSSY:
+        return reindex(triage, action);
+    case ACTION_PREVIEW:
+        return preview(node);
+    case ACTION_SALVAGE:
+        return salvage(triage);
+    default:
+        assert(action == ACTION_REFUSE);
+        return refuse(triage);
+    }
+}
+
+/* ---- While the node is open ---- */
+
+static bool check_turn(struct triage *triage)
+{
+    struct damage_note *note = &triage->node->damage;
+    char reason[DAMAGE_REASON_BYTES] = "";
+    if (clock_now_ms() < triage->check.due_ms) {
+        return false;
+    }
+    const enum damage_finding finding = index_check(triage, reason, sizeof(reason));
+    if (finding == FINDING_NOTHING) {
+        return true;
+    }
+    const bool waits = action_for(triage, finding) == ACTION_CHECK;
+    if (waits && note->part != by_check) {
+        log_error("this node waits until it can read its index", LOG_TEXT("reason", reason));
+    }
+    damage_note_set(note, finding, by_check, reason);
+    return !waits;
+}
+
+/* A process that has not served asks until a leader answers. A later removal holds until the next start, as for any node. */
+static bool is_removed(struct triage *triage)
+{
+    struct node *node = triage->node;
+    if (triage->standing == MEMBERSHIP_UNKNOWN &&
+        clock_now_ms() - triage->asked_ms >= ASK_PAUSE_MS) {
+        triage->standing = rejoin_ask(&node->config, &node->joining.node_client);
+        triage->asked_ms = clock_now_ms();
+    }
+    return triage->standing == MEMBERSHIP_NONE;
+}
+
+/* Members that share a disk's fault wait for each other. So while nobody sends a state, the node looks at its own again. */
+static bool has_recovered(struct triage *triage)
+{
+    char ignored[1];
+    const uint64_t began_ms = clock_now_ms();
+    if (began_ms < triage->check.due_ms || triage->node->damage.finding == FINDING_ORDER ||
+        !rebuild_waits(triage->rebuild)) {
+        return false;
+    }
+    const enum damage_finding finding = index_check(triage, ignored, sizeof(ignored));
+    if (triage->check.unreadable_since_ms == 0 && finding != FINDING_READ_ERROR) {
+        triage->check.pause_ms = number_most(
+            number_least(2 * triage->check.pause_ms + CHECK_PAUSE_MS, RECHECK_PAUSE_MS_MAX),
+            RECHECK_SHARE * (clock_now_ms() - began_ms));
+        triage->check.due_ms += finding != FINDING_NOTHING ? triage->check.pause_ms : 0;
+    }
+    return finding == FINDING_NOTHING;
+}
+
+bool triage_turn(struct triage *triage)
+{
+    const struct node *node = triage->node;
+    switch (node->state) {
+    case NODE_CHECKING:
+        return check_turn(triage);
+    case NODE_REBUILDING:
+        return is_removed(triage) || has_recovered(triage);
+    case NODE_SERVING:
+        if (node->damage.finding == FINDING_NOTHING) {
+            return false;
+        }
+        damage_note_keep(&node->damage); /* The process may not outlast its closing */
+        return true;
+    default:
+        assert(node->state == NODE_ISOLATED);
+        return false;
+    }
+}
+
+void triage_describe(void *context, char *ret_text, size_t size)
+{
+    const struct triage *triage = context;
+    const size_t n = (size_t)snprintf(
+        ret_text, size, "%s",
+        triage->rebuild != NULL ? "rebuilding: "
+                                : "checking: this node serves again once it has read its index: ");
+    assert(n < size);
+    if (triage->rebuild != NULL) {
+        rebuild_describe(triage->rebuild, ret_text + n, size - n);
+    } else {
+        damage_note_reason(&triage->node->damage, ret_text + n, size - n);
+    }
+}
+
+void triage_close(struct triage *triage)
+{
+    assert(triage->node->state == NODE_CLOSING);
+    triage->node->rebuilds += rebuild_stop(triage->rebuild);
+    triage->rebuild = NULL;
+}

@@ -1,0 +1,118 @@
+/* Every input of the table, against rules that are written apart from it. */
+#include "lib/test.h"
+
+#include "node/damage_policy.h"
+
+static void each_input(void (*judge)(const struct damage_facts *facts, enum damage_action action))
+{
+    for (unsigned i = 0; i < (FINDINGS_N * SOURCES_N * SALVAGE_SETTINGS_N * 2u) << ACTIONS_N; i++) {
+        const unsigned rest = i >> ACTIONS_N;
+        const struct damage_facts facts = {.tried = i % (1u << ACTIONS_N),
+                                           .may_rejoin = rest % 2,
+                                           .salvage = rest / 2 % SALVAGE_SETTINGS_N,
+                                           .sources = rest / 2 / SALVAGE_SETTINGS_N % SOURCES_N,
+                                           .finding = rest / 2 / SALVAGE_SETTINGS_N / SOURCES_N};
+        judge(&facts, damage_policy_decide(&facts));
+    }
+}
+
+static bool is_proof(enum damage_finding finding)
+{
+    return finding >= FINDING_STUCK_PAGE && finding <= FINDING_ORDER;
+}
+
+static void harm_judge(const struct damage_facts *facts, enum damage_action action)
+{
+    const enum damage_finding finding = facts->finding;
+    const bool is_sole = facts->sources == SOURCES_NONE;
+    const bool may_be_sole = is_sole || facts->sources == SOURCES_UNKNOWN;
+    assert_true(action == ACTION_REFUSE || (facts->tried & 1u << action) == 0);
+    switch (action) {
+    case ACTION_SERVE:
+        assert_true(finding == FINDING_NOTHING || (is_sole && (finding == FINDING_NO_INDEX ||
+                                                               finding == FINDING_DAMAGED_BLOCKS)));
+        break;
+    case ACTION_REBUILD:
+        assert_true(is_proof(finding) && !may_be_sole);
+        break;
+    case ACTION_REINDEX:
+    case ACTION_REINDEX_LOSSY:
+        assert_true(is_proof(finding) && is_sole && facts->salvage != SALVAGE_PREVIEW);
+        assert_true(action == ACTION_REINDEX || finding == FINDING_BAD_SECTOR);
+        break;
+    case ACTION_PREVIEW:
+        assert_true(may_be_sole && facts->salvage == SALVAGE_PREVIEW);
+        break;
+    case ACTION_SALVAGE:
+        assert_true(is_sole && facts->salvage == SALVAGE_ON);
+        assert_true(finding == FINDING_NOTHING || finding == FINDING_DAMAGED_BLOCKS);
+        break;
+    case ACTION_REJOIN:
+        assert_true(facts->may_rejoin);
+        assert_true(finding == FINDING_LOST_DISK ||
+                    (is_proof(finding) && facts->sources == SOURCES_REMOVED));
+        break;
+    default:
+        assert_true(action == ACTION_REFUSE || action == ACTION_CHECK ||
+                    (action == ACTION_ISOLATE && finding == FINDING_WRONG_DATA));
+    }
+}
+
+static void data_is_changed_only_on_proof_or_order_and_nothing_is_tried_twice(void **state)
+{
+    each_input(harm_judge);
+}
+
+static void progress_judge(const struct damage_facts *facts, enum damage_action action)
+{
+    const enum damage_finding finding = facts->finding;
+    if (facts->tried != 0 || action == ACTION_PREVIEW) {
+        return;
+    }
+    if (finding == FINDING_NOTE || finding == FINDING_READ_ERROR) {
+        assert_int_equal(action, ACTION_CHECK);
+    } else if (finding == FINDING_WRONG_DATA) {
+        assert_int_equal(action, ACTION_ISOLATE);
+    } else if (finding == FINDING_LOST_DISK) {
+        assert_int_equal(action, facts->may_rejoin ? ACTION_REJOIN : ACTION_REFUSE);
+    } else if (finding == FINDING_NOTHING) {
+        const bool is_sole = facts->sources == SOURCES_NONE;
+        assert_false(is_sole && facts->salvage == SALVAGE_PREVIEW);
+        assert_int_equal(action,
+                         is_sole && facts->salvage == SALVAGE_ON ? ACTION_SALVAGE : ACTION_SERVE);
+    } else if (!is_proof(finding)) {
+        assert_int_equal(action, ACTION_REFUSE);
+    } else if (facts->sources == SOURCES_SOME) {
+        assert_int_equal(action, ACTION_REBUILD);
+    } else if (facts->sources == SOURCES_REMOVED) {
+        assert_int_equal(action, facts->may_rejoin ? ACTION_REJOIN : ACTION_REBUILD);
+    } else if (facts->sources == SOURCES_NONE && facts->salvage != SALVAGE_PREVIEW) {
+        assert_int_equal(action == ACTION_REFUSE, finding == FINDING_NO_SEGMENTS);
+    }
+}
+
+static void a_node_heals_by_itself_where_it_can(void **state)
+{
+    each_input(progress_judge);
+}
+
+static void only_one_page_that_keeps_failing_becomes_proof(void **state)
+{
+    const enum tiers_finding page = TIERS_FOUND_UNREADABLE_PAGE;
+    assert_int_equal(damage_finding_of(TIERS_FOUND_READ_ERROR, UINT64_MAX), FINDING_READ_ERROR);
+    assert_int_equal(damage_finding_of(page, DAMAGE_STUCK_MS - 1), FINDING_READ_ERROR);
+    assert_int_equal(damage_finding_of(page, DAMAGE_BAD_SECTOR_MS - 1), FINDING_STUCK_PAGE);
+    assert_int_equal(damage_finding_of(page, DAMAGE_BAD_SECTOR_MS), FINDING_BAD_SECTOR);
+    assert_false(is_proof(damage_finding_of(TIERS_FOUND_MISMATCH, UINT64_MAX)));
+    assert_false(is_proof(damage_finding_of(TIERS_FOUND_OTHER, UINT64_MAX)));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(data_is_changed_only_on_proof_or_order_and_nothing_is_tried_twice),
+        cmocka_unit_test(a_node_heals_by_itself_where_it_can),
+        cmocka_unit_test(only_one_page_that_keeps_failing_becomes_proof),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
