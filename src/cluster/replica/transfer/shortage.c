@@ -9,10 +9,10 @@
 #include <string.h>
 
 #define MIB          (UINT64_C(1) << 20)
-#define PAUSE_MS_MIN 10000
+#define PAUSE_MS_MIN 5000
 #define PAUSE_MS_MAX 600000
-/* A pause is also this many times as long as its attempt. */
-#define PAUSE_FACTOR 20
+/* An attempt that takes longer stretches its pause in proportion. */
+#define ATTEMPT_MS 30000
 /* If the need is unknown, the free space must grow by this part. */
 #define GROWTH_SHARE 8
 
@@ -39,7 +39,7 @@ void shortage_note(struct shortage *shortage, const struct shortage_disk *disk,
         needed_bytes != 0 ? needed_bytes : disk->free_bytes + disk->free_bytes / GROWTH_SHARE + MIB;
     shortage->pause_ms = number_least(2 * shortage->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
     shortage->until_ms =
-        now_ms + number_most(shortage->pause_ms, PAUSE_FACTOR * (now_ms - disk->at_ms));
+        now_ms + shortage->pause_ms * number_most(now_ms - disk->at_ms, ATTEMPT_MS) / ATTEMPT_MS;
 }
 
 bool shortage_lasts(struct shortage *shortage, uint64_t now_ms)

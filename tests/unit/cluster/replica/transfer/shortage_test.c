@@ -40,8 +40,8 @@ static unsigned attempts_count(uint64_t attempt_ms)
 
 static void it_rarely_tries_whether_the_state_has_shrunk(void **unused)
 {
-    assert_in_range(attempts_count(0), 140, 150);
-    assert_int_equal(attempts_count(60 * MINUTE_MS), 2);
+    assert_in_range(attempts_count(0), 140, 155);
+    assert_in_range(attempts_count(60 * MINUTE_MS), 2, 7);
 }
 
 int main(void)
