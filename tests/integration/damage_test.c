@@ -87,9 +87,6 @@ static void a_node_with_damaged_files_refuses_to_start_and_names_them(void **sta
     char path[PATH_BYTES];
     keys_put(cluster);
     stop(cluster);
-    /* In the first entry; what follows proves that it was stored. */
-    snprintf(path, sizeof(path), "%s/log/" LOG_FIRST, cluster_directory(cluster, 0));
-    expect_refusal(cluster, path, 4096 + 60, LOG_FIRST);
     snprintf(path, sizeof(path), "%s/node", cluster_directory(cluster, 0));
     expect_refusal(cluster, path, 40, "/node");
     snprintf(path, sizeof(path), "%s/state/CURRENT", cluster_directory(cluster, 0));
@@ -107,10 +104,56 @@ static void a_node_with_damaged_files_refuses_to_start_and_names_them(void **sta
     *state = NULL;
 }
 
+/* In the first entry, which has the configuration. */
+static void damage_in_applied_entries_costs_nothing(void **state)
+{
+    for (int runs = 0; runs < 2; runs++) {
+        const char *const flags[] = {runs ? "--scrub-interval=200ms" : NULL, NULL};
+        struct cluster *cluster = *state = cluster_start(1, flags);
+        char path[PATH_BYTES];
+        keys_put(cluster);
+        snprintf(path, sizeof(path), "%s/log/" LOG_FIRST, cluster_directory(cluster, 0));
+        bit_flip(path, 4096 + 60);
+        if (runs) {
+            cluster_wait_logged(cluster, 0, "a file of the log is damaged", 1);
+        }
+        stop(cluster);
+        cluster_node_run(cluster, 0);
+        expect(NODE(cluster, 0), "PUT /key/later 1", 200, "");
+        cluster_node_kill(cluster, 0);
+        cluster_node_run(cluster, 0);
+        expect(NODE(cluster, 0), "GET /key/later", 200, "");
+        keys_expect(cluster);
+        cluster_stop(cluster);
+        *state = NULL;
+    }
+}
+
+static void a_single_node_gives_up_a_damaged_entry_only_on_order(void **state)
+{
+    const char *const flags[] = {"--flush-interval=1m", NULL};
+    struct cluster *cluster = *state = cluster_start(1, flags);
+    char path[PATH_BYTES];
+    keys_put(cluster);
+    cluster_node_kill(cluster, 0);
+    const off_t at = (off_t)KEYS * 4096 + 20;
+    snprintf(path, sizeof(path), "%s/log/" LOG_FIRST, cluster_directory(cluster, 0));
+    expect_refusal(cluster, path, at, LOG_FIRST);
+    bit_flip(path, at);
+    cluster_node_flag(cluster, 0, "--force-new-cluster");
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/k%d", 200, "", KEYS / 2);
+    cluster_stop(cluster);
+    *state = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_node_with_damaged_files_refuses_to_start_and_names_them,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(damage_in_applied_entries_costs_nothing, cluster_teardown),
+        cmocka_unit_test_teardown(a_single_node_gives_up_a_damaged_entry_only_on_order,
                                   cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

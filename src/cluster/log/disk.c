@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/worker.h"
 #include "cluster/log/files.h"
+#include "cluster/log/receipt_writer.h"
 #include "cluster/log/writer.h"
 
 #include <assert.h>
@@ -43,6 +44,7 @@ struct log_disk {
     const char *directory;
     struct worker *worker;
     struct log_writer *writer;
+    struct receipt_writer *receipts;
     bool overwrites; /* The file system writes a block again in its place */
 
     int write_fd; /* -1: none */
@@ -237,7 +239,9 @@ int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_dis
                        (status.f_type == EXT4_SUPER_MAGIC || status.f_type == XFS_SUPER_MAGIC);
     disk->worker = worker_new("log files", event_fd, REMOVALS_MAX);
     disk->writer = log_writer_new(event_fd);
-    if (disk->worker == NULL || disk->writer == NULL) {
+    disk->receipts =
+        receipt_writer_new(disk->folder, RECORD_NAME, (uint64_t)LOG_DISK_COPIES * LOG_BLOCK_BYTES);
+    if (disk->worker == NULL || disk->writer == NULL || disk->receipts == NULL) {
         log_disk_close(disk);
         return -ENOMEM;
     }
@@ -256,6 +260,7 @@ static void close_if_open(int *fd)
 void log_disk_close(struct log_disk *disk)
 {
     log_writer_free(disk->writer);
+    receipt_writer_free(disk->receipts);
     worker_free(disk->worker);
     close_if_open(&disk->write_fd);
     close_if_open(&disk->read_fd);
@@ -422,20 +427,35 @@ uint64_t log_disk_purged(struct log_disk *disk)
                                                                         : 0;
 }
 
-/* ---- Term and vote ---- */
+/* ---- Term, vote and receipt ---- */
 
-int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)
+static int block_read(const struct log_disk *disk, unsigned block, void *ret_block)
 {
-    assert(copy < LOG_DISK_COPIES);
     memset(ret_block, 0, LOG_BLOCK_BYTES);
     int fd = file_open(disk->folder, RECORD_NAME, O_RDONLY, 0);
     if (fd < 0) {
         return errno == ENOENT ? 0 : -errno;
     }
-    ssize_t n = file_read(fd, ret_block, LOG_BLOCK_BYTES, (uint64_t)copy * LOG_BLOCK_BYTES);
+    ssize_t n = file_read(fd, ret_block, LOG_BLOCK_BYTES, (uint64_t)block * LOG_BLOCK_BYTES);
     int error = n < 0 ? -errno : 0;
     close(fd);
     return error;
+}
+
+int log_disk_receipt_read(struct log_disk *disk, void *ret_block)
+{
+    return block_read(disk, LOG_DISK_COPIES, ret_block);
+}
+
+void log_disk_receipt_write(struct log_disk *disk, const void *bytes, size_t n)
+{
+    receipt_writer_give(disk->receipts, bytes, n);
+}
+
+int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)
+{
+    assert(copy < LOG_DISK_COPIES);
+    return block_read(disk, copy, ret_block);
 }
 
 int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block)

@@ -74,4 +74,8 @@ uint64_t log_disk_purged(struct log_disk *disk);
 int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block);
 int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block);
 
+/* The block behind those copies. The write waits for nothing, and may be lost. It sets the block's first bytes. */
+int log_disk_receipt_read(struct log_disk *disk, void *ret_block);
+void log_disk_receipt_write(struct log_disk *disk, const void *bytes, size_t n);
+
 #endif

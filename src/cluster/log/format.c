@@ -95,6 +95,13 @@ bool log_group_decode(uint64_t segment, const void *bytes, size_t available,
     return true;
 }
 
+bool log_group_begins(const void *bytes, size_t available, uint64_t index)
+{
+    struct group_header header = {0};
+    memcpy(&header, bytes, available < sizeof(header) ? available : sizeof(header));
+    return header.magic == htole32(GROUP_MAGIC) && le64toh(header.index) == index;
+}
+
 bool log_group_find(uint64_t segment, uint64_t offset, const void *bytes, size_t available,
                     size_t *at, struct log_group *ret_group, size_t *ret_needed)
 {
@@ -120,7 +127,8 @@ size_t log_origin_bytes(size_t contents_bytes)
     return log_round_up(LOG_ORIGIN_HEADER_BYTES + contents_bytes, LOG_BLOCK_BYTES);
 }
 
-void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes)
+static void origin_encode_unpadded(uint64_t segment, const struct log_origin *origin,
+                                   void *ret_bytes)
 {
     unsigned char *contents = (unsigned char *)ret_bytes + LOG_ORIGIN_HEADER_BYTES;
     struct origin_header header = {.magic = htole32(ORIGIN_MAGIC),
@@ -134,10 +142,15 @@ void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *
     if (origin->bytes > 0) {
         memmove(contents, origin->contents, origin->bytes);
     }
-    memset(contents + origin->bytes, 0,
-           log_origin_bytes(origin->bytes) - LOG_ORIGIN_HEADER_BYTES - origin->bytes);
     header.check = htole64(check(segment, &header, sizeof(header), contents, origin->bytes));
     memcpy(ret_bytes, &header, sizeof(header));
+}
+
+void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes)
+{
+    const size_t used = LOG_ORIGIN_HEADER_BYTES + origin->bytes;
+    origin_encode_unpadded(segment, origin, ret_bytes);
+    memset((unsigned char *)ret_bytes + used, 0, log_origin_bytes(origin->bytes) - used);
 }
 
 int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
@@ -165,4 +178,26 @@ int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
                                       .contents = contents,
                                       .bytes = contents_bytes};
     return 0;
+}
+
+size_t log_receipt_encode(const struct log_receipt *receipt, void *ret_block)
+{
+    struct log_origin origin = receipt->origin;
+    origin.settled = receipt->end;
+    origin.bytes = log_origin_bytes(origin.bytes) == LOG_BLOCK_BYTES ? origin.bytes : 0;
+    origin_encode_unpadded(receipt->segment, &origin, ret_block);
+    return LOG_ORIGIN_HEADER_BYTES + origin.bytes;
+}
+
+bool log_receipt_decode(const void *block, struct log_receipt *ret_receipt)
+{
+    struct origin_header header;
+    struct log_origin origin;
+    memcpy(&header, block, sizeof(header));
+    if (log_origin_decode(le64toh(header.segment), block, LOG_BLOCK_BYTES, &origin) != 0) {
+        return false;
+    }
+    *ret_receipt = (struct log_receipt){le64toh(header.segment), origin.settled, origin};
+    ret_receipt->origin.settled = 0;
+    return true;
 }

@@ -16,7 +16,10 @@
  *   u32       zero
  *   u64       XXH3 of the header, seeded with XXH3 of the payload and the segment's number
  *
- * The seed tells apart the groups of a file that was used before under another number. */
+ * The seed tells apart the groups of a file that was used before under another number.
+ *
+ * A receipt says that a write was durable. It lies in another file, and looks like an origin after the write's last
+ * entry. In place of the settled index it has the offset at which the write ends. */
 #ifndef TIERKV_CLUSTER_LOG_FORMAT_H
 #define TIERKV_CLUSTER_LOG_FORMAT_H
 
@@ -47,6 +50,9 @@ void log_group_header_encode(uint64_t segment, const struct log_group *group, vo
 bool log_group_decode(uint64_t segment, const void *bytes, size_t available,
                       struct log_group *ret_group, size_t *ret_needed);
 
+/* Whether a header with that index lies there, valid or not. */
+bool log_group_begins(const void *bytes, size_t available, uint64_t index);
+
 /* Finds the next group: at *at, or at the next block, where a write begins. The bytes are those of
  * the segment from `offset` on. *at moves there. If there is none, *ret_needed is the number of bytes
  * from *at on that a group claims which is longer than the buffer; else 0. */
@@ -59,5 +65,15 @@ void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *
  * -EPROTO: a later version of the program has written it. */
 int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
                       struct log_origin *ret_origin);
+
+struct log_receipt {
+    uint64_t segment, end;
+    struct log_origin origin;
+};
+
+/* Returns how many bytes of the block it has set. Omits contents that do not fit. */
+size_t log_receipt_encode(const struct log_receipt *receipt, void *ret_block);
+/* The contents lie in the block. False: it has no receipt. */
+bool log_receipt_decode(const void *block, struct log_receipt *ret_receipt);
 
 #endif

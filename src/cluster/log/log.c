@@ -9,6 +9,7 @@
 #include "cluster/log/private.h"
 
 #include "base/array.h"
+#include "base/number.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -19,6 +20,8 @@
 
 /* A write takes no more entries from this size on. */
 #define WRITE_BYTES_MAX (1u << 20)
+/* A write that another follows at once needs no receipt. One of so many gets it for the owner's contents. */
+#define RECEIPT_WRITES 16
 
 /* ---- Segments ---- */
 
@@ -37,7 +40,9 @@ void log_segments_remove(struct log *log, size_t from, size_t to)
 {
     for (size_t i = from; i < to; i++) {
         free(log->segments[i].marks);
-        log_disk_remove(log->disk, log->segments[i].number);
+        if (!log->options.only_reads) {
+            log_disk_remove(log->disk, log->segments[i].number);
+        }
     }
     if (to > from) {
         memmove(&log->segments[from], &log->segments[to],
@@ -52,6 +57,11 @@ int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset)
         offset < segment->marks[segment->n_marks - 1].offset + LOG_MARK_BYTES) {
         return 0;
     }
+    return log_mark_add(segment, index, offset);
+}
+
+int log_mark_add(struct log_segment *segment, uint64_t index, uint64_t offset)
+{
     if (!array_reserve(&segment->marks, &segment->marks_capacity, segment->n_marks + 1)) {
         return -ENOMEM;
     }
@@ -61,7 +71,14 @@ int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset)
 
 uint64_t log_first(const struct log *log)
 {
-    return log->n_segments > 0 ? log->segments[0].first : log->last + 1;
+    return log->n_segments > 0 ? number_most(log->segments[0].first, log->hidden + 1)
+                               : log->last + 1;
+}
+
+void log_hide(struct log *log, uint64_t index)
+{
+    assert(index <= log->last);
+    log->hidden = number_most(log->hidden, index);
 }
 
 uint64_t log_last(const struct log *log)
@@ -205,7 +222,7 @@ static int write_begin(struct log *log, struct log_write *write, uint64_t index,
     log->options.describe(log->options.context, index - 1, &origin);
     origin.index = index - 1;
     origin.settled = write->settled = log->settled;
-    write->term_before = origin.term;
+    write->term_before = write->last_term = origin.term;
     return origin_add(log, write, &origin);
 }
 
@@ -249,6 +266,7 @@ static int fill(struct log *log)
         log_group_encode(write->segment, &group, write->buffer + write->used);
         write->used += bytes;
         write->last = log->encoded = index;
+        write->last_term = entry->term;
         append->n_encoded++;
         append->write = log->writes_begun + 1;
     }
@@ -291,6 +309,18 @@ static int submit(struct log *log)
     return 0;
 }
 
+void log_receipt_give(struct log *log, uint64_t last_term)
+{
+    unsigned char block[LOG_BLOCK_BYTES];
+    const struct log_segment *segment = &log->segments[log->n_segments - 1];
+    struct log_receipt receipt = {.segment = segment->number, .end = segment->end};
+    log->options.describe(log->options.context, log->last, &receipt.origin);
+    receipt.origin.index = log->last;
+    if (receipt.origin.term == last_term) { /* Otherwise the entry is being replaced */
+        log_disk_receipt_write(log->disk, block, log_receipt_encode(&receipt, block));
+    }
+}
+
 /* The write is durable: its entries count from now on. */
 static int write_finish(struct log *log, struct log_write *write)
 {
@@ -304,6 +334,7 @@ static int write_finish(struct log *log, struct log_write *write)
         if (begun == NULL) {
             return -ENOMEM;
         }
+        log->hidden = number_least(log->hidden, write->first - 1);
         begun->term_before = write->term_before;
         log->settled_stored = write->settled;
         segments_trim(log);
@@ -312,6 +343,11 @@ static int write_finish(struct log *log, struct log_write *write)
     int error = log_mark(segment, write->first, write->offset + write->groups);
     segment->end = write->offset + write->used;
     log->last = write->last;
+    const struct log_write *next = &log->writes[log->filling];
+    if (next->used == 0 || next->begins || write->begins ||
+        log->writes_done % RECEIPT_WRITES == 0) {
+        log_receipt_give(log, write->last_term);
+    }
     write->used = 0;
     if (write->capacity > 4 * (size_t)WRITE_BYTES_MAX) { /* It had a large entry */
         free(write->buffer);
@@ -447,7 +483,7 @@ int log_restart(struct log *log, const struct log_origin *origin)
     assert(log->first == NULL && !log->writing && write->used == 0);
     struct log_origin settled = *origin;
     settled.settled = write->settled = log->settled = origin->index;
-    write->term_before = origin->term;
+    write->term_before = write->last_term = origin->term;
     int error = log->error != 0 ? log->error : origin_add(log, write, &settled);
     if (error != 0) {
         return error;
@@ -506,8 +542,23 @@ int log_open(const struct log_options *options, struct log **ret_log, char *erro
     return 0;
 }
 
+const struct log_damage *log_damage(const struct log *log)
+{
+    return &log->damage;
+}
+
+void log_resume(struct log *log, uint64_t index)
+{
+    assert(log->damage.error != 0 && log->writes_begun == 0 && index <= log->options.applied);
+    log->last = log->encoded = log->damage.last.index;
+    log->settled = number_most(log->settled, index);
+    log->scrub.damaged = log->damage.error == -EBADMSG ? index : 0;
+    log_hide(log, index);
+}
+
 void log_close(struct log *log)
 {
+    worker_free(log->scrub.worker);
     if (log->writing && log->error == 0 && log_disk_written(log->disk, true) == 0) {
         log->writes_done++;
         tell(log, 0);

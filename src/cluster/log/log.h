@@ -6,8 +6,8 @@
  * all later ones: it begins a new segment, and from that index on only the new segment counts.
  *
  * The owner says which entries are settled: the state has them, and Raft will not replace them. A
- * start reads the others. It refuses a damaged log, and drops only a write at the very end that a
- * crash has cut off. Damage to the last write looks the same.
+ * start reads the others. It drops only a write at the very end that a crash has cut off. A receipt,
+ * which follows a write, tells that from damage. The owner decides about damage: see log_damage.
  *
  * The functions return 0 or a negative errno number, unless marked otherwise. One thread calls
  * them. Only disk.h touches files. */
@@ -39,6 +39,26 @@ struct log_origin {
     size_t bytes;
 };
 
+struct log_position {
+    uint64_t index, term;
+};
+
+/* An entry, an origin, or neither: then entries are missing after `at`. */
+struct log_finding {
+    struct log_position at;
+    const struct log_entry *entry;
+    const struct log_origin *origin;
+};
+
+/* Entries that were stored, and that the start has not found. */
+struct log_damage {
+    int error;                /* -EBADMSG; 0: there are none. After another one they may return */
+    struct log_position last; /* Of all entries that were stored */
+    uint64_t settled;         /* As the files say */
+    bool can_cut;             /* The log can go on from the entries that were loaded */
+    char text[512];           /* Names the file and the cause */
+};
+
 struct log_options {
     const char *directory;
     uint64_t segment_bytes; /* At least 64 KiB; whole blocks are used */
@@ -52,6 +72,8 @@ struct log_options {
     int (*load_origin)(void *context, const struct log_origin *origin);
     /* Called by log_open for each entry in order. The payload is valid during the call. */
     int (*load_entry)(void *context, uint64_t index, const struct log_entry *entry);
+    /* From the first missing entry on, log_open calls this instead of those two. NULL: it fails there. */
+    int (*survey)(void *context, const struct log_finding *finding);
     /* Says what lies before a new segment: sets the term of the entry `index`, and the contents,
      * which stay valid until the next call. */
     void (*describe)(void *context, uint64_t index, struct log_origin *ret_origin);
@@ -79,6 +101,12 @@ int log_open(const struct log_options *options, struct log **ret_log, char *erro
 /* Waits for a write under way, and cancels what was not begun. */
 void log_close(struct log *log);
 
+/* What log_open has found. A damaged log ends before its first missing entry. Its files stay until an append replaces
+ * the later entries. The owner must close it, call log_resume, or remember what is lost. */
+const struct log_damage *log_damage(const struct log *log);
+/* Before any append: makes a damaged log begin after `index` instead. That entry is settled, and no later one is missing. */
+void log_resume(struct log *log, uint64_t index);
+
 /* Queues entries, and begins to write them if the disk is free. The request may be done with an
  * error during a later log_reap. */
 void log_append(struct log *log, struct log_append *append);
@@ -104,6 +132,16 @@ uint64_t log_purge(struct log *log, uint64_t serial);
 uint64_t log_purged(const struct log *log);
 /* As log_purge, until log_first is above `index`. The bytes of the entries may stay in the files. */
 uint64_t log_leave(struct log *log, uint64_t index);
+
+struct log_scrub_options {
+    uint64_t interval_ms, bytes_per_second_max; /* 0: never; no limit */
+    bool is_suspected;                          /* A reader has failed: the next pass comes soon */
+};
+/* Checks the files on a thread, and logs what it finds. Call it again and again; it never waits. It works towards a log
+ * without damaged segments, and returns what log_leave does. A failed read gives nothing up. */
+uint64_t log_scrub(struct log *log, const struct log_scrub_options *options, uint64_t now_ms);
+/* Readers get no entry up to `index` any more, although the files stay. */
+void log_hide(struct log *log, uint64_t index);
 
 /* The first entry on disk, and the last durable one. last = first - 1: there are none. */
 uint64_t log_first(const struct log *log);
@@ -131,11 +169,14 @@ struct log_place {
     uint64_t first, offset; /* An entry, and where it begins */
     uint64_t last, end;     /* The last entry of the segment, and where it ends */
 };
-/* Finds an entry: first <= index <= last. -ENOENT: the log does not have it. */
+/* Finds an entry: first <= index <= last. -ENOENT: the log does not have it. Other errors: not now. */
 int log_locate(struct log *log, uint64_t index, struct log_place *ret_place);
 
 /* Term and vote. They are stored twice, so that damage to one copy loses nothing. */
 int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote);
 int log_vote_store(struct log *log, uint64_t term, uint64_t vote);
+/* The last entry that damage has taken from this log; zeros: none. It is loaded and stored with term and vote. */
+struct log_position log_lost(const struct log *log);
+void log_lost_set(struct log *log, struct log_position lost);
 
 #endif

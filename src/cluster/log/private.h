@@ -5,10 +5,12 @@
  *   purge.c      removing all that was written up to some moment
  *   read.c       reading by index
  *   reader.c     the same on another thread
+ *   scrub.c      checking the files
  *   vote.c       term and vote */
 #ifndef TIERKV_CLUSTER_LOG_PRIVATE_H
 #define TIERKV_CLUSTER_LOG_PRIVATE_H
 
+#include "base/worker.h"
 #include "cluster/log/disk.h"
 #include "cluster/log/format.h"
 #include "cluster/log/log.h"
@@ -35,7 +37,7 @@ struct log_segment {
 struct log_write {
     unsigned char *buffer; /* Aligned to blocks */
     size_t capacity, used;
-    uint64_t first, last;
+    uint64_t first, last, last_term;
     bool begins;          /* It begins a segment, with its origin */
     uint64_t term_before; /* As in the origin, like the next one */
     uint64_t settled;
@@ -52,6 +54,18 @@ struct log_purge {
     bool is_removing; /* See log_disk_purge */
 };
 
+struct log_scrub {
+    struct worker_job job; /* First */
+    struct worker *worker; /* NULL: no pass is under way */
+    const char *directory;
+    bool is_reading;        /* Meanwhile `place` belongs to the worker */
+    struct log_place place; /* Of the piece */
+    uint64_t index, offset; /* Where the piece begins */
+    uint64_t last;          /* Of the pass */
+    uint64_t pass_ms, piece_at_ms;
+    uint64_t damaged; /* An entry of the newest damaged segment; 0: none */
+};
+
 struct log {
     struct log_options options;
     struct log_disk *disk;
@@ -61,6 +75,7 @@ struct log {
     uint64_t settled;        /* See log_trim */
     uint64_t settled_stored; /* As the newest origin on disk says */
     uint64_t first_wanted;   /* Earlier entries can go */
+    uint64_t hidden;         /* See log_hide */
 
     struct log_write writes[2]; /* One is under way, the other is being filled */
     unsigned filling;
@@ -84,6 +99,9 @@ struct log {
     struct log_append *encoding;     /* The first with entries that are in no write yet; or NULL */
     int error;                       /* A write has failed: the log takes nothing any more */
     uint64_t vote_serial;
+    struct log_position lost;
+    struct log_damage damage;
+    struct log_scrub scrub;
 
     struct log_place cursor; /* Where the last log_read ended */
 };
@@ -95,6 +113,10 @@ struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t f
 void log_segments_remove(struct log *log, size_t from, size_t to);
 /* Notes where a group lies, if it is far enough from the last one noted. */
 int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
+/* The same at any distance. */
+int log_mark_add(struct log_segment *segment, uint64_t index, uint64_t offset);
+/* Leaves a receipt for the durable entries. */
+void log_receipt_give(struct log *log, uint64_t last_term);
 
 /* Begins a new segment with the next write, or at once if the log is idle. Does nothing while one is being
  * begun, or none is ready: a full disk must not hold up writes that fit into the present one. */
@@ -110,7 +132,7 @@ int log_place_read(log_bytes_read read, void *context, struct log_place *place, 
 
 /* recover.c */
 int log_recover(struct log *log, char *error_text, size_t error_text_size);
-/* Finds the groups of a segment that the start has not read. -ENOENT: it does not belong to the log:
+/* Finds the groups of a segment that the start has not read. -EBADMSG: it does not belong to the log:
  * it is damaged, or a crash has brought it back. */
 int log_segment_read(struct log *log, size_t i);
 

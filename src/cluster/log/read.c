@@ -1,6 +1,8 @@
 /* Reading by index: from the nearest mark on, or from where the last read ended. */
 #include "cluster/log/private.h"
 
+#include "base/number.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -70,26 +72,6 @@ int log_place_read(log_bytes_read read, void *context, struct log_place *place, 
     return -EBADMSG;
 }
 
-/* NULL: the log does not have the entry. *ret_last: the last one of its segment. */
-static const struct log_segment *segment_of(struct log *log, uint64_t index, uint64_t *ret_last)
-{
-    size_t i = log->n_segments;
-    *ret_last = log->last;
-    while (i > 0 && log->segments[i - 1].first > index) {
-        i--;
-        *ret_last = log->segments[i].first - 1;
-    }
-    if (i == 0 || index > *ret_last) {
-        return NULL;
-    }
-    i--;
-    if (log->segments[i].n_marks == 0 && log_segment_read(log, i) != 0) {
-        log_segments_remove(log, 0, i + 1);
-        return NULL;
-    }
-    return &log->segments[i];
-}
-
 static const struct log_mark *mark_before(const struct log_segment *segment, uint64_t index)
 {
     size_t low = 0;
@@ -107,10 +89,22 @@ static const struct log_mark *mark_before(const struct log_segment *segment, uin
 
 int log_locate(struct log *log, uint64_t index, struct log_place *ret_place)
 {
-    uint64_t last;
-    const struct log_segment *segment = segment_of(log, index, &last);
-    if (segment == NULL) {
+    if (index < log_first(log) || index > log->last) {
         return -ENOENT;
+    }
+    uint64_t last = log->last;
+    size_t i = log->n_segments - 1;
+    for (; log->segments[i].first > index; i--) {
+        last = number_least(last, log->segments[i].first - 1);
+    }
+    const struct log_segment *segment = &log->segments[i];
+    const int error = segment->n_marks == 0 ? log_segment_read(log, i) : 0;
+    if (error == -EBADMSG) {
+        log_segments_remove(log, 0, i + 1);
+        return -ENOENT;
+    }
+    if (error != 0) {
+        return error;
     }
     const struct log_mark *mark = mark_before(segment, index);
     *ret_place = (struct log_place){.segment = segment->number,
@@ -141,8 +135,9 @@ int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
              struct log_entry *ret_entries, size_t *ret_n, void **ret_memory)
 {
     struct log_place place;
-    if (n_max == 0 || log_locate(log, index, &place) != 0) {
-        return -ENOENT;
+    int error = n_max > 0 ? log_locate(log, index, &place) : -ENOENT;
+    if (error != 0) {
+        return error;
     }
     const struct log_place *cursor = &log->cursor;
     if (cursor->segment == place.segment && cursor->first <= index &&
@@ -151,7 +146,7 @@ int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
         place.offset = cursor->offset;
     }
     struct reading reading = {.disk = log->disk};
-    int error =
+    error =
         log_place_read(read_here, &reading, &place, index, bytes_max, n_max, ret_entries, ret_n);
     if (error != 0) {
         free(reading.memory);

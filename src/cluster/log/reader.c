@@ -105,3 +105,16 @@ int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t
 {
     return log_place_read(read_there, reader, place, index, bytes_max, n_max, ret_entries, ret_n);
 }
+
+int log_reader_origin_check(struct log_reader *reader, uint64_t segment)
+{
+    struct log_origin origin;
+    const void *bytes = NULL;
+    size_t n = 0;
+    const int error =
+        read_there(reader, segment, 0, log_origin_bytes(LOG_ORIGIN_BYTES_MAX), &bytes, &n);
+    if (error != 0) {
+        return error == -EBADMSG && reader->fd < 0 ? -ENOENT : error;
+    }
+    return log_origin_decode(segment, bytes, n, &origin) == 0 ? 0 : -EBADMSG;
+}

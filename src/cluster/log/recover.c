@@ -8,14 +8,22 @@
  * were never committed. Older segments are read when a peer needs them.
  *
  * Each segment must reach the next one's origin. In the last segment the groups end where nothing
- * valid follows. A crash may have cut a write off there, and nobody was told of it. But if a later
- * write exists, the one before it was durable: then the log is damaged.
+ * valid follows. A crash may have cut a write off there, and nobody was told of it. But a later
+ * write, or a receipt, proves that the write was durable: then the log has a gap. The bytes alone cannot tell, since a
+ * sector that a crash has left out holds whatever the file had before.
+ *
+ * The start loads the entries before the first gap, and reports the later ones to the owner. Blocks that cannot be read
+ * make a gap too, but prove no damage.
  *
  * Writing goes on in a new segment. So nothing durable is overwritten, and a start that a crash
  * interrupts does no harm. */
 #include "cluster/log/private.h"
 
+#include "base/number.h"
+#include "runtime/log.h"
+
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +31,8 @@
 
 /* Segments with settled entries that a start may read. It holds their entries in memory. */
 #define SETTLED_SEGMENTS_MAX 8
+/* With more in one file, the disk fails as a whole. */
+#define BAD_BLOCKS_MAX 64
 
 struct recovery {
     struct log *log;
@@ -32,6 +42,14 @@ struct recovery {
     struct log_segment found;    /* While it is not known whether it counts */
     unsigned char *buffer;       /* All of it */
     size_t bytes;
+    size_t bad[BAD_BLOCKS_MAX],
+        n_bad;           /* Offsets of its blocks that cannot be read. The buffer has zeros */
+    uint64_t unreadable; /* The last file whose origin cannot be read; 0: none */
+    uint64_t remnant;    /* The last one with a single write, but no origin; 0: none */
+    struct log_receipt receipt; /* segment 0: there is none, or it is passed */
+    struct log_position seen;   /* The last entry so far */
+    bool has_begun;             /* An origin is loaded */
+    bool is_in_gap;             /* Entries are missing after `seen` */
 };
 
 __attribute__((format(printf, 3, 4))) static int refuse(struct recovery *recovery, int error,
@@ -70,76 +88,20 @@ static int segment_place(struct log *log, uint64_t number, const struct log_orig
     return 0;
 }
 
-/* Whether a file without a valid origin has groups of two writes. Then the segment was in use, and
- * its origin is damaged. */
-static bool was_in_use(uint64_t number, const unsigned char *buffer, size_t bytes)
+/* Finds any group from *at on whose index is above `index`. */
+static bool group_search(const struct recovery *recovery, uint64_t index, size_t *at,
+                         struct log_group *ret_group)
 {
-    uint64_t write_first = 0;
-    for (size_t at = 0; at < bytes; at += LOG_BLOCK_BYTES) {
-        struct log_group group;
-        size_t needed;
-        if (log_group_decode(number, buffer + at, bytes - at, &group, &needed)) {
-            if (write_first != 0 && write_first != group.write_first) {
-                return true;
-            }
-            write_first = group.write_first;
+    for (size_t from = *at, needed; from < recovery->bytes; from += 8) {
+        if (log_group_decode(recovery->segment->number, recovery->buffer + from,
+                             recovery->bytes - from, ret_group, &needed) &&
+            ret_group->index > index) {
+            *at = from;
+            return true;
         }
     }
     return false;
 }
-
-static int segment_read(struct recovery *recovery, size_t bytes_max)
-{
-    struct log *log = recovery->log;
-    uint64_t bytes;
-    int error = log_disk_size(log->disk, recovery->segment->number, &bytes);
-    free(recovery->buffer);
-    recovery->buffer = NULL;
-    if (error == 0) {
-        recovery->segment->bytes = bytes;
-        bytes = bytes < bytes_max ? bytes : bytes_max;
-        recovery->buffer = malloc(bytes > 0 ? bytes : 1);
-        error = recovery->buffer == NULL ? -ENOMEM
-                                         : log_disk_read(log->disk, recovery->segment->number, 0,
-                                                         recovery->buffer, bytes, &recovery->bytes);
-    }
-    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
-}
-
-static int origins_read(struct recovery *recovery, const uint64_t *numbers, size_t n)
-{
-    struct log *log = recovery->log;
-    for (size_t i = 0; i < n; i++) {
-        struct log_origin origin;
-        recovery->found = (struct log_segment){.number = numbers[i]};
-        recovery->segment = &recovery->found;
-        int error = segment_read(recovery, log_origin_bytes(LOG_ORIGIN_BYTES_MAX));
-        if (error != 0) {
-            return error;
-        }
-        int found = log_origin_decode(numbers[i], recovery->buffer, recovery->bytes, &origin);
-        if (found == -EPROTO) {
-            return refuse(recovery, -EPROTO, "a later version of this program has written it");
-        }
-        if (found == 0) {
-            error = segment_place(log, numbers[i], &origin, recovery->found.bytes);
-        } else {
-            error = segment_read(recovery, SIZE_MAX);
-            if (error == 0 && was_in_use(numbers[i], recovery->buffer, recovery->bytes)) {
-                return refuse(recovery, -EBADMSG, "its beginning is damaged");
-            }
-            if (!log->options.only_reads) {
-                log_disk_remove(log->disk, numbers[i]); /* Prepared, and never used */
-            }
-        }
-        if (error != 0) {
-            return error;
-        }
-    }
-    return 0;
-}
-
-/* ---- Which entries they have ---- */
 
 /* Whether a write that began after `index` was durable exists after `at`. */
 static bool later_write_exists(const struct recovery *recovery, size_t at, uint64_t index)
@@ -156,6 +118,209 @@ static bool later_write_exists(const struct recovery *recovery, size_t at, uint6
     return false;
 }
 
+static bool has_bad_block(const struct recovery *recovery, size_t from, size_t to)
+{
+    for (size_t i = 0; i < recovery->n_bad; i++) {
+        if (recovery->bad[i] + LOG_BLOCK_BYTES > from && recovery->bad[i] < to) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reads around bad sectors. */
+static int blocks_read(struct recovery *recovery, size_t bytes)
+{
+    recovery->bytes = bytes;
+    for (size_t at = 0; at < bytes; at += LOG_BLOCK_BYTES) {
+        const size_t wanted = number_least(bytes - at, LOG_BLOCK_BYTES);
+        size_t n = 0;
+        if (log_disk_read(recovery->log->disk, recovery->segment->number, at, recovery->buffer + at,
+                          wanted, &n) == 0 &&
+            n == wanted) {
+            continue;
+        }
+        if (recovery->n_bad == BAD_BLOCKS_MAX) {
+            return -EIO;
+        }
+        recovery->bad[recovery->n_bad++] = at;
+        memset(recovery->buffer + at, 0, wanted);
+    }
+    return recovery->n_bad * LOG_BLOCK_BYTES < bytes ? 0 : -EIO;
+}
+
+static int segment_read(struct recovery *recovery, size_t bytes_max)
+{
+    struct log *log = recovery->log;
+    uint64_t bytes;
+    int error = log_disk_size(log->disk, recovery->segment->number, &bytes);
+    free(recovery->buffer);
+    recovery->buffer = NULL;
+    recovery->n_bad = 0;
+    if (error == 0) {
+        recovery->segment->bytes = bytes;
+        bytes = bytes < bytes_max ? bytes : bytes_max;
+        recovery->buffer = malloc(bytes > 0 ? bytes : 1);
+        error = recovery->buffer == NULL ? -ENOMEM
+                                         : log_disk_read(log->disk, recovery->segment->number, 0,
+                                                         recovery->buffer, bytes, &recovery->bytes);
+        error = error == -EIO ? blocks_read(recovery, bytes) : error;
+    }
+    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+}
+
+/* A file without a valid origin was in use if it has a receipt, or two writes. It is placed where its groups begin. */
+static int originless_place(struct recovery *recovery)
+{
+    struct log *log = recovery->log;
+    const uint64_t number = recovery->found.number;
+    struct log_group group;
+    size_t at = 0;
+    const bool has_receipt = recovery->receipt.segment == number;
+    const bool has_group = (has_receipt || later_write_exists(recovery, 0, 0)) &&
+                           group_search(recovery, 0, &at, &group);
+    if (has_receipt || (has_group && later_write_exists(recovery, at, group.write_first))) {
+        const struct log_origin origin = {.index = has_group ? group.write_first - 1
+                                                             : recovery->receipt.origin.index};
+        return segment_place(log, number, &origin, recovery->found.bytes);
+    }
+    if (has_bad_block(recovery, 0, has_group ? SIZE_MAX : 1)) {
+        recovery->unreadable = number;
+    } else if (has_group) {
+        recovery->remnant = number; /* It goes if no entry is missing */
+    } else if (!log->options.only_reads) {
+        log_disk_remove(log->disk, number); /* Prepared, and never used */
+    }
+    return 0;
+}
+
+static int origin_read(struct recovery *recovery, uint64_t number)
+{
+    const size_t sizes[] = {log_origin_bytes(LOG_ORIGIN_BYTES_MAX), SIZE_MAX};
+    recovery->found = (struct log_segment){.number = number};
+    recovery->segment = &recovery->found;
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        struct log_origin origin;
+        const int error = segment_read(recovery, sizes[i]);
+        if (error != 0) {
+            return error;
+        }
+        const int found = log_origin_decode(number, recovery->buffer, recovery->bytes, &origin);
+        if (found == -EPROTO) {
+            return refuse(recovery, -EPROTO, "a later version of this program has written it");
+        }
+        if (found == 0) {
+            return segment_place(recovery->log, number, &origin, recovery->found.bytes);
+        }
+    }
+    return originless_place(recovery);
+}
+
+static int origins_read(struct recovery *recovery, const uint64_t *numbers, size_t n)
+{
+    const struct log *log = recovery->log;
+    for (size_t i = 0; i < n; i++) {
+        const int error = origin_read(recovery, numbers[i]);
+        if (error != 0) {
+            return error;
+        }
+    }
+    const uint64_t newest = log->n_segments > 0 ? log->segments[log->n_segments - 1].number : 0;
+    recovery->segment = &recovery->found;
+    recovery->found.number = number_most(recovery->unreadable, recovery->receipt.segment);
+    if (recovery->found.number > newest) {
+        const int error = recovery->found.number == recovery->unreadable ? -EIO : -ENOENT;
+        return refuse(recovery, error, "%s", strerror(-error));
+    }
+    if (recovery->receipt.segment < newest) {
+        recovery->receipt.segment = 0; /* Its entry may be replaced */
+    }
+    return 0;
+}
+
+/* ---- Which entries they have ---- */
+
+static int survey(struct recovery *recovery, const struct log_entry *entry,
+                  const struct log_origin *origin)
+{
+    const struct log_options *options = &recovery->log->options;
+    const struct log_finding finding = {recovery->seen, entry, origin};
+    recovery->is_in_gap = entry == NULL && origin == NULL;
+    const int error = options->survey(options->context, &finding);
+    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+}
+
+/* Stored entries are missing at this offset. A cause that may pass counts before damage. */
+static int gap_note(struct recovery *recovery, size_t at, int cause)
+{
+    struct log_damage *damage = &recovery->log->damage;
+    const unsigned long long index = recovery->seen.index + 1;
+    if (cause == -ENOENT) {
+        refuse(recovery, cause, "it ends before entry %llu: is the next file missing?", index);
+    } else if (cause != -EBADMSG) {
+        refuse(recovery, cause, "%s, after byte %zu", strerror(-cause), at);
+    } else if (at == 0) {
+        refuse(recovery, cause, "its beginning is damaged");
+    } else {
+        refuse(recovery, cause, "damaged at byte %zu: entry %llu was stored, and is missing", at,
+               index);
+    }
+    if (damage->error == 0 || (damage->error == -EBADMSG && cause != -EBADMSG)) {
+        damage->error = cause;
+        snprintf(damage->text, sizeof(damage->text), "%s", recovery->error_text);
+    }
+    return recovery->log->options.survey != NULL ? survey(recovery, NULL, NULL) : cause;
+}
+
+static int origin_take(struct recovery *recovery, const struct log_origin *origin)
+{
+    struct log *log = recovery->log;
+    const bool is_first = !recovery->has_begun && log->damage.error == 0;
+    if (!is_first && !recovery->is_in_gap && origin->term != recovery->seen.term) {
+        return refuse(recovery, -EBADMSG, "it does not continue the segment before it");
+    }
+    recovery->seen = (struct log_position){origin->index, origin->term};
+    if (!is_first) {
+        return log->damage.error != 0 ? survey(recovery, NULL, origin) : 0;
+    }
+    recovery->has_begun = true;
+    log->last = origin->index;
+    const int error = log->options.load_origin(log->options.context, origin);
+    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+}
+
+/* Moves *at behind the group. */
+static int group_take(struct recovery *recovery, const struct log_group *group, size_t *at)
+{
+    struct log *log = recovery->log;
+    /* No read may have to cross a gap. */
+    if ((log->damage.error != 0 ? log_mark_add : log_mark)(recovery->segment, group->index, *at) !=
+        0) {
+        return refuse(recovery, -ENOMEM, "%s", strerror(ENOMEM));
+    }
+    *at += log_group_bytes(group->entry.bytes);
+    recovery->segment->end = log_round_up(*at, LOG_BLOCK_BYTES);
+    recovery->seen = (struct log_position){group->index, group->entry.term};
+    if (log->damage.error != 0) {
+        return survey(recovery, &group->entry, NULL);
+    }
+    log->last = group->index;
+    const int error = log->options.load_entry(log->options.context, group->index, &group->entry);
+    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+}
+
+static bool receipt_is_ahead(const struct recovery *recovery)
+{
+    return recovery->receipt.segment == recovery->segment->number;
+}
+
+static int receipt_take(struct recovery *recovery, size_t *at)
+{
+    recovery->receipt.segment = 0;
+    *at = number_most(*at, recovery->receipt.end);
+    return origin_take(recovery, &recovery->receipt.origin);
+}
+
 static bool group_next(const struct recovery *recovery, size_t *at, struct log_group *ret_group)
 {
     size_t needed;
@@ -163,32 +328,107 @@ static bool group_next(const struct recovery *recovery, size_t *at, struct log_g
                           ret_group, &needed);
 }
 
-/* Loads the entries of a segment, up to `upto` if others follow there. *term: of the last one. */
-static int entries_read(struct recovery *recovery, size_t at, uint64_t upto, uint64_t *term)
+/* Whether the next entry begins at that offset, or at the next block, although it is not valid. */
+static bool has_remains(const struct recovery *recovery, size_t at)
 {
-    struct log *log = recovery->log;
-    struct log_segment *segment = recovery->segment;
-    struct log_group group;
-    while (log->last < upto && group_next(recovery, &at, &group) && group.index == log->last + 1) {
-        int error = log_mark(segment, group.index, at);
-        if (error == 0) {
-            error = log->options.load_entry(log->options.context, group.index, &group.entry);
-        }
-        if (error != 0) {
-            return refuse(recovery, error, "%s", strerror(-error));
-        }
-        log->last = group.index;
-        *term = group.entry.term;
-        at += log_group_bytes(group.entry.bytes);
-        segment->end = log_round_up(at, LOG_BLOCK_BYTES);
+    const size_t block = log_round_up(at, LOG_BLOCK_BYTES);
+    const uint64_t index = recovery->seen.index + 1;
+    return (at < recovery->bytes &&
+            log_group_begins(recovery->buffer + at, recovery->bytes - at, index)) ||
+           (block < recovery->bytes &&
+            log_group_begins(recovery->buffer + block, recovery->bytes - block, index));
+}
+
+/* Why a segment does not reach the origin of the next one, if no group follows `at`. */
+static int shortfall_cause(const struct recovery *recovery, size_t at)
+{
+    const uint64_t number = recovery->segment[0].number, next = recovery->segment[1].number;
+    if (has_bad_block(recovery, at, SIZE_MAX) || recovery->unreadable > number) {
+        return -EIO;
     }
-    if (log->last < upto &&
-        (upto != UINT64_MAX || later_write_exists(recovery, at, log->last + 1))) {
-        return refuse(recovery, -EBADMSG,
-                      "damaged at byte %zu: entry %llu was stored, and is missing", at,
-                      (unsigned long long)log->last + 1);
+    return next == number + 1 || has_remains(recovery, at) ||
+                   (recovery->remnant > number && recovery->remnant < next)
+               ? -EBADMSG
+               : -ENOENT;
+}
+
+/* Notes a gap, and takes what follows it in the segment. If nothing does, the gap stays open. */
+static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
+{
+    struct log_group group;
+    size_t to = *at;
+    const uint64_t before = number_most(recovery->seen.index, recovery->segment->first - 1);
+    const bool has_group = group_search(recovery, before, &to, &group) && group.index <= upto;
+    const bool has_receipt =
+        receipt_is_ahead(recovery) && (!has_group || recovery->receipt.origin.index < group.index);
+    if (!has_group && !has_receipt) {
+        /* The last segment had one of them when it was read first. */
+        return upto != UINT64_MAX ? gap_note(recovery, *at, shortfall_cause(recovery, *at))
+                                  : refuse(recovery, -EIO, "%s", strerror(EIO));
+    }
+    to = has_receipt ? recovery->receipt.end : to;
+    const int error = gap_note(recovery, *at, has_bad_block(recovery, *at, to) ? -EIO : -EBADMSG);
+    if (error != 0) {
+        return error;
+    }
+    *at = to;
+    return has_receipt ? receipt_take(recovery, at) : group_take(recovery, &group, at);
+}
+
+/* Nothing proves an entry after `at`. But a block that cannot be read may hold one. */
+static int end_check(struct recovery *recovery, size_t at)
+{
+    const bool is_torn = has_remains(recovery, at);
+    if (has_bad_block(recovery, at, is_torn ? SIZE_MAX : log_round_up(at, LOG_BLOCK_BYTES) + 1)) {
+        return refuse(recovery, -EIO, "%s, after byte %zu", strerror(EIO), at);
+    }
+    if (is_torn && !recovery->log->options.only_reads) {
+        log_info("the log ends before a write that a crash has cut off",
+                 LOG_U64("last_index", recovery->seen.index));
     }
     return 0;
+}
+
+/* Takes the entries of a segment, up to `upto` if others follow there. */
+static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
+{
+    int error = 0;
+    while (error == 0 && !recovery->is_in_gap && recovery->seen.index < upto) {
+        const uint64_t index = recovery->seen.index + 1;
+        struct log_group group;
+        size_t next = at;
+        if (receipt_is_ahead(recovery) && recovery->receipt.origin.index == index - 1) {
+            error = receipt_take(recovery, &at);
+        } else if (group_next(recovery, &next, &group) && group.index == index) {
+            at = next;
+            error = group_take(recovery, &group, &at);
+        } else if (upto != UINT64_MAX || receipt_is_ahead(recovery) ||
+                   later_write_exists(recovery, at, index)) {
+            error = gap_cross(recovery, &at, upto);
+        } else {
+            return end_check(recovery, at);
+        }
+    }
+    return error;
+}
+
+/* Takes the origin, and moves *at behind it. A damaged one is not needed if the first group continues the log. */
+static int beginning_read(struct recovery *recovery, size_t *at, uint64_t upto)
+{
+    struct log_origin origin = {0};
+    struct log_group group;
+    if (log_origin_decode(recovery->segment->number, recovery->buffer, recovery->bytes, &origin) ==
+        0) {
+        *at = log_origin_bytes(origin.bytes);
+        return origin_take(recovery, &origin);
+    }
+    size_t first = LOG_BLOCK_BYTES;
+    if (recovery->log->options.survey == NULL || recovery->is_in_gap ||
+        !group_next(recovery, &first, &group) || group.index != recovery->seen.index + 1) {
+        return gap_cross(recovery, at, upto);
+    }
+    *at = first;
+    return group.index == 1 ? origin_take(recovery, &origin) : 0;
 }
 
 int log_segment_read(struct log *log, size_t i)
@@ -201,7 +441,7 @@ int log_segment_read(struct log *log, size_t i)
     int error = segment_read(&recovery, SIZE_MAX);
     if (error == 0 && log_origin_decode(recovery.segment->number, recovery.buffer, recovery.bytes,
                                         &origin) != 0) {
-        error = -ENOENT;
+        error = -EBADMSG;
     }
     uint64_t last = error == 0 ? origin.index : 0;
     uint64_t term = error == 0 ? origin.term : 0;
@@ -216,10 +456,13 @@ int log_segment_read(struct log *log, size_t i)
         recovery.segment->end = log_round_up(at, LOG_BLOCK_BYTES);
     }
     if (error == 0 && (last + 1 != next->first || term != next->term_before)) {
-        error = -ENOENT;
+        error = -EBADMSG;
+    }
+    if (error != 0) {
+        recovery.segment->n_marks = 0;
     }
     free(recovery.buffer);
-    return error;
+    return error == -EBADMSG && recovery.n_bad > 0 ? -EIO : error;
 }
 
 /* The segment from which on the log must be read: the last one that begins with the first entry that
@@ -248,44 +491,43 @@ static int start_segment(struct recovery *recovery, size_t *ret_start)
     return 0;
 }
 
-static int segments_read(struct recovery *recovery)
+static int segment_take(struct recovery *recovery, size_t i)
 {
     struct log *log = recovery->log;
-    uint64_t term = 0;
-    size_t start = 0;
-    int error = start_segment(recovery, &start);
+    const uint64_t upto = i + 1 < log->n_segments ? log->segments[i + 1].first - 1 : UINT64_MAX;
+    size_t at = 0;
+    recovery->segment = &log->segments[i];
+    int error = segment_read(recovery, SIZE_MAX);
     if (error != 0) {
         return error;
     }
-    for (size_t i = start; i < log->n_segments; i++) {
-        struct log_origin origin;
-        uint64_t upto = i + 1 < log->n_segments ? log->segments[i + 1].first - 1 : UINT64_MAX;
-        recovery->segment = &log->segments[i];
-        error = segment_read(recovery, SIZE_MAX);
-        if (error != 0) {
-            return error;
-        }
-        if (log_origin_decode(recovery->segment->number, recovery->buffer, recovery->bytes,
-                              &origin) != 0) {
-            return refuse(recovery, -EBADMSG, "its beginning is damaged");
-        }
-        if (i == start) {
-            log->last = origin.index;
-            term = origin.term;
-            error = log->options.load_origin(log->options.context, &origin);
-        }
-        if (error != 0) {
-            return refuse(recovery, error, "%s", strerror(-error));
-        }
-        if (origin.term != term) {
-            return refuse(recovery, -EBADMSG, "it does not continue the segment before it");
-        }
-        error = entries_read(recovery, log_origin_bytes(origin.bytes), upto, &term);
-        if (error != 0) {
-            return error;
-        }
+    error = beginning_read(recovery, &at, upto);
+    return error != 0 ? error : entries_read(recovery, at, upto);
+}
+
+static int segments_read(struct recovery *recovery)
+{
+    struct log *log = recovery->log;
+    size_t start = 0;
+    int error = start_segment(recovery, &start);
+    for (size_t i = start; error == 0 && i < log->n_segments; i++) {
+        error = segment_take(recovery, i);
     }
-    return 0;
+    if (error == -EBADMSG && recovery->unreadable != 0) {
+        recovery->found.number = recovery->unreadable;
+        recovery->segment = &recovery->found;
+        return refuse(recovery, -EIO, "%s", strerror(EIO));
+    }
+    if (error != 0) {
+        return error;
+    }
+    log->damage.last = recovery->seen;
+    log->damage.settled = log->settled;
+    log->damage.can_cut =
+        log->damage.error == -EBADMSG && recovery->has_begun && log->last >= log->settled;
+    /* What the last write left may be in the page cache or in the disk's only. */
+    error = log_disk_sync(log->disk, recovery->segment->number);
+    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 
 /* Each start leaves a segment that may be almost empty. Once its successor is durable, the rest of it is of no use. */
@@ -300,10 +542,27 @@ static void segments_shrink(struct log *log)
     }
 }
 
+/* For a log that lacks nothing. */
+static void files_tidy(const struct recovery *recovery)
+{
+    struct log *log = recovery->log;
+    segments_shrink(log);
+    if (recovery->remnant != 0) {
+        log_disk_remove(log->disk, recovery->remnant);
+    }
+    if (log->n_segments > 0 && log->segments[log->n_segments - 1].end > 0) {
+        log_receipt_give(log, recovery->seen.term); /* The owner may confirm all entries now */
+    }
+}
+
 int log_recover(struct log *log, char *error_text, size_t error_text_size)
 {
-    struct recovery recovery = {
-        .log = log, .error_text = error_text, .error_text_size = error_text_size};
+    char text[PATH_MAX] = "out of memory";
+    unsigned char receipt[LOG_BLOCK_BYTES];
+    struct recovery recovery = {.log = log, .error_text = text, .error_text_size = sizeof(text)};
+    if (log_disk_receipt_read(log->disk, receipt) == 0) {
+        (void)log_receipt_decode(receipt, &recovery.receipt);
+    }
     uint64_t *numbers = NULL;
     size_t n = 0;
     int error = log_disk_list(log->disk, &numbers, &n);
@@ -316,14 +575,10 @@ int log_recover(struct log *log, char *error_text, size_t error_text_size)
     if (error == 0 && log->n_segments > 0) {
         error = segments_read(&recovery);
     }
-    /* What the last write left may be in the page cache or in the disk's only. */
-    if (error == 0 && log->n_segments > 0) {
-        recovery.segment = &log->segments[log->n_segments - 1];
-        error = log_disk_sync(log->disk, recovery.segment->number);
-        error = error == 0 ? 0 : refuse(&recovery, error, "%s", strerror(-error));
-    }
-    if (error == 0 && !log->options.only_reads) {
-        segments_shrink(log);
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "%s", text);
+    } else if (log->damage.error == 0 && !log->options.only_reads) {
+        files_tidy(&recovery);
     }
     free(recovery.buffer);
     free(numbers);

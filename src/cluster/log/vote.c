@@ -16,11 +16,39 @@ struct record {
     uint32_t magic, version;
     uint64_t serial, term, vote;
     uint64_t check;
+    uint64_t lost[2], lost_check; /* Index and term: see log_lost. Releases up to 0.5 write zeros */
 };
 
 static uint64_t check(const struct record *record)
 {
     return XXH3_64bits(record, offsetof(struct record, check));
+}
+
+static void lost_encode(struct log_position lost, struct record *record)
+{
+    record->lost[0] = htole64(lost.index);
+    record->lost[1] = htole64(lost.term);
+    record->lost_check =
+        lost.index != 0 ? htole64(XXH3_64bits(record->lost, sizeof(record->lost))) : 0;
+}
+
+/* The first copy that has it is the newer one. */
+static void lost_decode(const struct record *record, struct log_position *lost)
+{
+    if (lost->index == 0 &&
+        le64toh(record->lost_check) == XXH3_64bits(record->lost, sizeof(record->lost))) {
+        *lost = (struct log_position){le64toh(record->lost[0]), le64toh(record->lost[1])};
+    }
+}
+
+struct log_position log_lost(const struct log *log)
+{
+    return log->lost;
+}
+
+void log_lost_set(struct log *log, struct log_position lost)
+{
+    log->lost = lost;
 }
 
 /* Writes the record to the copies that differ from it. `copies`: what they have; NULL: unknown. */
@@ -40,17 +68,20 @@ static int write_copies(struct log *log, const struct record *record, const stru
 int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
 {
     _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
-    struct record copies[LOG_DISK_COPIES];
+    struct record copies[LOG_DISK_COPIES] = {0};
+    int read_error = 0;
     struct record newest = {0};
     bool damaged = true; /* Until a copy is intact, or was never written */
     for (unsigned copy = 0; copy < LOG_DISK_COPIES; copy++) {
         struct record record;
         int error = log_disk_record_read(log->disk, copy, block);
         if (error != 0) {
-            return error;
+            read_error = error;
+            continue;
         }
         memcpy(&record, block, sizeof(record));
         copies[copy] = record;
+        lost_decode(&record, &log->lost);
         if (record.magic == 0 && record.check == 0) {
             damaged = false; /* If it is the second copy, nobody was told of the first */
             continue;
@@ -65,13 +96,17 @@ int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
             newest = record;
         }
     }
+    if (read_error != 0 && newest.serial == 0) {
+        return read_error;
+    }
     if (damaged) {
         return -EBADMSG;
     }
     log->vote_serial = le64toh(newest.serial);
     *ret_term = le64toh(newest.term);
     *ret_vote = le64toh(newest.vote);
-    return newest.serial != 0 ? write_copies(log, &newest, copies) : 0;
+    lost_encode(log->lost, &newest);
+    return newest.serial != 0 && !log->options.only_reads ? write_copies(log, &newest, copies) : 0;
 }
 
 int log_vote_store(struct log *log, uint64_t term, uint64_t vote)
@@ -82,6 +117,7 @@ int log_vote_store(struct log *log, uint64_t term, uint64_t vote)
                             .term = htole64(term),
                             .vote = htole64(vote)};
     record.check = htole64(check(&record));
+    lost_encode(log->lost, &record);
     int error = write_copies(log, &record, NULL);
     if (error == 0) {
         log->vote_serial++;

@@ -3,6 +3,7 @@
 #include "cluster/raft/backend.h"
 
 #include "cluster/raft/driver/driver.h"
+#include "runtime/log.h"
 #include "state/machine/state.h"
 
 #include <assert.h>
@@ -171,6 +172,11 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
     return error;
 }
 
+static int survey(void *context, const struct log_finding *finding)
+{
+    return remainder_add(&((struct backend *)context)->remainder, finding);
+}
+
 static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
 {
     struct backend *backend = context;
@@ -191,7 +197,7 @@ static raft_term loaded_term(const struct backend *backend, raft_index index)
 
 bool backend_knows(const struct backend *backend, raft_index index, raft_term term)
 {
-    return backend->loaded.base.index >= index || loaded_term(backend, index) == term;
+    return backend->loaded.base.index > index || loaded_term(backend, index) == term;
 }
 
 /* ---- struct raft_io ---- */
@@ -229,6 +235,15 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct backend *backend = backend_of(io);
     struct backend_loaded *loaded = &backend->loaded;
     *snapshot = NULL;
+    if (backend->is_cut_alone) {
+        const char *text = log_damage(backend->log)->text;
+        snprintf(
+            io->errmsg, sizeof(io->errmsg),
+            "%.130s. No other voter has it. Restore a backup, or give up the writes from there on "
+            "with --force-new-cluster",
+            text + strnlen(text, strlen(backend->directory) + 1));
+        return RAFT_CORRUPT;
+    }
     backend->snapshot = loaded->base; /* With its configuration */
     loaded->base = (struct segment_base){0};
     if (backend->snapshot.index > 0) {
@@ -386,7 +401,7 @@ int backend_read(struct backend *backend, raft_index index, size_t bytes_max, un
 bool backend_is_new(const struct backend *backend)
 {
     /* A crash while the node founds its cluster leaves the first term. */
-    return backend->last == 0 && backend->vote == 0 && backend->term <= 1;
+    return backend->last == 0 && backend->vote == 0 && backend->term <= 1 && !backend->is_cut_alone;
 }
 
 /* How many of the loaded entries there are up to the newest configuration. 0: that is the base's. */
@@ -423,7 +438,8 @@ void backend_settle(struct backend *backend)
     }
 }
 
-int backend_configure(struct backend *backend, const struct raft_configuration *configuration)
+static int configuration_append(struct backend *backend,
+                                const struct raft_configuration *configuration)
 {
     raft_index index = backend->last + 1;
     struct raft_entry entry = {.type = RAFT_CHANGE};
@@ -454,32 +470,221 @@ int backend_configure(struct backend *backend, const struct raft_configuration *
     return rv;
 }
 
-int backend_restart(struct backend *backend, const struct segment_base *base)
+int backend_configure(struct backend *backend, const struct raft_configuration *configuration)
+{
+    if (backend->lost.index == 0 && !backend->is_cut_alone) {
+        return configuration_append(backend, configuration);
+    }
+    const struct segment_base state = {.index = backend->applied,
+                                       .term = backend->term,
+                                       .configuration = *configuration,
+                                       .configuration_index = backend->applied,
+                                       .cluster_id = cluster_id_of(backend)};
+    const int rv = backend->last < backend->applied ? backend_restart(backend, &state)
+                                                    : configuration_append(backend, configuration);
+    if (rv != 0) {
+        return rv;
+    }
+    backend->is_cut_alone = false;
+    backend->lost = (struct log_position){0};
+    log_lost_set(backend->log, backend->lost);
+    return backend_vote_store(backend, backend->term, backend->vote);
+}
+
+/* Forgets the loaded entries. Later ones follow `base`. */
+static int loaded_begin(struct backend *backend, const struct segment_base *base)
 {
     struct raft_configuration configuration;
     int rv = driver_configuration_copy(&base->configuration, &configuration);
     if (rv != 0) {
         return rv;
     }
-    if (backend->term < base->term && (rv = io_set_term(&backend->io, base->term)) != 0) {
-        raft_configuration_close(&configuration);
-        return rv;
-    }
     loaded_free(&backend->loaded);
     backend->loaded.base = *base;
     backend->loaded.base.configuration = configuration;
-    rv = segment_bases_begin(&backend->bases, base);
+    backend->last = base->index;
+    return segment_bases_begin(&backend->bases, base);
+}
+
+int backend_restart(struct backend *backend, const struct segment_base *base)
+{
+    int rv = backend->term < base->term ? io_set_term(&backend->io, base->term) : 0;
+    if (rv != 0) {
+        return rv;
+    }
+    rv = loaded_begin(backend, base);
     if (rv != 0) {
         return rv;
     }
     struct log_origin described = {.index = base->index};
     segment_bases_describe(&backend->bases, base->index, base->cluster_id, &described);
     described.term = base->term;
-    backend->last = base->index;
     return io_status(&backend->io, log_restart(backend->log, &described));
 }
 
+/* ---- A log that misses entries ---- */
+
+/* The newest configuration, also behind a gap. The caller closes it. */
+static int configuration_newest(const struct backend *backend,
+                                struct raft_configuration *ret_configuration, raft_index *ret_index)
+{
+    if (backend->remainder.newest_index != 0) {
+        *ret_index = backend->remainder.newest_index;
+        return driver_configuration_copy(&backend->remainder.newest, ret_configuration);
+    }
+    const size_t n = loaded_to_configuration(&backend->loaded);
+    *ret_index = n > 0 ? backend->loaded.base.index + n : backend->loaded.base.configuration_index;
+    return backend_configuration(backend, ret_configuration);
+}
+
+/* The only voter votes for itself at each start, and asks nobody else. */
+static int only_voter_check(const struct backend *backend, bool *ret_is_only)
+{
+    struct raft_configuration newest;
+    raft_index index;
+    if (configuration_newest(backend, &newest, &index) != 0) {
+        return -ENOMEM;
+    }
+    *ret_is_only = true;
+    for (unsigned i = 0; i < newest.n; i++) {
+        *ret_is_only &=
+            newest.servers[i].role != RAFT_VOTER || newest.servers[i].id == backend->vote;
+    }
+    raft_configuration_close(&newest);
+    return 0;
+}
+
+/* The log's entry at an index that the state has may be one that a leader was about to replace. That cannot be if the
+ * entry is settled, if the log ends in the present term, or if nobody else can lead. */
+static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
+{
+    const struct segment_base *base = &backend->remainder.base;
+    const struct log_damage *damage = log_damage(backend->log);
+    return base->configuration.n > 0 && base->index <= backend->applied &&
+           (base->index <= damage->settled ||
+            (backend->applied != BACKEND_ANY_STATE &&
+             (is_only_voter || damage->last.term == backend->term)));
+}
+
+static int remainder_load(struct backend *backend)
+{
+    struct segment_base *base = &backend->remainder.base;
+    if (cluster_id_of(backend) == 0 || base->cluster_id == 0) {
+        base->cluster_id = cluster_id_of(backend);
+    }
+    log_resume(backend->log, base->index);
+    int error = loaded_begin(backend, base) == 0 ? 0 : -ENOMEM;
+    while (error == 0 && backend->last < log_last(backend->log)) {
+        struct log_entry entries[READ_ENTRIES_MAX];
+        size_t n = 0;
+        void *memory = NULL;
+        error = log_read(backend->log, backend->last + 1, BATCH_BYTES, READ_ENTRIES_MAX, entries,
+                         &n, &memory);
+        for (size_t i = 0; i < n && error == 0; i++) {
+            error = load_entry(backend, backend->last + 1, &entries[i]);
+        }
+        free(memory);
+    }
+    return error;
+}
+
+/* Follows the table in backend.h, in memory. 0 or a negative errno number. */
+static int gaps_decide(struct backend *backend)
+{
+    const struct log_damage *damage = log_damage(backend->log);
+    bool is_only_voter;
+    const int error = only_voter_check(backend, &is_only_voter);
+    if (error != 0) {
+        return error;
+    }
+    if (state_covers_gaps(backend, is_only_voter)) {
+        return remainder_load(backend);
+    }
+    backend->is_cut_alone = is_only_voter;
+    return damage->can_cut ? 0 : damage->error;
+}
+
+/* A leader never sends entries again that this node has confirmed to it. The new term makes it forget that. */
+static int gaps_store(struct backend *backend)
+{
+    const struct log_damage *damage = log_damage(backend->log);
+    const struct log_position last = damage->last;
+    if (damage->error == 0 || backend->is_cut_alone) {
+        return 0;
+    }
+    if (backend->last == last.index && loaded_term(backend, last.index) == last.term) {
+        log_warning("the log lacks entries that the state has: it begins after them",
+                    LOG_TEXT("cause", damage->text), LOG_U64("index", backend->loaded.base.index));
+        return 0;
+    }
+    log_warning("the log is damaged: until a leader has sent its end again, this node votes only "
+                "for members that have it",
+                LOG_TEXT("cause", damage->text), LOG_U64("last_index", last.index));
+    if (last.term > backend->lost.term ||
+        (last.term == backend->lost.term && last.index > backend->lost.index)) {
+        backend->lost = last;
+        log_lost_set(backend->log, last);
+    }
+    return backend_vote_store(backend, backend->term + 1, 0);
+}
+
 /* ---- Open and close ---- */
+
+/* Opens the log, and reads entries, term and vote. 0 or a negative errno number. */
+static int files_load(struct backend *backend, struct log_options options, char *error_text,
+                      size_t error_text_size)
+{
+    options.directory = backend->directory;
+    options.applied = backend->applied;
+    options.event_fd = backend->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    options.context = backend;
+    options.load_origin = load_origin;
+    options.load_entry = load_entry;
+    options.survey = survey;
+    options.describe = describe;
+    if (backend->event_fd < 0 || segment_bases_open(&backend->bases) != 0) {
+        snprintf(error_text, error_text_size, "%s: no memory or no descriptor", backend->directory);
+        return -ENOMEM;
+    }
+    int error = log_open(&options, &backend->log, error_text, error_text_size);
+    if (error != 0) {
+        return error;
+    }
+    uint64_t term = 0, vote = 0;
+    error = log_vote_load(backend->log, &term, &vote);
+    if (error == 0 && term == 0 && log_damage(backend->log)->last.index > 0) {
+        error = -ENOENT; /* The term is stored before the first entry */
+    }
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "%s/vote: %s", backend->directory,
+                 error == -EBADMSG  ? "both copies are damaged"
+                 : error == -ENOENT ? "it is missing or empty"
+                                    : strerror(-error));
+        return error;
+    }
+    backend->term = term;
+    backend->vote = vote;
+    backend->lost = log_lost(backend->log);
+    error = log_damage(backend->log)->error != 0 ? gaps_decide(backend) : 0;
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "%s", log_damage(backend->log)->text);
+    }
+    return error;
+}
+
+static void files_close(struct backend *backend)
+{
+    if (backend->log != NULL) {
+        log_close(backend->log);
+    }
+    loaded_free(&backend->loaded);
+    remainder_close(&backend->remainder);
+    raft_configuration_close(&backend->snapshot.configuration);
+    segment_bases_close(&backend->bases);
+    if (backend->event_fd >= 0) {
+        close(backend->event_fd);
+    }
+}
 
 static void on_readable(uv_poll_t *readable, int status, int events)
 {
@@ -514,14 +719,8 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
                  const struct state *state, raft_index applied, uint64_t cache_bytes,
                  char *error_text, size_t error_text_size)
 {
-    struct log_options options = {.directory = directory,
-                                  .segment_bytes = segment_size(cache_bytes),
-                                  .applied = applied,
-                                  .context = backend,
-                                  .load_origin = load_origin,
-                                  .load_entry = load_entry,
-                                  .describe = describe};
-    *backend = (struct backend){.directory = directory, .state = state};
+    const struct log_options options = {.segment_bytes = segment_size(cache_bytes)};
+    *backend = (struct backend){.directory = directory, .state = state, .applied = applied};
     backend->io = (struct raft_io){.version = 2,
                                    .load = io_load,
                                    .set_term = io_set_term,
@@ -530,25 +729,13 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
                                    .truncate = io_truncate,
                                    .snapshot_put = io_snapshot_put,
                                    .snapshot_get = io_snapshot_get};
-    backend->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (backend->event_fd < 0 || segment_bases_open(&backend->bases) != 0) {
-        snprintf(error_text, error_text_size, "%s: no memory or no descriptor", directory);
+    if (files_load(backend, options, error_text, error_text_size) != 0) {
         goto fail;
     }
-    options.event_fd = backend->event_fd;
-    if (log_open(&options, &backend->log, error_text, error_text_size) != 0) {
+    if (gaps_store(backend) != 0) {
+        snprintf(error_text, error_text_size, "%s", backend->io.errmsg);
         goto fail;
     }
-    uint64_t term = 0;
-    uint64_t vote = 0;
-    int error = log_vote_load(backend->log, &term, &vote);
-    if (error != 0) {
-        snprintf(error_text, error_text_size, "%s/vote: %s", directory,
-                 error == -EBADMSG ? "both copies are damaged" : strerror(-error));
-        goto fail;
-    }
-    backend->term = term;
-    backend->vote = vote;
     int rv = uv_poll_init(loop, &backend->readable, backend->event_fd);
     if (rv != 0) {
         snprintf(error_text, error_text_size, "event loop: %s", uv_strerror(rv));
@@ -558,54 +745,34 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
     uv_poll_start(&backend->readable, UV_READABLE, on_readable);
     return 0;
 fail:
-    if (backend->log != NULL) {
-        log_close(backend->log);
-    }
-    loaded_free(&backend->loaded);
-    segment_bases_close(&backend->bases);
-    if (backend->event_fd >= 0) {
-        close(backend->event_fd);
-    }
+    files_close(backend);
     return -1;
 }
 
 int backend_look(const char *directory, raft_index applied,
                  struct raft_configuration *ret_configuration, raft_index *ret_index)
 {
-    char ignored[1];
-    struct backend backend = {.directory = directory};
-    const struct log_options options = {.directory = directory,
-                                        .segment_bytes = SEGMENT_BYTES_MIN,
-                                        .event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
-                                        .applied = applied,
-                                        .only_reads = true,
-                                        .context = &backend,
-                                        .load_origin = load_origin,
-                                        .load_entry = load_entry};
-    int result = -1;
-    if (options.event_fd >= 0 && segment_bases_open(&backend.bases) == 0 &&
-        access(directory, F_OK) == 0 &&
-        log_open(&options, &backend.log, ignored, sizeof(ignored)) == 0) {
-        const size_t n = loaded_to_configuration(&backend.loaded);
-        *ret_index =
-            n > 0 ? backend.loaded.base.index + n : backend.loaded.base.configuration_index;
-        result = backend_configuration(&backend, ret_configuration) == 0 ? 0 : -1;
-        log_close(backend.log);
+    if (access(directory, F_OK) != 0) {
+        return RAFT_IOERR;
     }
-    loaded_free(&backend.loaded);
-    segment_bases_close(&backend.bases);
-    if (options.event_fd >= 0) {
-        close(options.event_fd);
+    struct backend backend = {.directory = directory, .applied = applied};
+    const struct log_options options = {.segment_bytes = SEGMENT_BYTES_MIN, .only_reads = true};
+    int error = files_load(&backend, options, backend.io.errmsg, sizeof(backend.io.errmsg));
+    if (applied == BACKEND_ANY_STATE && backend.term != 0 &&
+        backend.remainder.base.configuration.n > 0) {
+        error = 0; /* Some state covers the gaps */
+    } else if (error == 0 && backend.is_cut_alone) {
+        error = -EBADMSG;
     }
-    return result;
+    if (error == 0 && configuration_newest(&backend, ret_configuration, ret_index) != 0) {
+        error = -ENOMEM;
+    }
+    files_close(&backend);
+    return error == 0 ? 0 : error == -EBADMSG || error == -EPROTO ? RAFT_CORRUPT : RAFT_IOERR;
 }
 
 void backend_close(struct backend *backend)
 {
-    log_close(backend->log);
-    loaded_free(&backend->loaded);
-    raft_configuration_close(&backend->snapshot.configuration);
-    segment_bases_close(&backend->bases);
     uv_close((uv_handle_t *)&backend->readable, NULL);
-    close(backend->event_fd);
+    files_close(backend);
 }

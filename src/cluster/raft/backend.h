@@ -1,9 +1,17 @@
 /* Connects the driver with the log on disk (src/cluster/log). The driver stores through the functions of
- * libraft's struct raft_io. Raft loop, or the main thread before that runs. */
+ * libraft's struct raft_io. Raft loop, or the main thread before that runs.
+ *
+ * If the start misses entries that were stored, the first row that fits decides:
+ *
+ *   the state has them, and the log can begin behind them    it begins there
+ *   a read has failed, or a file is missing                  backend_open fails
+ *   this node is the only voter                              io.load fails, unless backend_configure comes first
+ *   otherwise                                                the log ends before them, and `lost` is set */
 #ifndef TIERKV_CLUSTER_RAFT_BACKEND_H
 #define TIERKV_CLUSTER_RAFT_BACKEND_H
 
 #include "cluster/log/log.h"
+#include "cluster/raft/remainder.h"
 #include "cluster/raft/segment_bases.h"
 
 #include <raft.h>
@@ -31,6 +39,10 @@ struct backend {
     uint64_t cluster_id;       /* Counts if there is no state. The owner sets it */
     struct segment_bases bases;
     struct backend_loaded loaded;
+    struct remainder remainder;
+    struct log_position lost;     /* For driver_options.lost */
+    bool is_cut_alone;            /* Entries are missing that no other voter has */
+    raft_index applied;           /* At the start */
     struct segment_base snapshot; /* Where peers that lack older entries can begin */
     raft_term term;
     raft_id vote;
@@ -53,14 +65,15 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
 void backend_close(struct backend *backend);
 
 /* Reads a log that is not open, as a start with a state at `applied` would. Any thread. Returns its newest
- * configuration, which the caller closes, and the index of that. 0 or -1. */
+ * configuration, which the caller closes, and the index of that. It changes nothing.
+ * 0; RAFT_CORRUPT: a start would refuse the log; RAFT_IOERR: it cannot be read now, or a file is missing. */
 int backend_look(const char *directory, raft_index applied,
                  struct raft_configuration *ret_configuration, raft_index *ret_index);
 
 /* Waits until all appends have ended. If the disk has no room, they fail, and so do later ones. */
 void backend_settle(struct backend *backend);
-/* Appends a configuration, durably. To be called before the driver loads the log. 0, or a RAFT_
- * code. */
+/* Appends a configuration, durably. To be called before the driver loads the log. It gives up
+ * entries that damage has taken. 0, or a RAFT_ code. */
 int backend_configure(struct backend *backend, const struct raft_configuration *configuration);
 /* The newest configuration in the log, committed or not. To be called before the driver loads the
  * log. 0, and the caller closes it; or a RAFT_ code. */

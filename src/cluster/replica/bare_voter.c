@@ -231,12 +231,13 @@ static bool raft_open(struct bare_voter *voter, char reason[REASON_BYTES])
     if (voter->backend.term == 0) {
         return refuse(reason, "its term and vote are gone");
     }
-    const struct driver_options driver_options = {.id = voter->identity->raft_id,
-                                                  .address = options->raft_address,
-                                                  .election_timeout_ms =
-                                                      options->election_timeout_ms,
-                                                  .heartbeat_ms = options->heartbeat_ms,
-                                                  .applied = BACKEND_ANY_STATE};
+    const struct driver_options driver_options = {
+        .id = voter->identity->raft_id,
+        .address = options->raft_address,
+        .election_timeout_ms = options->election_timeout_ms,
+        .heartbeat_ms = options->heartbeat_ms,
+        .applied = BACKEND_ANY_STATE,
+        .lost = {voter->backend.lost.index, voter->backend.lost.term}};
     int rv =
         driver_init(&voter->driver, &voter->backend.io, &driver_options, &driver_callbacks, voter);
     if (rv != 0) {

@@ -623,6 +623,7 @@ static void on_housekeeping(uv_timer_t *timer)
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);
     truncate_salvage_turn(replica);
+    truncate_scrub_turn(replica);
     eraser_turn(replica);
     history_memory_tick(replica);
     status_publish(replica);

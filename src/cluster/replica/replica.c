@@ -233,7 +233,8 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
             .election_timeout_ms = replica->options.election_timeout_ms,
             .heartbeat_ms = replica->options.heartbeat_ms,
             .seed = (unsigned)(uv_hrtime() ^ replica->identity.incarnation),
-            .applied = applied};
+            .applied = applied,
+            .lost = {replica->backend.lost.index, replica->backend.lost.term}};
         rv = driver_init(&replica->driver, &replica->backend.io, &options,
                          &replica_loop_driver_callbacks, replica);
     }

@@ -287,6 +287,23 @@ void truncate_salvage_turn(struct replica *replica)
     }
 }
 
+void truncate_scrub_turn(struct replica *replica)
+{
+    const bool history_fails = replica->status.published.history_failing;
+    const struct log_scrub_options options = {
+        .interval_ms = replica->options.scrub_interval_ms,
+        .bytes_per_second_max = replica->options.scrub_bytes_per_second_max,
+        .is_suspected = history_fails || replica->driver.stored_unreadable};
+    const raft_index last_old = log_scrub(replica->backend.log, &options, replica_now_ms(replica));
+    if (last_old == 0 || last_old > log_last(replica->backend.log)) {
+        return;
+    }
+    if (history_fails) { /* It would try the damaged entry for ever. A gap is filled by other members */
+        log_hide(replica->backend.log, last_old);
+    }
+    truncate_up_to(replica, last_old);
+}
+
 void truncate_log_if_long(struct replica *replica)
 {
     /* Read first: a flush that ends during the truncation has made room that is not free yet. */

@@ -41,6 +41,8 @@ void truncate_up_to(struct replica *replica, raft_index index);
  * gives them up; call it every REPLICA_HOUSEKEEPING_MS. */
 bool truncate_salvage_is_due(const struct replica *replica);
 void truncate_salvage_turn(struct replica *replica);
+/* Lets the log check its files, and gives up damaged ones. Call it every REPLICA_HOUSEKEEPING_MS. */
+void truncate_scrub_turn(struct replica *replica);
 /* Bytes of the log in memory that a flush and a truncation can free, and a leader's limit for them. The
  * log then takes twice log_cache_bytes. */
 size_t truncate_unflushed_bytes(const struct replica *replica);

@@ -2,6 +2,7 @@
 #include "lib/log_disk/log_disk.h"
 
 #include "cluster/log/disk.h"
+#include "cluster/log/format.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -32,6 +33,7 @@ struct log_disk_files {
     size_t n;
     unsigned char record[LOG_DISK_COPIES][LOG_BLOCK_BYTES];
     unsigned char former_record[LOG_DISK_COPIES][LOG_BLOCK_BYTES];
+    unsigned char receipt[LOG_BLOCK_BYTES];
     const struct log_disk_watch *watch; /* Or NULL */
     void *context;
     int event_fd;
@@ -148,6 +150,7 @@ static void lose_last_write(struct log_disk_files *files)
         memset(file->contents + write->offset, 0, write->bytes);
     }
     files->last_write.bytes = 0;
+    memset(files->receipt, 0, sizeof(files->receipt));
 }
 
 /* Like the real disk, uses a segment that was given up, if there is one. */
@@ -297,6 +300,22 @@ void log_disk_files_damage_at(struct log_disk_files *files, uint64_t segment, ui
     const struct file *file = find(files, segment);
     assert(file != NULL && offset < file->bytes);
     file->contents[offset] ^= (unsigned char)(1u << random_below(files->random, 8));
+}
+
+bool log_disk_files_damage_last(struct log_disk_files *files)
+{
+    const struct log_disk_write *write = &files->last_write;
+    const struct file *file = find(files, write->segment);
+    const size_t at = write->offset > 0 ? write->offset : LOG_BLOCK_BYTES;
+    struct log_group group;
+    size_t needed;
+    if (file == NULL || at >= write->offset + write->bytes ||
+        !log_group_decode(file->number, file->contents + at, file->bytes - at, &group, &needed)) {
+        return false;
+    }
+    const uint64_t bit = random_below(files->random, 8 * (LOG_HEADER_BYTES + group.entry.bytes));
+    file->contents[at + bit / 8] ^= (unsigned char)(1u << bit % 8);
+    return true;
 }
 
 /* ---- src/cluster/log/disk.h ---- */
@@ -478,6 +497,19 @@ int log_disk_purge_result(struct log_disk *disk)
 uint64_t log_disk_purged(struct log_disk *disk)
 {
     return disk->files->purged;
+}
+
+int log_disk_receipt_read(struct log_disk *disk, void *ret_block)
+{
+    memcpy(ret_block, disk->files->receipt, LOG_BLOCK_BYTES);
+    return 0;
+}
+
+void log_disk_receipt_write(struct log_disk *disk, const void *bytes, size_t n)
+{
+    if (!disk->files->crashed) {
+        memcpy(disk->files->receipt, bytes, n);
+    }
 }
 
 int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)

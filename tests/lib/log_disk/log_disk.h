@@ -64,5 +64,7 @@ void log_disk_files_lose(struct log_disk_files *files, bool vote, bool write);
 bool log_disk_files_damage(struct log_disk_files *files);
 /* Changes one bit of that byte. */
 void log_disk_files_damage_at(struct log_disk_files *files, uint64_t segment, uint64_t offset);
+/* Changes one bit in the first entry of the last durable write. False: it has none. */
+bool log_disk_files_damage_last(struct log_disk_files *files);
 
 #endif

@@ -13,6 +13,7 @@
  *   flight.c           entries that are under way
  *   gather.c           messages that can wait for more
  *   failover.c         replacing a lost leader
+ *   election.c         who may lead, if the log lacks entries
  *   commit.c           committed entries
  *   snapshot.c         truncation of the log
  *   read_index.c       linearizable reads
@@ -213,7 +214,8 @@ struct driver {
     struct log_cache log;
     raft_term disk_term; /* Term stored by the backend */
     raft_id disk_vote;
-    raft_index persisted; /* Last entry stored here that the core must be told of; 0: none */
+    struct driver_position lost; /* See driver_options */
+    raft_index persisted;        /* Last entry stored here that the core must be told of; 0: none */
     /* Last entry handed to callbacks.apply, or contained in the state at the start */
     raft_index applied;
     raft_index committed_seen; /* Configurations up to here were reported to the core */
@@ -267,6 +269,8 @@ struct driver_options {
     uint32_t heartbeat_ms;
     unsigned seed;
     raft_index applied; /* Last entry that the state contains */
+    /* The log once ended here, and damage has cut it; zeros: never */
+    struct driver_position lost;
 };
 
 int driver_init(struct driver *driver, struct raft_io *io, const struct driver_options *options,
@@ -428,6 +432,10 @@ void driver_failover_timeout(struct driver *driver, uint64_t now);
 /* The core has handled this message; it sends this RequestVote or its result. */
 void driver_failover_received(struct driver *driver, const struct raft_message *message);
 void driver_failover_sent(struct driver *driver, const struct raft_message *message);
+/* Whether a server whose log ends there has all committed entries that this node's log may lack. */
+bool driver_may_elect(const struct driver *driver, struct driver_position last);
+/* The same for this node. */
+bool driver_may_elect_itself(const struct driver *driver);
 /* Sets the timer to what is due next. */
 void driver_timer_arm(struct driver *driver);
 /* Puts this node's pressure into an answer; takes the peer's out of one. */

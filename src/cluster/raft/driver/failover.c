@@ -94,7 +94,8 @@ static void turn_set(struct driver *driver, unsigned steps)
 static bool can_stand(const struct driver *driver)
 {
     return driver->health == DRIVER_HEALTHY && driver->raft.last_stored >= driver->log.last &&
-           is_voter(driver) && driver->callbacks->may_stand(driver->context);
+           is_voter(driver) && driver->callbacks->may_stand(driver->context) &&
+           driver_may_elect_itself(driver);
 }
 
 /* Makes the core's timer run out. The core would repeat an election without a pre-vote. */

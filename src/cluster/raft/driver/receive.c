@@ -219,6 +219,15 @@ static bool is_vote_of_no_use(const struct driver *driver, const struct raft_mes
     return message->type == RAFT_REQUEST_VOTE_RESULT && driver->raft.state != RAFT_CANDIDATE;
 }
 
+/* Shows the core an empty log for a candidate that must not get this node's vote. */
+static void candidate_check(const struct driver *driver, struct raft_request_vote *request)
+{
+    if (!driver_may_elect(
+            driver, (struct driver_position){request->last_log_index, request->last_log_term})) {
+        request->last_log_index = request->last_log_term = 0;
+    }
+}
+
 void driver_receive(struct driver *driver, struct raft_message *message)
 {
     if (driver->closing || driver->failed || driver_dissents(driver, message)) {
@@ -226,8 +235,12 @@ void driver_receive(struct driver *driver, struct raft_message *message)
         return;
     }
     note_heard(driver, message);
-    if (is_vote_of_no_use(driver, message)) {
+    if (is_vote_of_no_use(driver, message) ||
+        (message->type == RAFT_TIMEOUT_NOW && !driver_may_elect_itself(driver))) {
         return;
+    }
+    if (message->type == RAFT_REQUEST_VOTE) {
+        candidate_check(driver, &message->request_vote);
     }
     if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
         driver_pressure_take(driver, message);

@@ -18,6 +18,7 @@ int driver_init(struct driver *driver, struct raft_io *io, const struct driver_o
     driver->callbacks = callbacks;
     driver->context = context;
     driver->applied = options->applied;
+    driver->lost = options->lost;
     driver->health = DRIVER_HEALTHY;
     log_cache_open(&driver->log, 1);
     raft_configuration_init(&driver->configuration);
@@ -119,7 +120,6 @@ static int take_snapshot_metadata(struct driver *driver, struct raft_snapshot *s
                                         .configuration_index = snapshot->configuration_index};
     driver->configuration_index = snapshot->configuration_index;
     driver->snapshot_index = driver->committed_seen = snapshot->index;
-    driver->snapshot_term = snapshot->term;
     snapshot_release(snapshot);
     return 0;
 }
@@ -184,7 +184,9 @@ static int sole_voter_begin(struct driver *driver, const struct raft_snapshot *s
         return rv;
     }
     bool sole = is_sole_voter(&configuration, driver->raft.id);
-    if (sole && !driver->callbacks->may_stand(driver->context)) {
+    /* A log that was cut may end before the other members have joined. */
+    const bool is_cut = driver->lost.index != 0 && !driver_may_elect_itself(driver);
+    if (sole && (is_cut || !driver->callbacks->may_stand(driver->context))) {
         make_spare(&configuration, driver->raft.id);
         rv = raft_configuration_encode(&configuration, ret_shown);
         sole = false;
@@ -216,6 +218,7 @@ int driver_start(struct driver *driver, char *error_text, size_t error_text_size
         snprintf(error_text, error_text_size, "%s (%s)", raft_strerror(rv), driver->io->errmsg);
         return -1;
     }
+    driver->snapshot_term = snapshot != NULL ? snapshot->term : 0;
     rv = cache_loaded(driver, start, entries, n);
     if (rv == 0 && check_loaded(driver, snapshot, error_text, error_text_size) != 0) {
         if (snapshot != NULL) {

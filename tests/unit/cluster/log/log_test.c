@@ -380,7 +380,6 @@ static void purges_between_writes_and_crashes_lose_nothing_and_end(void **unused
 
 /* ---- Damage ---- */
 
-/* Damage in the last write looks like a write that was cut off, so only that one may be missing. */
 static void damage_is_refused_or_does_not_matter(void **unused)
 {
     uint64_t seed = random_seed();
@@ -393,7 +392,6 @@ static void damage_is_refused_or_does_not_matter(void **unused)
             append_some();
             settle();
         }
-        uint64_t last_write = story.requests[(story.begun - 1) % REQUESTS_MAX].index;
         log_disk_files_crash(story.disk);
         log_close(story.log);
         if (!log_disk_files_damage(story.disk)) {
@@ -407,8 +405,6 @@ static void damage_is_refused_or_does_not_matter(void **unused)
             continue;
         }
         assert_int_equal(error, 0);
-        assert_true(story.last_loaded + 1 >= last_write);
-        story.last = story.last_loaded;
         assert_true(loaded_equals(story.durable, story.last));
         story_end();
     }

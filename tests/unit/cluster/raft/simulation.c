@@ -207,6 +207,7 @@ void sim_start(struct sim_node *node)
     if (node->id <= sim->founders.n && backend_is_new(&node->backend)) {
         assert_int_equal(backend_configure(&node->backend, &sim->founders), 0);
     }
+    options.lost = (struct driver_position){node->backend.lost.index, node->backend.lost.term};
     node->io = node->backend.io;
     node->backend.io.snapshot_put = snapshot_put;
     node->send = sim_send;

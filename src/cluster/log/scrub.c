@@ -1,0 +1,147 @@
+/* Reads the entries that a start would need, past the page cache. See log_scrub.
+ *
+ * The owner's thread chooses a piece, and a worker reads it. The worker exists only during a pass. Segments that the last
+ * start has not read are left out: no start needs their entries, and they are checked when a peer does. */
+#include "cluster/log/private.h"
+
+#include "base/number.h"
+#include "cluster/log/reader.h"
+#include "runtime/log.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PIECE_BYTES   (512u << 10)
+#define PIECE_ENTRIES 1024
+/* Passes that a suspicion causes are so far apart. */
+#define SUSPICION_MS 60000
+
+/* On the worker. */
+static int piece_read(struct worker_job *job)
+{
+    struct log_scrub *scrub = (struct log_scrub *)job;
+    struct log_entry entries[PIECE_ENTRIES];
+    struct log_reader *reader;
+    size_t n = 0;
+    int error = log_reader_open(scrub->directory, &reader);
+    if (error != 0) {
+        return error;
+    }
+    error = log_reader_origin_check(reader, scrub->place.segment);
+    if (error == 0) {
+        error = log_reader_read(reader, &scrub->place, scrub->index, PIECE_BYTES, PIECE_ENTRIES,
+                                entries, &n);
+    }
+    log_reader_close(reader);
+    return error;
+}
+
+/* From this entry on, log_locate needs no disk. */
+static uint64_t first_marked(const struct log *log)
+{
+    uint64_t first = log_first(log);
+    for (size_t i = 0; i + 1 < log->n_segments; i++) {
+        if (log->segments[i].n_marks == 0) {
+            first = number_most(first, log->segments[i + 1].first);
+        }
+    }
+    return first;
+}
+
+static void piece_begin(struct log *log)
+{
+    struct log_scrub *scrub = &log->scrub;
+    scrub->index = number_most(scrub->index, first_marked(log));
+    if (scrub->index > scrub->last || log_locate(log, scrub->index, &scrub->place) != 0) {
+        worker_free(scrub->worker);
+        scrub->worker = NULL;
+        return;
+    }
+    scrub->offset = scrub->place.offset;
+    scrub->is_reading = true;
+    worker_begin(scrub->worker, &scrub->job);
+}
+
+static void piece_failed(struct log *log, int error)
+{
+    struct log_scrub *scrub = &log->scrub;
+    struct log_place place;
+    char name[32];
+    if (scrub->index < first_marked(log) || log_locate(log, scrub->index, &place) != 0 ||
+        place.segment != scrub->place.segment) {
+        return; /* The entry was given up or replaced meanwhile */
+    }
+    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)place.segment);
+    if (error != -EBADMSG) {
+        log_warning("a file of the log cannot be read", LOG_TEXT("file", name),
+                    LOG_TEXT("cause", strerror(-error)));
+    } else if (scrub->index > scrub->damaged) {
+        log_warning("a file of the log is damaged: it goes once the state has its entries",
+                    LOG_TEXT("file", name), LOG_U64("index", scrub->index));
+        scrub->damaged = scrub->index;
+    }
+    scrub->index = place.last + 1;
+}
+
+static void piece_reap(struct log *log, const struct log_scrub_options *options, uint64_t now_ms)
+{
+    struct log_scrub *scrub = &log->scrub;
+    const int error = worker_result(scrub->worker, &scrub->job, false);
+    if (error == -EINPROGRESS) {
+        return;
+    }
+    /* The reader also takes the origin, and some more than the piece. */
+    const uint64_t bytes = number_least(
+        scrub->place.end, number_most(scrub->place.offset - scrub->offset, PIECE_BYTES) +
+                              3 * (uint64_t)LOG_MARK_BYTES);
+    const uint64_t rate = options->bytes_per_second_max;
+    scrub->piece_at_ms = now_ms + (rate != 0 ? bytes * 1000 / rate : 0);
+    scrub->is_reading = false;
+    if (error == 0) {
+        scrub->index = scrub->place.first;
+    } else {
+        piece_failed(log, error);
+    }
+}
+
+static void pass_begin_if_due(struct log *log, const struct log_scrub_options *options,
+                              uint64_t now_ms)
+{
+    struct log_scrub *scrub = &log->scrub;
+    const uint64_t pause_ms = options->is_suspected
+                                  ? number_least(options->interval_ms, SUSPICION_MS)
+                                  : options->interval_ms;
+    if (scrub->pass_ms == 0) {
+        scrub->pass_ms = now_ms; /* The start was the first pass */
+    }
+    if (pause_ms == 0 || now_ms - scrub->pass_ms < pause_ms) {
+        return;
+    }
+    scrub->pass_ms = now_ms;
+    scrub->index = 0;
+    scrub->last = log->last;
+    scrub->directory = log->options.directory;
+    scrub->job.run = piece_read;
+    scrub->worker = worker_new("log scrub", log->options.event_fd, 0);
+}
+
+uint64_t log_scrub(struct log *log, const struct log_scrub_options *options, uint64_t now_ms)
+{
+    struct log_scrub *scrub = &log->scrub;
+    if (scrub->worker == NULL) {
+        pass_begin_if_due(log, options, now_ms);
+    }
+    if (scrub->is_reading) {
+        piece_reap(log, options, now_ms);
+    }
+    if (scrub->worker != NULL && !scrub->is_reading && now_ms >= scrub->piece_at_ms) {
+        piece_begin(log);
+    }
+    if (log->n_segments == 0 || scrub->damaged < log->segments[0].first ||
+        scrub->damaged > log->last) {
+        scrub->damaged = 0;
+        return 0;
+    }
+    return log_leave(log, scrub->damaged);
+}

@@ -1,0 +1,15 @@
+/* Elections on a node whose log lacks entries that may be committed: damage has taken them, or only its state has them.
+ *
+ * The core compares a candidate's log with the present one. This file also compares it with the log that the node
+ * should have, as in Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018. The node's own log
+ * passes that test once a leader has continued it, and then nothing differs from Raft. */
+#include "cluster/raft/driver/driver.h"
+
+bool driver_may_elect(const struct driver *driver, struct driver_position last)
+{
+    const struct driver_position lost = driver->lost;
+    const bool is_state_ahead =
+        driver->health != DRIVER_LACKS_STATE && driver->applied > driver->log.last;
+    return (last.term > lost.term || (last.term == lost.term && last.index >= lost.index)) &&
+           (!is_state_ahead || last.index >= driver->applied);
+}

@@ -1,0 +1,79 @@
+/* See remainder.h. */
+#include "cluster/raft/remainder.h"
+
+#include "cluster/raft/driver/driver.h"
+
+#include <errno.h>
+
+void remainder_close(struct remainder *remainder)
+{
+    raft_configuration_close(&remainder->base.configuration);
+    raft_configuration_close(&remainder->newest);
+    *remainder = (struct remainder){0};
+}
+
+/* The configuration of `found` holds from its index on. Takes it over. */
+static int configuration_take(struct remainder *remainder, const struct segment_base *found)
+{
+    raft_configuration_close(&remainder->newest);
+    remainder->newest = found->configuration;
+    remainder->newest_index = found->configuration_index;
+    if (remainder->base.configuration.n > 0) {
+        return 0;
+    }
+    struct segment_base base = *found;
+    const int rv = driver_configuration_copy(&found->configuration, &base.configuration);
+    if (rv == 0) {
+        remainder->base = base;
+    }
+    return rv;
+}
+
+static int entry_add(struct remainder *remainder, raft_index index, const struct log_entry *entry)
+{
+    if (remainder->base.index == 0) { /* Between two entries of one term, all have that term */
+        remainder->base.index = entry->term == remainder->term_before ? index - 1 : index;
+        remainder->base.term = entry->term;
+    }
+    if (entry->type != RAFT_CHANGE) {
+        return 0;
+    }
+    struct segment_base found = {.index = index, .term = entry->term, .configuration_index = index};
+    const struct raft_buffer payload = {(void *)(uintptr_t)entry->payload, entry->bytes};
+    const int rv = raft_configuration_decode(&payload, &found.configuration);
+    return rv == 0 ? configuration_take(remainder, &found) : rv;
+}
+
+static int origin_add(struct remainder *remainder, const struct log_origin *origin)
+{
+    if (remainder->base.index == 0) {
+        remainder->base.index = origin->index;
+        remainder->base.term = origin->term;
+    }
+    if (origin->bytes == 0) {
+        return 0;
+    }
+    struct segment_base found;
+    const int rv = segment_bases_decode(origin, &found);
+    if (rv != 0) {
+        return rv;
+    }
+    if (found.configuration_index <= remainder->base.index) {
+        found.index = remainder->base.index;
+        found.term = remainder->base.term;
+    }
+    return configuration_take(remainder, &found);
+}
+
+int remainder_add(struct remainder *remainder, const struct log_finding *finding)
+{
+    if (finding->entry == NULL && finding->origin == NULL) {
+        raft_configuration_close(&remainder->base.configuration);
+        remainder->base = (struct segment_base){0};
+        remainder->term_before = finding->at.term;
+        return 0;
+    }
+    const int rv = finding->entry != NULL ? entry_add(remainder, finding->at.index, finding->entry)
+                                          : origin_add(remainder, finding->origin);
+    return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
+}
