@@ -82,6 +82,7 @@ struct history {
     _Atomic uint64_t bytes, oldest, oldest_ms, erased, wanted; /* See history_status */
     _Atomic uint64_t unsynced_told;                            /* `unsynced` for history_needs */
     atomic_bool failing, gives_up;                             /* See history_needs */
+    atomic_int log_error;                                      /* Of the last read of entries */
     _Atomic uint64_t horizon, applying;                        /* See history_horizon */
     _Atomic uint64_t progress;
     _Atomic uint64_t damaged_files, damages_total, scrubbed_bytes,
@@ -510,6 +511,7 @@ static void begin_anew(struct history *history)
         error = stays ? eras_skip(&history->past, from) : all_forget(history, from);
     }
     news->begin = history->lost = false;
+    atomic_store(&history->log_error, 0);
     history->is_wrong = history->is_wrong && error != 0;
     news->upto = 0;
     if (error == 0 && stays && end.index != 0) {
@@ -613,6 +615,7 @@ static void piece_read(struct history *history)
     size_t n;
     int error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
                                 left < PIECE_ENTRIES ? (size_t)left : PIECE_ENTRIES, entries, &n);
+    atomic_store(&history->log_error, error);
     if (error == 0) {
         error = entries_add(history, entries, n);
     }
@@ -1114,7 +1117,10 @@ void history_outcome(struct history *history, uint64_t index, const void *outcom
 
 uint64_t history_needs(struct history *history)
 {
-    if (atomic_load(&history->gives_up)) {
+    /* The next start may not get such entries from the log either: only a flush saves their keys. */
+    const int log_error = atomic_load(&history->log_error);
+    if (atomic_load(&history->gives_up) || log_error == -EBADMSG ||
+        (log_error == -EIO && history->thread.stopping)) {
         return UINT64_MAX;
     }
     uint64_t first = atomic_load(&history->unsynced_told);
