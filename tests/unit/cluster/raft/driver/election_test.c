@@ -15,13 +15,11 @@ static struct roles last_entry_damage(struct sim *sim, bool is_applied)
                                 &sim->nodes[(leader->id + 1) % 3]};
     sim_write_everywhere(sim, leader);
     sim_run(sim, 100);
-    sim_crash(roles.behind);
     sim_cut_off(sim, roles.behind, true);
     roles.damaged->apply_paused = !is_applied;
     sim_wait_until_applied(sim, leader, sim_write_many(leader, 1, 2048, 100));
     sim_crash(roles.damaged);
     roles.damaged->apply_paused = false;
-    sim_cut_off(sim, roles.behind, false);
     assert_true(log_disk_files_damage_last(roles.damaged->disk));
     return roles;
 }
@@ -29,8 +27,9 @@ static struct roles last_entry_damage(struct sim *sim, bool is_applied)
 static void leader_replace(struct sim *sim, struct roles roles)
 {
     sim_crash(roles.leader);
+    sim_run(sim, 100); /* Its messages get lost */
     sim_start(roles.damaged);
-    sim_start(roles.behind);
+    sim_cut_off(sim, roles.behind, false);
 }
 
 static void a_node_with_a_damaged_last_entry_elects_nobody_who_lacks_it(void **state)
@@ -49,13 +48,13 @@ static void a_node_with_a_damaged_last_entry_elects_nobody_who_lacks_it(void **s
     sim_run(sim, LONG_MS);
     assert_null(sim_leader(sim));
 
-    sim_crash(roles.behind);
+    sim_cut_off(sim, roles.behind, true);
     sim_start(roles.leader);
     assert_ptr_equal(sim_wait_for_leader(sim), roles.leader);
-    sim_wait_for_agreement(sim);
+    sim_wait_until_applied(sim, roles.damaged, sim->committed);
     sim_crash(roles.leader);
     sim_run(sim, 100);
-    sim_start(roles.behind);
+    sim_cut_off(sim, roles.behind, false);
     assert_ptr_equal(sim_wait_for_leader(sim), roles.damaged);
     sim_wait_for_agreement(sim);
 }
@@ -64,7 +63,7 @@ static void a_leader_sends_a_confirmed_entry_again(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
     const struct roles roles = last_entry_damage(sim, false);
-    sim_start(roles.behind);
+    sim_cut_off(sim, roles.behind, false);
     sim_start(roles.damaged);
     sim_wait_for_agreement(sim);
 }
