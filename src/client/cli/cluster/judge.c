@@ -84,6 +84,9 @@
       "versions "                                                                                  \
       "are gone. The warning ends by itself as the history moves on, after up to twice "           \
       "history-age.")                                                                              \
+    X(CHECKING, "checking", true,                                                                  \
+      "Wait, and check the disk of data-dir. The node returns by itself once it can read its "     \
+      "index.")                                                                                    \
     X(REBUILDING, "rebuilding", true,                                                              \
       "Wait: it fetches the whole state from a member. It votes meanwhile, but is not counted "    \
       "here. Keep the others running. Check its disks, which need room for a second state.")       \
@@ -142,7 +145,7 @@ struct judge {
     const char *leader; /* NULL: none answers */
     json_t *findings, *members;
     int n_voters, n_working; /* Both count voters */
-    bool states_differ, is_split, has_rebuild, refuses_writes, no_memory;
+    bool states_differ, is_split, has_check, has_rebuild, refuses_writes, no_memory;
     /* The member that is being judged; NULL: the whole cluster */
     const char *name;
     bool works;
@@ -255,6 +258,9 @@ static bool presence_judge(struct judge *judge, const struct survey_node *node)
              "its state hash differs from that of most members, so it serves nothing");
     } else if (has_reason(node, "wrong_data")) {
         note(judge, FINDING_WRONG_DATA, "its data is not what the cluster expects");
+    } else if (has_reason(node, "checking")) {
+        judge->has_check = true;
+        note(judge, FINDING_CHECKING, "%s", node->cause);
     } else if (has_reason(node, "rebuilding")) {
         judge->has_rebuild = true;
         note(judge, FINDING_REBUILDING, "it replaces its damaged state: %s", node->cause);
@@ -654,6 +660,11 @@ static void harm_withdraw(struct judge *judge, bool has_quorum)
     static const char *const harms[] = {"members replace", "empty", "delete", "force-new-cluster"};
     for (size_t i = 0; judge->is_split && i < sizeof(harms) / sizeof(harms[0]); i++) {
         advice_withdraw(judge, harms[i], "Leave this as it is until only one cluster runs.");
+    }
+    if (judge->has_check) {
+        advice_withdraw(judge, "force-new-cluster",
+                        "Get the disks to work again. Do not force a new cluster meanwhile: a node "
+                        "that checks its index may have the last writes.");
     }
     if (judge->has_rebuild) {
         advice_withdraw(judge, "force-new-cluster",
