@@ -13,7 +13,7 @@
  *   DIR/state/CURRENT       names the live state N: "tierkv-state 2\nN\nN\n" or "tierkv-state 3\nN\nN\n3\n"
  *   DIR/state/N/warm/       warm tier
  *   DIR/state/N/manifest    of a copied state (src/cluster/replica/transfer/manifest.h)
- *   DIR/state/N/damaged     why this state has to be rebuilt (damage_note.h)
+ *   DIR/state/N/damaged     why this state has to be checked (damage_note.h)
  *   COLD_DIR/N/             cold tier
  *   COLD_DIR/history/       earlier versions of keys (src/cluster/history)
  *   COLD_DIR/lock           held like DIR/lock
