@@ -23,7 +23,7 @@
 
 static void checkpoint_free(struct tiers_checkpoint *checkpoint)
 {
-    checkpoint_mending_close(&checkpoint->mending);
+    checkpoint_repairs_close(&checkpoint->repairs);
     free(checkpoint->payload);
     free(checkpoint);
 }
@@ -36,7 +36,7 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
     }
     checkpoint->tiers = tiers;
     checkpoint->payload = malloc(CHECKPOINT_FRAME_BYTES);
-    int error = checkpoint->payload != NULL ? checkpoint_mending_open(tiers, &checkpoint->mending)
+    int error = checkpoint->payload != NULL ? checkpoint_repairs_open(tiers, &checkpoint->repairs)
                                             : TIERS_NO_MEMORY;
     pthread_mutex_lock(&tiers->export_mutex);
     if (error == 0 && (error = warm_copy_open(tiers->warm, &checkpoint->copy)) == 0) {
@@ -204,15 +204,15 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
     }
     if (table < WARM_COPY_SEGMENTS) {
         const int error = row->item.stored != NULL /* Else it stands in for a lost one */
-                              ? checkpoint_row_mend(checkpoint, (enum tiers_space)table, row)
-                              : checkpoint_row_encode(&checkpoint->mending, row, &row->item);
+                              ? checkpoint_row_repair(checkpoint, (enum tiers_space)table, row)
+                              : checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
         if (error) {
             return error;
         }
         checkpoint->digests += row->item.digest;
     }
     checkpoint->rows++;
-    return checkpoint->mending.n_lost > 0 && !checkpoint->allows_lost
+    return checkpoint->repairs.n_lost > 0 && !checkpoint->allows_lost
                ? 0
                : row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
 }
@@ -270,7 +270,7 @@ static int tables_write(struct tiers_checkpoint *checkpoint)
     if (error == 0 && checkpoint->digests != checkpoint->position.state_hash) {
         return checkpoint_index_result(checkpoint, TIERS_CORRUPT);
     }
-    return error == 0 && checkpoint->mending.n_lost > 0 && !checkpoint->allows_lost ? TIERS_CORRUPT
+    return error == 0 && checkpoint->repairs.n_lost > 0 && !checkpoint->allows_lost ? TIERS_CORRUPT
                                                                                     : error;
 }
 
@@ -318,8 +318,8 @@ static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
     checkpoint->is_repeatable = is_repeatable;
     checkpoint->skip = skip;
     checkpoint->writer = (struct checkpoint_writer){.sink = bytes_pass, .context = checkpoint};
-    checkpoint->n = checkpoint->mending.next_patch = 0;
-    checkpoint->rows = checkpoint->digests = checkpoint->mending.n_lost = 0;
+    checkpoint->n = checkpoint->repairs.next_patch = 0;
+    checkpoint->rows = checkpoint->digests = checkpoint->repairs.n_lost = 0;
     int error = checkpoint->is_spoiled    ? TIERS_BUSY
                 : checkpoint->allows_lost ? 0
                                           : checkpoint_losses_refuse(checkpoint);

@@ -7,8 +7,8 @@
 #include "mover/trouble.h"
 #include "recover/readable.h"
 
-/* Rows that go in place of damaged values: see mend.c. */
-struct checkpoint_mending {
+/* Rows that go in place of damaged values: see repairs.c. */
+struct checkpoint_repairs {
     uint64_t segments[MOVER_TROUBLES_MAX]; /* Damaged, and left out. Sorted */
     size_t n_segments;
     uint64_t *digests; /* Of the values that were lost or waiting at opening. Sorted */
@@ -33,7 +33,7 @@ struct tiers_checkpoint {
     void *lost_context;
     bool is_spoiled;          /* A writing has ended with TIERS_BUSY, or has remade a segment */
     uint64_t segment_reached; /* The last one that any writing has begun */
-    struct checkpoint_mending mending;
+    struct checkpoint_repairs repairs;
 
     /* The present writing. */
     tiers_checkpoint_sink sink;
@@ -50,9 +50,9 @@ struct tiers_checkpoint {
 /* In checkpoint.c. Lets the program know, and returns TIERS_CORRUPT for that; passes any other result on. */
 int checkpoint_index_result(struct tiers_checkpoint *checkpoint, int error);
 
-/* In mend.c. Call it before the snapshot is taken. 0, TIERS_BUSY, TIERS_NO_MEMORY. */
-int checkpoint_mending_open(struct tiers *tiers, struct checkpoint_mending *mending);
-void checkpoint_mending_close(struct checkpoint_mending *mending);
+/* In repairs.c. Call it before the snapshot is taken. 0, TIERS_BUSY, TIERS_NO_MEMORY. */
+int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs);
+void checkpoint_repairs_close(struct checkpoint_repairs *repairs);
 /* Reports the values of the snapshot that are known to be lost. TIERS_CORRUPT: there are some. */
 int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint);
 bool checkpoint_leaves_out(const struct tiers_checkpoint *checkpoint, uint64_t segment);
@@ -63,12 +63,12 @@ bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct
 int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record);
 /* Gives the row the bytes of this item, valid until the next call. */
-int checkpoint_row_encode(struct checkpoint_mending *mending, struct warm_copy_row *row,
+int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
                           const struct warm_item *item);
 /* Checks the next row, which is an item. If its value is damaged, changes the row to a good copy or a marker, valid until the
  * next call. TIERS_BUSY: there is neither. */
-int checkpoint_row_mend(struct tiers_checkpoint *checkpoint, enum tiers_space space,
-                        struct warm_copy_row *row);
+int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                          struct warm_copy_row *row);
 
 /* In segments.c. */
 int checkpoint_segments_write(struct tiers_checkpoint *checkpoint);

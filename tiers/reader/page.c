@@ -178,7 +178,8 @@ static void value_set(const struct page_query *query, struct tiers_row *row, con
     match_find(query, value, row->value_len, row);
 }
 
-int page_value_mend(struct page *page, const struct page_query *query, const struct page_cold *cold)
+int page_value_repair(struct page *page, const struct page_query *query,
+                      const struct page_cold *cold)
 {
     struct tiers_row *row = &page->rows[cold->row];
     const struct warm_item item = {.meta = row->meta,
@@ -216,7 +217,7 @@ int page_value_put(struct page *page, const struct page_query *query, const stru
     if (value_len != row->value_len ||
         record_digest(query->space, row->key, row->key_len, value, value_len, &row->meta,
                       &row->claims) != cold->digest) {
-        return page_value_mend(page, query, cold);
+        return page_value_repair(page, query, cold);
     }
     if (value != cold->value) {
         memcpy(cold->value, value, value_len);
@@ -236,7 +237,7 @@ static int inline_put(struct page *page, const struct page_query *query,
     int error = item->value_len == page->rows[cold->row].value_len
                     ? warm_value_copy(snapshot, item, cold->value)
                     : TIERS_CORRUPT;
-    return error == TIERS_CORRUPT ? page_value_mend(page, query, cold)
+    return error == TIERS_CORRUPT ? page_value_repair(page, query, cold)
            : error                ? error
                                   : page_value_put(page, query, cold, cold->value, item->value_len);
 }

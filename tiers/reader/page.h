@@ -75,9 +75,9 @@ int page_cold_find(struct warm_read *snapshot, const struct page_query *query, s
 
 /* Lists the damaged value of a row for repair. 0: the row has a good copy, or the page awaits one. TIERS_CORRUPT,
  * TIERS_BUSY. Any thread. */
-int page_value_mend(struct page *page, const struct page_query *query,
-                    const struct page_cold *cold);
-/* Gives a row its value if that fits its digest, else calls page_value_mend. */
+int page_value_repair(struct page *page, const struct page_query *query,
+                      const struct page_cold *cold);
+/* Gives a row its value if that fits its digest, else calls page_value_repair. */
 int page_value_put(struct page *page, const struct page_query *query, const struct page_cold *cold,
                    const void *value, size_t value_len);
 

@@ -116,7 +116,7 @@ static int cold_failed(struct range_read *read, const struct page_cold *cold, in
     if (!reader_is_damage(read->reader, status, read->query.awaits_repairs)) {
         return status;
     }
-    const int error = page_value_mend(&read->page, &read->query, cold);
+    const int error = page_value_repair(&read->page, &read->query, cold);
     return error == TIERS_CORRUPT ? status : error;
 }
 

@@ -249,7 +249,7 @@ uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tr
 
 /* The header and the offsets only repeat what the nodes say. So a flipped bit in them can be found by trying each.
  * Walks do not rely on that: if a node has the damage, a wrong bit could drop a row unseen. */
-static void header_mend(struct warm_remains *remains, uint64_t number, unsigned char *page)
+static void header_correct(struct warm_remains *remains, uint64_t number, unsigned char *page)
 {
     const struct walk walk = {.remains = remains};
     if (__builtin_popcountll(number_get(page, 0, 8) ^ number) > 1 ||
@@ -292,7 +292,7 @@ static int strays_visit(struct warm_remains *remains, const struct warm_remains_
             continue;
         }
         page_load(remains, number, page);
-        header_mend(remains, number, page);
+        header_correct(remains, number, page);
         const uint64_t n = number_get(page, PAGE_LOWER_AT, 4);
         if (number_get(page, 0, 8) != number) {
             continue;

@@ -130,8 +130,8 @@ static void cluster_version_follow(struct state *state)
 /* With others, a member must reach their results, so it stops at damage and gets their state. */
 static void members_follow(struct state *state)
 {
-    state->store.is_alone = state->cluster.members.n == 1;
-    tiers_index_allow_overwrites(state->store.tiers, state->store.is_alone);
+    state->store.is_only_state = state->cluster.members.n == 1;
+    tiers_index_allow_overwrites(state->store.tiers, state->store.is_only_state);
 }
 
 static void erasure_count(void *context, const struct state_erasure *erasure)

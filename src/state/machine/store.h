@@ -32,8 +32,10 @@ struct store {
     struct state_clock clock;
     bool bound;      /* Some key may have claims or an end. Before, no row has to be looked for */
     bool has_limits; /* The cluster version is 2 or higher */
-    bool is_alone, replays; /* See state_replay_set */
-    bool is_doubtful;       /* The present command: its changes hide their keys */
+    /* The cluster has no other member. Applying depends on it, so it follows from the log alone. */
+    bool is_only_state;
+    bool replays;     /* See state_replay_set */
+    bool is_doubtful; /* The present command: its changes hide their keys */
     struct doubts doubts;
     bool entry_is_doubtful;      /* It has guessed */
     bool has_swept;              /* The present entry has removed the lock delays that are over */
@@ -88,13 +90,13 @@ uint64_t store_revision_guess(struct store *store);
 /* Whether a command goes on after this result of a look-up of a user key. */
 static inline bool store_endures(const struct store *store, int error)
 {
-    return error == TIERS_CORRUPT && store->is_alone;
+    return error == TIERS_CORRUPT && store->is_only_state;
 }
 
 /* Whether a salvage may have dropped the key that a replayed command met the first time. An absent key has revision 0. */
 static inline bool store_may_have_lost(const struct store *store, uint64_t create_revision)
 {
-    return store->doubts.follows_salvage && store->replays && store->is_alone &&
+    return store->doubts.follows_salvage && store->replays && store->is_only_state &&
            (create_revision == 0 || create_revision >= store->doubts.salvage_revision);
 }
 

@@ -153,7 +153,7 @@ static int put(struct store *store, const struct command_op *op)
 {
     struct store_key old = {0};
     if (!store->bound && op->lease == 0 && op->options == 0 &&
-        !(store->replays && store->is_alone)) {
+        !(store->replays && store->is_only_state)) {
         return store_put(store, op, op->flags, &old.claims, NULL);
     }
     int error = store_look(store, op->key, op->key_len, &old);

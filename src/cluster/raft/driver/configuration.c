@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool driver_is_alone(const struct driver *driver)
+bool driver_lacks_source(const struct driver *driver)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
     for (unsigned i = 0; i < configuration->n; i++) {

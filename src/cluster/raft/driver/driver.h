@@ -354,9 +354,9 @@ int driver_configuration_applied(const struct driver *driver, raft_index index,
                                  struct raft_configuration *ret_configuration,
                                  raft_index *ret_configuration_index);
 const struct raft_server *driver_server_find(const struct driver *driver, raft_id id);
-/* Whether no other server is known to have a state. A spare has only asked to join, and so may an observer that has
+/* Whether no other server could send a state. A spare has only asked to join, and so may an observer that has
  * confirmed nothing to this leader. */
-bool driver_is_alone(const struct driver *driver);
+bool driver_lacks_source(const struct driver *driver);
 /* For a leader: the next entry has a write that this peer has passed on. */
 void driver_prefer(struct driver *driver, raft_id id);
 /* For a leader that has applied this entry: tells the peer that it is committed.

@@ -67,7 +67,7 @@ void history_sharing_turn(struct replica *replica)
     history_serve_turn(replica);
     history_query_turn(replica);
     history_copier_turn(replica);
-    history_mender_turn(replica);
+    history_repairer_turn(replica);
 }
 
 void history_sharing_tick(struct replica *replica)
@@ -76,7 +76,7 @@ void history_sharing_tick(struct replica *replica)
     history_reach_tick(replica);
     history_ask_tick(replica);
     history_copier_tick(replica);
-    history_mender_tick(replica);
+    history_repairer_tick(replica);
 }
 
 void history_sharing_abandon(struct replica *replica)

@@ -136,12 +136,12 @@ void history_piece_pay(const struct replica *replica, size_t bytes, uint64_t *af
 void history_copier_turn(struct replica *replica);
 void history_copier_tick(struct replica *replica);
 
-/* ---- Patches for the changes that are damaged here: mender.c ---- */
+/* ---- Patches for the changes that are damaged here: repairer.c ---- */
 
-struct history_mender {
+struct history_repairer {
     uint64_t number; /* Of the last holes that were taken up */
     struct history_holes holes;
-    enum { MENDER_IDLE, MENDER_WANTS, MENDER_FETCHES, MENDER_STORES } state;
+    enum { REPAIRER_IDLE, REPAIRER_WANTS, REPAIRER_FETCHES, REPAIRER_STORES } state;
     size_t hole, member; /* The present ones; the latter in sharing.reaches */
     uint64_t began_ms, after_ms;
     struct history_copy next;
@@ -149,8 +149,8 @@ struct history_mender {
     struct history_lookup lookup; /* Has the piece */
 };
 
-void history_mender_turn(struct replica *replica);
-void history_mender_tick(struct replica *replica);
+void history_repairer_turn(struct replica *replica);
+void history_repairer_tick(struct replica *replica);
 
 /* ---- All together: sharing.c ---- */
 
@@ -169,7 +169,7 @@ struct history_sharing {
     uint64_t received_bytes; /* Of all parts */
 
     struct history_copier copier;
-    struct history_mender mender;
+    struct history_repairer repairer;
 
     struct history_errand *errands; /* serve.c: the oldest first */
     uint64_t stamp;                 /* Of the last one */

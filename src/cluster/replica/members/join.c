@@ -289,7 +289,7 @@ int join_step(struct replica *replica, struct change *change)
         return REPLICA_NO_MEMBER;
     }
     if (raft_id != replica->driver.raft.id && tiers_index_is_damaged(replica->tiers) &&
-        driver_is_alone(&replica->driver)) {
+        driver_lacks_source(&replica->driver)) {
         change_explain(change, "the only member has a damaged index, and cannot send its state. "
                                "Salvage it first: see tierkv health");
         return REPLICA_CONFLICT;

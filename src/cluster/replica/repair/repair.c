@@ -93,13 +93,13 @@ void repair_receive(struct replica *replica, const struct forward_frame *frame)
     }
 }
 
-/* Only a whole state mends the index. A single node goes on with the keys that it can read. */
+/* A damaged index needs a rebuild. A single node goes on with the keys that it can read. */
 static void index_check(struct repair *repair)
 {
     const struct replica *replica = repair->replica;
     const struct replica_options *options = &replica->options;
     if (!repair->has_told_of_index && options->on_damaged != NULL &&
-        tiers_index_is_damaged(replica->tiers) && !driver_is_alone(&replica->driver)) {
+        tiers_index_is_damaged(replica->tiers) && !driver_lacks_source(&replica->driver)) {
         repair->has_told_of_index = true;
         options->on_damaged(options->context, "a read has met damage in the index");
     }

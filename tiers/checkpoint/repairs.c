@@ -56,18 +56,18 @@ static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damage
 }
 
 /* A record with a right checksum and a wrong digest stays where it is while its value is lost. */
-static int digests_load(struct tiers *tiers, struct checkpoint_mending *mending)
+static int digests_load(struct tiers *tiers, struct checkpoint_repairs *repairs)
 {
     struct tiers_damaged *lost = NULL;
     size_t n = 0;
     int error = lost_list(tiers, true, &lost, &n);
-    error = error || array_resize(&mending->digests, n + 1) ? error : TIERS_NO_MEMORY;
+    error = error || array_resize(&repairs->digests, n + 1) ? error : TIERS_NO_MEMORY;
     if (error == 0) {
         for (size_t i = 0; i < n; i++) {
-            mending->digests[i] = lost[i].digest;
+            repairs->digests[i] = lost[i].digest;
         }
-        mending->n_digests = n;
-        qsort(mending->digests, n, sizeof(uint64_t), numbers_compare);
+        repairs->n_digests = n;
+        qsort(repairs->digests, n, sizeof(uint64_t), numbers_compare);
     }
     free(lost);
     return error;
@@ -93,32 +93,32 @@ int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint)
     return error == 0 && has_lost ? TIERS_CORRUPT : error;
 }
 
-int checkpoint_mending_open(struct tiers *tiers, struct checkpoint_mending *mending)
+int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs)
 {
-    const int error = mover_troubles_kept(tiers->mover, mending->segments, &mending->n_segments);
-    qsort(mending->segments, mending->n_segments, sizeof(uint64_t), numbers_compare);
-    return error ? error : digests_load(tiers, mending);
+    const int error = mover_troubles_kept(tiers->mover, repairs->segments, &repairs->n_segments);
+    qsort(repairs->segments, repairs->n_segments, sizeof(uint64_t), numbers_compare);
+    return error ? error : digests_load(tiers, repairs);
 }
 
-void checkpoint_mending_close(struct checkpoint_mending *mending)
+void checkpoint_repairs_close(struct checkpoint_repairs *repairs)
 {
-    if (mending->reader != NULL) {
-        tiers_reader_close(mending->reader);
+    if (repairs->reader != NULL) {
+        tiers_reader_close(repairs->reader);
     }
-    free(mending->digests);
-    free(mending->patches);
-    free(mending->row);
+    free(repairs->digests);
+    free(repairs->patches);
+    free(repairs->row);
 }
 
 bool checkpoint_leaves_out(const struct tiers_checkpoint *checkpoint, uint64_t segment)
 {
-    return numbers_have(checkpoint->mending.segments, checkpoint->mending.n_segments, segment);
+    return numbers_have(checkpoint->repairs.segments, checkpoint->repairs.n_segments, segment);
 }
 
 bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct warm_item *item)
 {
     return checkpoint_leaves_out(checkpoint, item->location.segment) ||
-           numbers_have(checkpoint->mending.digests, checkpoint->mending.n_digests, item->digest);
+           numbers_have(checkpoint->repairs.digests, checkpoint->repairs.n_digests, item->digest);
 }
 
 /* ---- A good copy ---- */
@@ -139,7 +139,7 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
 static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record)
 {
-    struct tiers_reader *reader = checkpoint->mending.reader;
+    struct tiers_reader *reader = checkpoint->repairs.reader;
     struct awaited awaited = {.read = {.done = read_done, .owner = &awaited}, .status = TIERS_BUSY};
     for (unsigned i = 0; i < PAUSES_MAX; i++) {
         if (awaited.status == TIERS_BUSY) {
@@ -167,14 +167,14 @@ static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space sp
 int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record)
 {
-    struct checkpoint_mending *mending = &checkpoint->mending;
+    struct checkpoint_repairs *repairs = &checkpoint->repairs;
     const struct tiers_record *record = NULL;
     int error =
-        mending->reader == NULL ? reader_open_quiet(checkpoint->tiers, &mending->reader) : 0;
+        repairs->reader == NULL ? reader_open_quiet(checkpoint->tiers, &repairs->reader) : 0;
     if (error) {
         return error;
     }
-    tiers_reader_await_repairs(mending->reader);
+    tiers_reader_await_repairs(repairs->reader);
     /* Memory may hide the damage from the read. But most values of a segment that is left out may be sound. */
     if (!row->item.cold || !checkpoint_leaves_out(checkpoint, row->item.location.segment)) {
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
@@ -195,21 +195,21 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
 
 /* ---- Rows ---- */
 
-int checkpoint_row_encode(struct checkpoint_mending *mending, struct warm_copy_row *row,
+int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
                           const struct warm_item *item)
 {
     const MDB_val key = warm_val(row->key, row->key_len);
     row->len = warm_item_size(item);
-    if (!array_reserve(&mending->row, &mending->row_capacity, row->len)) {
+    if (!array_reserve(&repairs->row, &repairs->row_capacity, row->len)) {
         return TIERS_NO_MEMORY;
     }
-    warm_item_encode(item, &key, mending->row);
-    row->bytes = mending->row;
+    warm_item_encode(item, &key, repairs->row);
+    row->bytes = repairs->row;
     return 0;
 }
 
 /* `copy` NULL: a marker. */
-static int row_replace(struct checkpoint_mending *mending, struct warm_copy_row *row,
+static int row_replace(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
                        const struct tiers_record *copy)
 {
     struct warm_item item = row->item;
@@ -218,19 +218,19 @@ static int row_replace(struct checkpoint_mending *mending, struct warm_copy_row 
         item.frame = NULL;
         item.value = tiers_record_value(copy);
     }
-    return checkpoint_row_encode(mending, row, &item);
+    return checkpoint_row_encode(repairs, row, &item);
 }
 
-static int patch_add(struct checkpoint_mending *mending, uint64_t row, bool is_marker)
+static int patch_add(struct checkpoint_repairs *repairs, uint64_t row, bool is_marker)
 {
-    if (mending->n_patches == PATCHES_MAX) {
+    if (repairs->n_patches == PATCHES_MAX) {
         return 0;
     }
-    if (!array_reserve(&mending->patches, &mending->patches_capacity, mending->n_patches + 1)) {
+    if (!array_reserve(&repairs->patches, &repairs->patches_capacity, repairs->n_patches + 1)) {
         return TIERS_NO_MEMORY;
     }
-    mending->patches[mending->n_patches++] = (struct checkpoint_patch){row, is_marker};
-    mending->next_patch = mending->n_patches;
+    repairs->patches[repairs->n_patches++] = (struct checkpoint_patch){row, is_marker};
+    repairs->next_patch = repairs->n_patches;
     return 0;
 }
 
@@ -238,7 +238,7 @@ static int patch_add(struct checkpoint_mending *mending, uint64_t row, bool is_m
 static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                      struct warm_copy_row *row, const struct checkpoint_patch *earlier)
 {
-    struct checkpoint_mending *mending = &checkpoint->mending;
+    struct checkpoint_repairs *repairs = &checkpoint->repairs;
     const struct tiers_record *copy = NULL;
     int error = earlier != NULL && earlier->is_marker
                     ? TIERS_CORRUPT
@@ -247,26 +247,26 @@ static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space
         return TIERS_BUSY;
     }
     if (error == TIERS_CORRUPT) {
-        mending->n_lost++;
+        repairs->n_lost++;
         error = checkpoint_report(checkpoint->lost, checkpoint->lost_context, space, row->key,
                                   row->key_len, &row->item);
     }
-    error = error ? error : row_replace(mending, row, copy);
-    error = error || earlier != NULL ? error : patch_add(mending, checkpoint->rows, copy == NULL);
+    error = error ? error : row_replace(repairs, row, copy);
+    error = error || earlier != NULL ? error : patch_add(repairs, checkpoint->rows, copy == NULL);
     if (copy != NULL) {
         tiers_record_release(copy);
     }
     return error;
 }
 
-int checkpoint_row_mend(struct tiers_checkpoint *checkpoint, enum tiers_space space,
-                        struct warm_copy_row *row)
+int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                          struct warm_copy_row *row)
 {
-    struct checkpoint_mending *mending = &checkpoint->mending;
+    struct checkpoint_repairs *repairs = &checkpoint->repairs;
     const void *value = NULL;
-    if (mending->next_patch < mending->n_patches &&
-        mending->patches[mending->next_patch].row == checkpoint->rows) {
-        return row_patch(checkpoint, space, row, &mending->patches[mending->next_patch++]);
+    if (repairs->next_patch < repairs->n_patches &&
+        repairs->patches[repairs->next_patch].row == checkpoint->rows) {
+        return row_patch(checkpoint, space, row, &repairs->patches[repairs->next_patch++]);
     }
     int error = !row->item.cold ? warm_value_checked(warm_copy_read(checkpoint->copy), space,
                                                      row->key, row->key_len, &row->item, &value)
@@ -275,13 +275,13 @@ int checkpoint_row_mend(struct tiers_checkpoint *checkpoint, enum tiers_space sp
     if (error == TIERS_CORRUPT && row->item.value_len == 0) {
         return checkpoint_index_result(checkpoint, error);
     }
-    if (error == TIERS_CORRUPT && checkpoint->rows < mending->rows_reached) {
+    if (error == TIERS_CORRUPT && checkpoint->rows < repairs->rows_reached) {
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
         return TIERS_BUSY;
     }
     error = error == TIERS_CORRUPT ? row_patch(checkpoint, space, row, NULL) : error;
-    if (error == 0 && checkpoint->rows >= mending->rows_reached) {
-        mending->rows_reached = checkpoint->rows + 1;
+    if (error == 0 && checkpoint->rows >= repairs->rows_reached) {
+        repairs->rows_reached = checkpoint->rows + 1;
     }
     return error;
 }

@@ -1,0 +1,109 @@
+/* Fetches patches for the changes that are damaged in this node's history: see sharing.h and history/patches.h.
+ *
+ * For each hole it asks one member after the other, until one has sent all of it. One piece is under way at a time, at the
+ * pace of a copy. Failure: the next member is asked. The history tries again later if holes are left. */
+#include "cluster/replica/replica_private.h"
+
+#include <stdlib.h>
+
+/* The next question is the first for that hole and that member. */
+static void place_set(struct history_repairer *repairer, size_t hole, size_t member)
+{
+    repairer->state = REPAIRER_WANTS;
+    repairer->hole = hole;
+    repairer->member = member;
+    if (hole < repairer->holes.n) {
+        const struct history_hole *wanted = &repairer->holes.holes[hole];
+        repairer->next = (struct history_copy){.upto = wanted->upto,
+                                               .cursor = {HISTORY_CURSOR_PATCHES, wanted->after}};
+    }
+}
+
+static void piece_end(struct history_repairer *repairer, int status)
+{
+    struct replica_operation *operation = repairer->lookup.operation;
+    const struct history_copy *piece = status == 0 ? operation->copy : NULL;
+    if (piece != NULL && !piece->is_last && piece->cursor[1] > repairer->next.cursor[1]) {
+        memcpy(repairer->next.cursor, piece->cursor, sizeof(piece->cursor));
+        repairer->state = REPAIRER_WANTS;
+    } else if (piece != NULL && piece->is_last && piece->cursor[2] == 0) {
+        place_set(repairer, repairer->hole + 1, 0);
+    } else {
+        place_set(repairer, repairer->hole, repairer->member + 1);
+    }
+    replica_operation_free(operation);
+    repairer->lookup.operation = NULL;
+}
+
+static void piece_stored(struct history_lookup *lookup)
+{
+    piece_end(&lookup->replica->sharing.repairer, lookup->operation->status);
+}
+
+static void piece_fetched(struct replica *replica, struct history_asking *asking, int status,
+                          struct replica_operation *answer)
+{
+    struct history_repairer *repairer = &replica->sharing.repairer;
+    free(asking->question);
+    asking->question = NULL;
+    if (status == 0) {
+        answer->copy->is_import = true;
+        answer->copy->cursor[0] = HISTORY_CURSOR_PATCHES;
+        history_piece_pay(replica, answer->copy->n, &repairer->after_ms);
+        repairer->lookup = (struct history_lookup){.operation = answer, .landed = piece_stored};
+        repairer->state = REPAIRER_STORES;
+        status = history_lookup_begin(replica, &repairer->lookup, history_moment_now(replica));
+    }
+    if (status != 0) {
+        piece_end(repairer, status);
+    }
+}
+
+void history_repairer_turn(struct replica *replica)
+{
+    struct history_sharing *sharing = &replica->sharing;
+    struct history_repairer *repairer = &sharing->repairer;
+    while (repairer->state == REPAIRER_WANTS && replica_now_ms(replica) >= repairer->after_ms) {
+        if (repairer->hole == repairer->holes.n || !history_sharing_is_possible(replica) ||
+            state_cluster_version(replica->state) < COMMAND_VERSION_OF_REPAIR) {
+            history_holes_end(replica->history_feed.history, repairer->number);
+            repairer->state = REPAIRER_IDLE;
+            return;
+        }
+        if (repairer->member >= sharing->n_reaches) {
+            place_set(repairer, repairer->hole + 1, 0);
+            continue;
+        }
+        const struct history_reach *reach = &sharing->reaches[repairer->member];
+        if (reach->state == REACH_AWAITED) {
+            return;
+        }
+        /* Each hole would wait for a member that has fallen silent. */
+        const bool may_answer = reach->state == REACH_KNOWN && reach->oldest != 0 &&
+                                reach->late_ms < repairer->began_ms;
+        repairer->asking.done = piece_fetched;
+        repairer->state = REPAIRER_FETCHES;
+        if (!may_answer ||
+            !history_piece_ask(replica, &repairer->asking, &repairer->next, reach->id)) {
+            place_set(repairer, repairer->hole, repairer->member + 1);
+        }
+    }
+}
+
+void history_repairer_tick(struct replica *replica)
+{
+    struct history_repairer *repairer = &replica->sharing.repairer;
+    struct history_status own;
+    if (replica->history_feed.history == NULL || repairer->state != REPAIRER_IDLE) {
+        return;
+    }
+    history_status(replica->history_feed.history, &own);
+    if (own.holes != 0 && own.holes != repairer->number) {
+        repairer->number = history_holes_get(replica->history_feed.history, &repairer->holes);
+        repairer->began_ms = replica_now_ms(replica);
+        if (history_sharing_is_possible(replica)) {
+            history_reach_survey(replica);
+        }
+        place_set(repairer, 0, 0);
+    }
+}
