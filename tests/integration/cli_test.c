@@ -226,7 +226,7 @@ static void a_value_far_above_the_limit_ends_with_4_too(void **state)
 
 static void members_are_told_with_what_only_the_leader_knows(void **state)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms", NULL};
+    static const char *const flags[] = {"--heartbeat=50ms", NULL};
     struct cluster *three = cluster_start(3, flags);
 
     cluster_expect_agreement(three);

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms", NULL};
+static const char *const flags[] = {"--heartbeat=50ms", NULL};
 
 /* Some node that does not lead. */
 static size_t follower_of(size_t leader)

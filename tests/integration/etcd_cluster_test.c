@@ -335,10 +335,10 @@ static void without_a_leader_only_those_who_ask_are_told_to_give_up(void **state
     cluster_stop(cluster);
 }
 
-static int nodes_start(void **state)
+static int nodes_start(const char *election_flag)
 {
-    static const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
-                                        "--flush-interval=50ms", NULL};
+    const char *const flags[] = {election_flag, "--log-cache-bytes=1MiB", "--log-retained-bytes=0",
+                                 "--flush-interval=50ms", NULL};
     char listen[160];
 
     cluster = cluster_new(NODES, flags);
@@ -351,6 +351,21 @@ static int nodes_start(void **state)
     return 0;
 }
 
+static int steady_start(void **state)
+{
+    return nodes_start(CLUSTER_STEADY);
+}
+
+static int hasty_start(void **state)
+{
+    return nodes_start(CLUSTER_HASTY);
+}
+
+static void the_nodes_stop_in_order(void **state)
+{
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -360,9 +375,13 @@ int main(void)
         cmocka_unit_test(a_watch_outlasts_a_move_of_the_leader),
         cmocka_unit_test(a_follower_passes_changes_of_members_on),
         cmocka_unit_test(a_state_transfer_ends_streams_so_that_clients_try_again),
+        cmocka_unit_test(the_nodes_stop_in_order),
+    };
+    const struct CMUnitTest leaderless[] = {
         cmocka_unit_test(a_watch_of_health_tells_each_change),
         cmocka_unit_test(a_node_that_is_cut_off_sends_its_leases_elsewhere),
         cmocka_unit_test(without_a_leader_only_those_who_ask_are_told_to_give_up),
     };
-    return cmocka_run_group_tests(tests, nodes_start, cluster_teardown);
+    const int failed = cmocka_run_group_tests(tests, steady_start, cluster_teardown);
+    return failed + cmocka_run_group_tests(leaderless, hasty_start, cluster_teardown);
 }

@@ -149,7 +149,7 @@ static void writes_are_refused_before_the_disk_is_full_and_taken_again_when_it_i
 /* Each of them may be the one without whom a new leader's first entry is not committed. */
 static void nodes_whose_disks_are_nearly_full_elect_a_leader_and_are_read(void **state)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms", NULL};
+    static const char *const flags[] = {"--heartbeat=50ms", NULL};
     const uint64_t more_than_there_is = UINT64_C(1) << 40;
     char flag[64];
     struct statvfs status;

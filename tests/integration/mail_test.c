@@ -46,7 +46,7 @@ static long put(size_t node, const char *value)
 
 static int open_cluster(void **state)
 {
-    cluster = cluster_new(N_NODES, NULL);
+    cluster = cluster_new(N_NODES, (const char *const[]){CLUSTER_HASTY, NULL});
     snprintf(etcd_address, sizeof(etcd_address), "127.0.0.1:%u", port_free());
     cluster_node_flag(cluster, 2, textf("--etcd-listen=%s", etcd_address));
     cluster_restart(cluster);

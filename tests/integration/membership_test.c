@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms", NULL};
+static const char *const flags[] = {"--heartbeat=50ms", NULL};
 
 /* Runs `tierkv -t 120s members …` and checks its exit code. */
 #define MEMBERS(cluster, status, ...)                                                              \
@@ -186,9 +186,8 @@ static void a_node_that_cannot_be_reached_does_not_stop_changes(void **state)
 
 /* Small log and tiers, so that little is enough to leave a node behind, and all tiers are used. */
 static const char *const small_flags[] = {
-    "--election-timeout=1500ms", "--heartbeat=50ms",          "--log-cache-bytes=1MiB",
-    "--log-retained-bytes=0",    "--hot-bytes=4MiB",          "--warm-bytes=4MiB",
-    "--flush-interval=50ms",     "--cold-segment-bytes=1MiB", NULL};
+    "--heartbeat=50ms",  "--log-cache-bytes=1MiB", "--log-retained-bytes=0",    "--hot-bytes=4MiB",
+    "--warm-bytes=4MiB", "--flush-interval=50ms",  "--cold-segment-bytes=1MiB", NULL};
 
 static void fill(struct cluster *cluster, size_t from, size_t to)
 {
@@ -277,8 +276,7 @@ static void replace_by_itself(struct cluster *cluster, size_t node)
  * it is committed: to learn that it has to vote for node 2. */
 static void who_has_yet_to_apply_a_replacement_votes_for_the_replaced(void **state)
 {
-    static const char *const late_flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                             "--flush-interval=600s", NULL};
+    static const char *const late_flags[] = {"--heartbeat=50ms", "--flush-interval=600s", NULL};
     struct cluster *cluster = cluster_start(3, late_flags);
 
     write_through_leader(cluster, "1");

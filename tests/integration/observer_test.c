@@ -7,7 +7,7 @@
 
 #define VOTERS 3
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms", NULL};
+static const char *const flags[] = {"--heartbeat=50ms", NULL};
 
 /* Three voters, and a node that is to become an observer. */
 static struct cluster *voters_start(void)

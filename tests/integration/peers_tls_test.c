@@ -142,13 +142,9 @@ static size_t all_logged(const struct story *story, const char *text)
 
 static struct story story_begin(void)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms",
-                                        "--heartbeat=50ms",
-                                        "--flush-interval=50ms",
-                                        "--log-cache-bytes=1MiB",
-                                        "--log-retained-bytes=0",
-                                        "--log-compression=false",
-                                        NULL};
+    static const char *const flags[] = {"--heartbeat=50ms",        "--flush-interval=50ms",
+                                        "--log-cache-bytes=1MiB",  "--log-retained-bytes=0",
+                                        "--log-compression=false", NULL};
     struct story story = {.cluster = cluster_new(NODES, flags)};
     for (size_t i = 0; i < NODES; i++) {
         story.taps[i] = tap_open(cluster_raft_address(story.cluster, i), IN_VALUES);

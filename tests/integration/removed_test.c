@@ -25,8 +25,7 @@ static bool write_says(const struct cluster *cluster, size_t node, const char *t
     return strstr(answer.body, text) != NULL;
 }
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                    "--flush-interval=50ms", NULL};
+static const char *const flags[] = {"--heartbeat=50ms", "--flush-interval=50ms", NULL};
 
 /* Node 0 was never told to join anybody. */
 static void a_removed_node_stays_out_until_it_begins_anew(void **state)

@@ -533,12 +533,12 @@ static void a_thousand_damaged_places_heal_and_no_client_gets_a_wrong_answer(voi
     seed = random_seed();
     random_init(&chance, seed);
     cluster = cluster_start(
-        NODES_N,
-        (const char *const[]){"--memory-bytes=256MiB", "--hot-bytes=1MiB", "--warm-bytes=2MiB",
-                              "--cold-segment-bytes=1MiB", "--history-bytes=32MiB",
-                              "--flush-interval=100ms", "--log-cache-bytes=1MiB",
-                              "--log-retained-bytes=4MiB", "--scrub-interval=700ms",
-                              "--scrub-bytes-per-second-max=0", "--disk-free-bytes-min=0", NULL});
+        NODES_N, (const char *const[]){CLUSTER_HASTY, "--memory-bytes=256MiB", "--hot-bytes=1MiB",
+                                       "--warm-bytes=2MiB", "--cold-segment-bytes=1MiB",
+                                       "--history-bytes=32MiB", "--flush-interval=100ms",
+                                       "--log-cache-bytes=1MiB", "--log-retained-bytes=4MiB",
+                                       "--scrub-interval=700ms", "--scrub-bytes-per-second-max=0",
+                                       "--disk-free-bytes-min=0", NULL});
     past_revision = records_put(PAST_N, true);
     records_put(RECORDS_N, false);
     cluster_expect_agreement(cluster);

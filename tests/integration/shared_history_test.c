@@ -17,9 +17,8 @@
 
 #define NODES 3
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                    "--log-cache-bytes=1MiB",    "--log-retained-bytes=0",
-                                    "--flush-interval=50ms",     NULL};
+static const char *const flags[] = {"--heartbeat=50ms", "--log-cache-bytes=1MiB",
+                                    "--log-retained-bytes=0", "--flush-interval=50ms", NULL};
 static struct cluster *cluster;
 static struct process_result last;
 static char large[400000]; /* Takes many messages, but the log keeps it for the history */

@@ -12,8 +12,7 @@
 
 #define MEMBER 0 /* The harness does not tell it whom to join */
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                    "--flush-interval=50ms", NULL};
+static const char *const flags[] = {"--heartbeat=50ms", "--flush-interval=50ms", NULL};
 
 static void a_member_is_not_told_that_it_was_removed_by_a_cluster_it_was_never_in(void **state)
 {

@@ -14,9 +14,8 @@
 
 #define NODES 3
 
-static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                    "--log-cache-bytes=1MiB",    "--flush-interval=50ms",
-                                    "--history-bytes=256MiB",    NULL};
+static const char *const flags[] = {"--heartbeat=50ms", "--log-cache-bytes=1MiB",
+                                    "--flush-interval=50ms", "--history-bytes=256MiB", NULL};
 
 /* The revision of the write, or 0 if it was not acknowledged. */
 static uint64_t write_once(struct cluster *cluster, const char *path, const char *value)

@@ -241,9 +241,8 @@ static void a_watch_can_begin_with_what_there_is(void **state)
 
 static void a_node_that_gets_the_whole_state_tells_what_it_has_missed(void **state)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                        "--log-cache-bytes=1MiB",    "--log-retained-bytes=0",
-                                        "--flush-interval=50ms",     NULL};
+    static const char *const flags[] = {"--heartbeat=50ms", "--log-cache-bytes=1MiB",
+                                        "--log-retained-bytes=0", "--flush-interval=50ms", NULL};
     static char value[16384];
     struct cluster *cluster = cluster_start(3, flags);
     uint64_t begin = revision_of(cluster, 0), end = 0;
@@ -446,7 +445,7 @@ static void a_stop_answers_at_once(void **state)
 
 static void without_a_leader_for_long_the_waiting_ends_with_an_error(void **state)
 {
-    struct cluster *cluster = cluster_start(3, NULL);
+    struct cluster *cluster = cluster_start(3, (const char *const[]){CLUSTER_HASTY, NULL});
     struct asker askers[4];
     askers_start(askers, cluster_address(cluster, 2), "/watch?key=a&wait=5m", "/watch?key=a");
     cluster_node_kill(cluster, 0);

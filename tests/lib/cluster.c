@@ -128,6 +128,9 @@ struct cluster *cluster_new(size_t n_nodes, const char *const flags[])
         if (hosts_count() > 0) {
             add_flag(node, "--insecure");
         }
+        if (n_nodes > 1) {
+            add_flag(node, CLUSTER_STEADY);
+        }
         if (i > 0) {
             add_flag(node, "--join=%s", cluster->nodes[0].http);
         }

@@ -19,9 +19,11 @@
 #include <sys/types.h>
 
 #define CLUSTER_NODES_MAX 8
-/* A flag for tests that need their leader to stay, also on a busy machine. A longer timeout slows
- * cluster_stop(): a leader tries for up to three timeouts to hand over to nodes that have ended. */
+/* The default of clusters with several nodes: their leader stays, also on a busy machine. Stopping a cluster
+ * waits for no timeout, nor does replacing a killed leader. */
 #define CLUSTER_STEADY "--election-timeout=3s"
+/* A flag for tests that wait until election timeouts have passed. Their leader may fall at any time. */
+#define CLUSTER_HASTY "--election-timeout=1s"
 
 struct cluster;
 

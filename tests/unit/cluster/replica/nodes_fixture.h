@@ -23,11 +23,13 @@
 
 #define VOTERS 3
 #define NODES  5 /* The voters, and others to join them */
-/* Longer than a busy machine lets a thread wait: most tests take it that their leader stays. Those
- * that do not may choose a shorter one. */
-#define ELECTION_TIMEOUT_MS 1500
+/* Longer than a busy machine lets a thread wait: most tests take it that their leader stays. */
+#define ELECTION_TIMEOUT_MS 3000
+/* For tests that wait until several timeouts have passed. */
+#define HASTY_TIMEOUT_MS 1500
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name)       cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define HASTY_TEST(name) cmocka_unit_test_setup_teardown(name, setup_hasty, teardown)
 
 struct node {
     struct tiers *tiers;
@@ -281,6 +283,16 @@ static inline int setup(void **state)
         assert_non_null(node->reply);
     }
     *state = fixture;
+    return 0;
+}
+
+static inline int setup_hasty(void **state)
+{
+    setup(state);
+    struct fixture *fixture = *state;
+    for (int i = 0; i < NODES; i++) {
+        fixture->nodes[i].election_timeout_ms = HASTY_TIMEOUT_MS;
+    }
     return 0;
 }
 

@@ -166,9 +166,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_committed_write_gets_its_result_after_a_handover, setup,
                                         resume_and_teardown),
-        cmocka_unit_test_setup_teardown(a_leader_whose_reads_hang_hands_over, setup,
+        cmocka_unit_test_setup_teardown(a_leader_whose_reads_hang_hands_over, setup_hasty,
                                         resume_and_teardown),
-        cmocka_unit_test_setup_teardown(a_lock_with_waiters_is_preloaded, setup,
+        cmocka_unit_test_setup_teardown(a_lock_with_waiters_is_preloaded, setup_hasty,
                                         resume_and_teardown),
     };
     sem_init(&disk_answers, 0, 0);

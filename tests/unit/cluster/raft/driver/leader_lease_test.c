@@ -162,7 +162,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_that_hangs_is_not_believed_once_another_may_lead,
-                                        setup, go_on_and_teardown),
+                                        setup_hasty, go_on_and_teardown),
         cmocka_unit_test_setup_teardown(
             a_leader_that_was_deposed_while_it_hung_never_leads_when_it_goes_on, setup,
             go_on_and_teardown),
@@ -170,7 +170,7 @@ int main(void)
             after_a_failed_handover_the_lease_returns_only_with_a_new_entry, setup,
             go_on_and_teardown),
         cmocka_unit_test_setup_teardown(the_only_voter_is_read_while_it_hangs_but_is_not_ready,
-                                        setup, go_on_and_teardown),
+                                        setup_hasty, go_on_and_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

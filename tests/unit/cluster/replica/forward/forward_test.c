@@ -239,7 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(whoever_wrote_through_a_node_finds_the_write_there),
         TEST(a_read_through_a_node_sees_all_earlier_writes),
-        TEST(without_a_leader_a_question_ends),
+        HASTY_TEST(without_a_leader_a_question_ends),
         TEST(outdated_rights_or_rules_neither_read_nor_write_through_the_leader),
         TEST(a_node_has_ids_of_its_own_kind_and_the_leader_lets_ids_age),
         TEST(each_write_is_done_once_however_often_the_leader_goes),

@@ -13,7 +13,7 @@ static void members_that_all_moved_elect_a_leader_once_they_have_met(void **stat
         address_choose(node->raft_address);
         node_start(node, false);
     }
-    usleep(5 * ELECTION_TIMEOUT_MS * 1000); /* Nothing is to happen */
+    usleep(5 * HASTY_TIMEOUT_MS * 1000); /* Nothing is to happen */
     for (int i = 0; i < VOTERS; i++) {
         assert_false(replica_is_leader(fixture->nodes[i].replica));
     }
@@ -77,7 +77,7 @@ static void a_leader_gets_an_address_that_another_member_gives_up_later(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(members_that_all_moved_elect_a_leader_once_they_have_met),
+        HASTY_TEST(members_that_all_moved_elect_a_leader_once_they_have_met),
         TEST(a_node_sends_no_client_to_its_own_address),
         TEST(a_leader_gets_an_address_that_another_member_gives_up_later),
     };
