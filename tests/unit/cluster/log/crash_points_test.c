@@ -7,6 +7,7 @@
 #include "lib/faults/crash_points.h"
 #include "lib/random.h"
 #include "lib/system_calls.h"
+#include "unit/cluster/log/receipts_at_once.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -153,6 +154,7 @@ static bool append(uint64_t index, uint64_t term)
     entry = entry_of(index, term);
     request = (struct log_append){.index = index, .entries = &entry, .n = 1, .done = appended};
     promised->last = index - 1;
+    terms[index] = term;
     append_error = -EINPROGRESS;
     log_append(the_log, &request);
     while (append_error == -EINPROGRESS && reap()) {
@@ -160,7 +162,7 @@ static bool append(uint64_t index, uint64_t term)
     if (append_error != 0) {
         return false;
     }
-    promised->terms[index] = terms[index] = term;
+    promised->terms[index] = term;
     promised->last = index;
     while (log_bytes(the_log) == log_bytes_from(the_log, 0) && log_trouble(the_log) == 0 &&
            reap()) {

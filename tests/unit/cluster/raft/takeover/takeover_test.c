@@ -18,6 +18,7 @@
 #include "lib/temp_folder.h"
 #include "runtime/log.h"
 #include "state/machine/state.h"
+#include "unit/cluster/log/receipts_at_once.h"
 
 #include <dirent.h>
 #include <errno.h>
