@@ -230,7 +230,7 @@
       "Age at which earlier versions are removed.",                                                \
       "Raise it, together with history-bytes, to keep them for longer.")                           \
     X(ms, scrub_interval, "168h", 0, 31536000000, DISKS, MORE,                                     \
-      "Time in which the warm and the cold tier are verified once; 0 means never.",                \
+      "Time in which tiers, history and log are verified once; 0 means never.",                    \
       "Shorten it to find damaged data earlier.")                                                  \
     X(bytes, scrub_bytes_per_second_max, "8MiB", 0, 1125899906842624, DISKS, MORE,                 \
       "Limit on reads of the verification; 0 means no limit.",                                     \
