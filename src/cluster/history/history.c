@@ -97,7 +97,8 @@ struct history {
     struct news told;
     struct restart restart;
     struct outcome_queue outcomes;
-    bool outcomes_lost; /* There were too many: the history has a gap */
+    struct outcome_queue taken; /* Added, but not yet durable. Only the thread uses it */
+    bool outcomes_lost;         /* There were too many: the history has a gap */
     struct replaced_list replaced;
     struct erasures erasures;
     uint64_t copy_ended;       /* See history_copy_end */
@@ -257,6 +258,7 @@ static void settle(struct history *history, int error)
         atomic_store(&history->gives_up, false);
         if (history->past.archive.writer.synced >= history->past.archive.writer.place.index) {
             history->unsynced = 0;
+            outcome_queue_clear(&history->taken);
         }
         unsynced_tell(history);
         return;
@@ -277,6 +279,9 @@ static void settle(struct history *history, int error)
     if (error == -ENOSPC) {
         tiers_keep_limit(history->options.tiers, 0);
     }
+    thread_lock(&history->thread); /* Their entries will be read again */
+    outcome_queue_put_back(&history->outcomes, &history->taken);
+    thread_unlock(&history->thread);
     history->unsynced = 0;
     /* Only a flush frees the room of deleted keys. */
     atomic_store(&history->gives_up, lasts || (error == -ENOSPC && history->shares_disk));
@@ -409,7 +414,7 @@ static int trim(struct history *history)
     /* Deletes must free space. */
     tiers_keep_limit(history->options.tiers,
                      number_least(history->options.bytes_max, room.bytes / 2));
-    /* The outcomes that it has taken would not outlast a failure. */
+    /* The outcomes that it has taken may not outlast a full disk. */
     int error =
         history->unsynced != 0 && room.bytes == 0 ? archive_sync(&history->past.archive) : 0;
     error =
@@ -541,7 +546,9 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     history->unsynced_bytes += entry->bytes;
     int error = archive_add(&history->past.archive, index, entry,
                             told != NULL ? told->outcome : NULL, told != NULL ? told->bytes : 0);
-    free(told);
+    if (told != NULL && !outcome_queue_add(&history->taken, told, false)) {
+        free(told);
+    }
     return error;
 }
 
@@ -990,6 +997,7 @@ struct history *history_start(const struct history_options *options)
                                      number_least(options->scrub_interval_ms, SCRUB_FIRST_MS)};
     atomic_init(&history->horizon, UINT64_MAX); /* Until the files are open */
     outcome_queue_init(&history->outcomes);
+    outcome_queue_init(&history->taken);
     if (history->options.directory == NULL || history->options.log_directory == NULL ||
         thread_start(&history->thread, "history", run, history) != 0) {
         history->stopped = true;
@@ -1022,6 +1030,7 @@ void history_free(struct history *history)
 {
     assert(history->stopped);
     outcome_queue_clear(&history->outcomes);
+    outcome_queue_clear(&history->taken);
     replaced_clear(&history->replaced);
     erasures_drop(&history->erasures, UINT64_MAX);
     erasures_drop(&history->erasing.waiting, UINT64_MAX);

@@ -36,6 +36,7 @@ bool outcome_queue_add(struct outcome_queue *queue, struct told_outcome *told, b
     if (bytes > (needed ? OUTCOME_QUEUE_BYTES_MAX : OUTCOME_QUEUE_BYTES_MAX / 2)) {
         return false;
     }
+    told->next = NULL;
     *queue->end = told;
     queue->end = &told->next;
     queue->bytes = bytes;
@@ -56,6 +57,19 @@ struct told_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t in
         free(first);
     }
     return NULL;
+}
+
+void outcome_queue_put_back(struct outcome_queue *queue, struct outcome_queue *earlier)
+{
+    if (earlier->first == NULL) {
+        return;
+    }
+    assert(earlier->first->index < outcome_queue_first_index(queue));
+    *earlier->end = queue->first;
+    queue->end = queue->first == NULL ? earlier->end : queue->end;
+    queue->first = earlier->first;
+    queue->bytes += earlier->bytes;
+    outcome_queue_init(earlier);
 }
 
 uint64_t outcome_queue_first_index(const struct outcome_queue *queue)

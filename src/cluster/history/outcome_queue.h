@@ -34,6 +34,8 @@ void outcome_queue_clear(struct outcome_queue *queue);
 bool outcome_queue_add(struct outcome_queue *queue, struct told_outcome *told, bool needed);
 /* Takes the entry's outcome, and frees those before it. The caller frees it. NULL: it has none. */
 struct told_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t index);
+/* Moves all of `earlier` before the first outcome, even if the queue is then too full. */
+void outcome_queue_put_back(struct outcome_queue *queue, struct outcome_queue *earlier);
 /* UINT64_MAX: the queue is empty. */
 uint64_t outcome_queue_first_index(const struct outcome_queue *queue);
 

@@ -62,10 +62,29 @@ static void half_of_the_room_is_kept_for_needed_outcomes(void **state)
     outcome_queue_clear(&queue);
 }
 
+static void outcomes_that_are_put_back_come_first(void **state)
+{
+    struct outcome_queue taken;
+    outcome_queue_init(&queue);
+    outcome_queue_init(&taken);
+    assert_true(add(1, "x", 1, true));
+    for (uint64_t next = 2; next <= 3; next++) { /* Into an empty queue, and before another */
+        assert_true(outcome_queue_add(&taken, outcome_queue_take(&queue, 1), true));
+        outcome_queue_put_back(&queue, &taken);
+        assert_true(add(next, "x", 1, true));
+    }
+    for (uint64_t index = 1; index <= 3; index++) {
+        assert_int_equal(outcome_queue_first_index(&queue), index);
+        free(outcome_queue_take(&queue, index));
+    }
+    assert_int_equal(queue.bytes + taken.bytes, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_entry_gets_its_own_outcome_and_earlier_ones_go),
+        cmocka_unit_test(outcomes_that_are_put_back_come_first),
         cmocka_unit_test(half_of_the_room_is_kept_for_needed_outcomes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
