@@ -98,7 +98,7 @@ bool salvage_pages_restore(const char *warm_path)
 int salvage_reindex(const char *warm_path, const char *cold_path, bool is_lossy, char *error_text,
                     size_t error_text_size)
 {
-    struct tiers_reindexed result;
+    struct tiers_reindexed result = {0};
     const bool is_restored = salvage_pages_restore(warm_path);
     const int error = (is_lossy ? tiers_reindex : tiers_reindex_strict)(
         warm_path, cold_path, STORE_ROW_KEY_BYTES_MAX, &result, error_text, error_text_size);

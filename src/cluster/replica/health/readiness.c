@@ -71,6 +71,14 @@ const char *replica_obstacle_sentence(enum replica_obstacle obstacle)
 const char *replica_obstacle_cause(const struct replica_status *status,
                                    enum replica_obstacle obstacle)
 {
+    if (status->state_differs && obstacle == REPLICA_OBSTACLE_WRONG_DATA) {
+        return "this node's state differs from the cluster's, so it serves nothing. Copy its "
+               "directories before you replace it. Its log has the details";
+    }
+    if (status->state_differs && obstacle == REPLICA_OBSTACLE_CATCHING_UP) {
+        return "members disagree about the state, and this node waits for a majority: start the "
+               "missing members";
+    }
     const bool is_of_room = obstacle == REPLICA_OBSTACLE_NO_SPACE ||
                             (obstacle == REPLICA_OBSTACLE_TOO_FAR_BEHIND && !status->no_space);
     const char *cause = is_of_room                               ? status->refusal
