@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/disk.h"
 #include "base/file.h"
+#include "cluster/history/away.h"
 #include "cluster/history/derive.h"
 #include "cluster/history/filter.h"
 #include "cluster/log/files.h"
@@ -109,6 +110,14 @@ static void file_remove(const struct archive *archive, uint64_t number)
     (void)file_unlink(archive->folder, name);
 }
 
+static bool volume_reaches(const struct archive *archive, const struct volume *volume,
+                           const struct volume *next)
+{
+    return volume->last_index == next->index ||
+           (archive->options.is_shelf && volume->last_index < next->index &&
+            away_is_marked(archive->options.directory, volume->number + 1));
+}
+
 /* Takes the volumes that reach the next one without a gap, and removes the others. */
 static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t n)
 {
@@ -130,7 +139,7 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
             break;
         }
         volume_close(volume);
-        if (volume->last_index != volume[1].index) {
+        if (!volume_reaches(archive, volume, volume + 1)) {
             break;
         }
     }

@@ -1,5 +1,6 @@
 /* All volumes of the history: the finished ones and the one being written. They follow one another
  * without a gap. A start removes whatever comes before a gap, or before a volume without a beginning or an end.
+ * Only a shelf may have gaps, where volumes are marked as missing (away.h).
  *
  * One thread uses an archive. The functions return 0 or a negative errno number, unless marked
  * otherwise. After a failure of archive_add or archive_sync only archive_restart and archive_close
@@ -17,10 +18,11 @@
 struct archive_options {
     const char *directory; /* Made if it is missing */
     uint64_t bytes_max;
-    uint64_t age_ms_max;             /* Changes older than that go with their volume */
-    uint64_t free_bytes_min;         /* What writes need of the disk, with archive.reusable_bytes */
-    uint64_t log_free_bytes_min;     /* And without them */
-    uint8_t command_type;            /* See struct writer */
+    uint64_t age_ms_max;         /* Changes older than that go with their volume */
+    uint64_t free_bytes_min;     /* What writes need of the disk, with archive.reusable_bytes */
+    uint64_t log_free_bytes_min; /* And without them */
+    uint8_t command_type;        /* See struct writer */
+    bool is_shelf;
     const struct erasures *erasures; /* May be NULL */
     struct inventory *inventory;     /* NULL: none lists its files */
 };

@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/named_files.h"
+#include "cluster/history/away.h"
 #include "cluster/history/inventory.h"
 #include "cluster/history/notes.h"
 #include "cluster/history/volume.h"
@@ -14,7 +15,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NEXT "/next.era"
+#define NEXT  "/next.era"
+#define SPLIT "/split.era"
 
 const char *const history_parts[] = {"",         "/replaced",  "/quiet-1",
                                      "/quiet-2", "/origins-1", "/origins-2"};
@@ -22,7 +24,7 @@ const char *const history_parts[] = {"",         "/replaced",  "/quiet-1",
 /* A path that is too long names no file. */
 #define PATH_MAKE(path, ...) (snprintf(path, PATH_MAX, __VA_ARGS__) < PATH_MAX ? (path) : "")
 
-static int numbers_list(const char *path, const char *suffix, uint64_t **ret_numbers, size_t *ret_n)
+int history_folder_list(const char *path, const char *suffix, uint64_t **ret_numbers, size_t *ret_n)
 {
     const int folder = file_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
     *ret_numbers = NULL;
@@ -37,29 +39,40 @@ static int numbers_list(const char *path, const char *suffix, uint64_t **ret_num
 
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n)
 {
-    return numbers_list(directory, ".era", ret_numbers, ret_n);
+    return history_folder_list(directory, ".era", ret_numbers, ret_n);
 }
 
 /* ---- Moving ---- */
 
-static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
+static int numbers_move(const char *from, const char *to, const char *suffix,
+                        const uint64_t *numbers, size_t n)
 {
     char source[PATH_MAX], target[PATH_MAX];
     for (size_t i = 0; i < n; i++) {
         const unsigned long long number = numbers[i];
-        if (file_rename(AT_FDCWD, PATH_MAKE(source, "%s/" VOLUME_NAME, from, number),
-                        PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) != 0) {
+        if (file_rename(AT_FDCWD, PATH_MAKE(source, "%s/%016llu%s", from, number, suffix),
+                        PATH_MAKE(target, "%s/%016llu%s", to, number, suffix)) != 0) {
             return -errno;
         }
     }
     return 0;
 }
 
+static int all_move(const char *from, const char *to, const char *suffix)
+{
+    uint64_t *numbers;
+    size_t n;
+    int error = history_folder_list(from, suffix, &numbers, &n);
+    if (error == 0) {
+        error = numbers_move(from, to, suffix, numbers, n);
+    }
+    free(numbers);
+    return error;
+}
+
 static int volumes_move(const char *from, const char *to)
 {
     char source[PATH_MAX], target[PATH_MAX];
-    uint64_t *numbers;
-    size_t n;
     if (access(from, F_OK) != 0) {
         return errno == ENOENT ? 0 : -errno;
     }
@@ -67,9 +80,9 @@ static int volumes_move(const char *from, const char *to)
     if (folder < 0) {
         return -errno;
     }
-    int error = numbers_list(from, VOLUME_SUFFIX, &numbers, &n);
+    int error = all_move(from, to, AWAY_SUFFIX);
     if (error == 0) {
-        error = numbers_move(from, to, numbers, n);
+        error = all_move(from, to, VOLUME_SUFFIX);
     }
     if (error == 0 && access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
         file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_ENDS_NAME, to)) != 0) {
@@ -78,7 +91,6 @@ static int volumes_move(const char *from, const char *to)
     if (error == 0 && (file_sync(folder) != 0 || file_path_sync(from) != 0)) {
         error = -errno;
     }
-    free(numbers);
     close(folder);
     return error;
 }
@@ -112,12 +124,24 @@ int history_folder_set_aside(const char *directory)
     return error == 0 ? history_folder_publish(directory, next, &number) : error;
 }
 
+int history_folder_split_end(const char *directory)
+{
+    char path[PATH_MAX];
+    const char *draft = PATH_MAKE(path, "%s" SPLIT, directory);
+    const int n = named_files_count(draft, HISTORY_VOLUME_NAMES);
+    if (n <= 0) {
+        return n == 0 ? 0 : -errno;
+    }
+    return file_path_sync(draft) == 0 ? history_folder_publish(directory, draft, &(uint64_t){0})
+                                      : -errno;
+}
+
 /* The era has no shelves, so it lacks what its changes have replaced. */
 static int era_make(const char *directory, const char *from, const uint64_t *numbers, size_t n)
 {
     char path[PATH_MAX];
-    const char *draft = PATH_MAKE(path, HISTORY_COPY_PATH, directory);
-    int error = history_folder_remove(draft);
+    const char *draft = PATH_MAKE(path, "%s" SPLIT, directory);
+    int error = history_folder_split_end(directory);
     if (error != 0) {
         return error;
     }
@@ -125,7 +149,7 @@ static int era_make(const char *directory, const char *from, const uint64_t *num
         return -errno;
     }
     if ((error = note_write(draft, NOTE_LACKS, UINT64_MAX)) != 0 ||
-        (error = numbers_move(from, draft, numbers, n)) != 0) {
+        (error = numbers_move(from, draft, VOLUME_SUFFIX, numbers, n)) != 0) {
         return error;
     }
     if (file_path_sync(draft) != 0 || file_path_sync(from) != 0) {
@@ -140,7 +164,7 @@ int history_folder_split(const char *directory, const char *past)
     const char *from = PATH_MAKE(path, "%s%s", directory, past);
     uint64_t *numbers;
     size_t n;
-    int error = numbers_list(from, VOLUME_SUFFIX, &numbers, &n);
+    int error = history_folder_list(from, VOLUME_SUFFIX, &numbers, &n);
     for (size_t first = 0, i = 1; i < n && error == 0; i++) {
         if (numbers[i] != numbers[i - 1] + 1) {
             error = era_make(directory, from, numbers + first, i - first);
@@ -167,7 +191,7 @@ static int past_remove(const char *directory)
                                                "|" HISTORY_INVENTORY_NAME ")(\\.new)?)");
     for (size_t i = HISTORY_PARTS; i > 0 && result == 0; i--) {
         result = named_files_remove(PATH_MAKE(path, "%s%s", directory, history_parts[i - 1]),
-                                    HISTORY_VOLUME_NAMES);
+                                    "(" HISTORY_VOLUME_NAMES "|" AWAY_NAMES ")");
     }
     return result == 0 ? 0 : -errno;
 }
@@ -184,7 +208,10 @@ int history_folder_remove(const char *directory)
             past_remove(PATH_MAKE(path, HISTORY_ERA_PATH, directory, (unsigned long long)eras[i]));
     }
     free(eras);
-    error = error == 0 ? past_remove(PATH_MAKE(path, "%s" NEXT, directory)) : error;
+    static const char *const drafts[] = {NEXT, SPLIT};
+    for (size_t i = 0; i < sizeof(drafts) / sizeof(*drafts) && error == 0; i++) {
+        error = past_remove(PATH_MAKE(path, "%s%s", directory, drafts[i]));
+    }
     error = error == 0 ? past_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory)) : error;
     return error == 0 ? past_remove(directory) : error;
 }

@@ -7,6 +7,8 @@
  *   lacks, resumes, wanted, erased  notes (notes.h)
  *   NUMBER.era/                     all of that, from before a gap (eras.h)
  *   next.era/, copy.era/            such a folder while it is filled, from this one or from a copy
+ *   split.era/                      the same, from the volumes before a missing one
+ *   NUMBER.away                     marks a missing volume (away.h)
  *   inventory                       which files there must be (inventory.h)
  *
  * Nothing of it is open meanwhile. The functions block, and return 0 or a negative errno number. Any thread. */
@@ -25,6 +27,9 @@
 /* From the directory, and the era's number as unsigned long long. */
 #define HISTORY_ERA_PATH "%s/%016llu.era"
 
+/* The sorted numbers of the files with that suffix. The folder may be absent. The caller frees them. */
+int history_folder_list(const char *path, const char *suffix, uint64_t **ret_numbers,
+                        size_t *ret_n);
 /* The numbers of the eras, the oldest first. The caller frees them. */
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
 /* The folders of a past that have volumes, to follow its path. */
@@ -46,8 +51,10 @@ int history_folder_set_aside(const char *directory);
 /* Whether that was interrupted, and must be repeated before any file is read. */
 bool history_folder_is_torn(const char *directory);
 /* Makes an era of the archive's volumes before each missing one, which an opening would remove. `past` is "" or the
- * path of an era below the directory. Nothing may be open. A crash meanwhile loses those volumes. */
+ * path of an era below the directory. Nothing may be open. */
 int history_folder_split(const char *directory, const char *past);
+/* Makes an era of the volumes that an interrupted split has moved. */
+int history_folder_split_end(const char *directory);
 /* Removes a history with its eras, or one era. The directory may be absent. */
 int history_folder_remove(const char *directory);
 

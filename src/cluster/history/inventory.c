@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "base/file.h"
+#include "cluster/history/away.h"
 #include "cluster/history/notes.h"
 #include "cluster/history/past.h"
 
@@ -46,6 +47,10 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
         gap->has_last = access(path, F_OK) != 0;
         if (gap->has_last && errno != ENOENT) {
             return -errno;
+        }
+        if (gap->has_last && row->name[0] != '\0' && number < row->last) {
+            snprintf(path, sizeof(path), "%s%s%s", directory, row->past, row->name);
+            gap->has_last = !away_is_marked(path, number); /* A shelf keeps its gap */
         }
         gap->first = gap->n == 0 ? number : gap->first;
         gap->n += gap->has_last;

@@ -43,6 +43,7 @@ int shelf_open(struct shelf *shelf, const struct archive_options *options, const
         return -ENOMEM;
     }
     shelf->options = *options;
+    shelf->options.is_shelf = true;
     shelf->options.directory = shelf->directory;
     return access(shelf->directory, F_OK) == 0 ? archive_make(shelf) : errno == ENOENT ? 0 : -errno;
 }

@@ -10,6 +10,7 @@
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define ERA "0000000000000001.era/"
@@ -112,16 +113,8 @@ static void any_missing_file_is_one_finding_and_wants_a_copy(void **state)
     }
 }
 
-static void a_volume_that_is_away_for_one_start_costs_no_change(void **unused)
+static void changes_expect(void)
 {
-    char away[PATH_MAX];
-    snprintf(away, sizeof(away), "%s", path_of("away"));
-    assert_int_equal(rename(path_of("0000000000000003.history"), away), 0);
-    assert_int_equal(restart(), 1);
-    keeper_check(&own);
-    assert_int_equal(rename(away, path_of("0000000000000003.history")), 0);
-    assert_int_equal(restart(), 0);
-    keeper_check(&own);
     for (size_t i = 0; i < story.n_changes; i++) {
         const struct story_change *change = &story.changes[i];
         struct history_query query = {.key = tiers_record_key(change->record),
@@ -134,6 +127,94 @@ static void a_volume_that_is_away_for_one_start_costs_no_change(void **unused)
         assert_int_equal(query.versions.versions->revision, change->revision);
         history_versions_free(&query.versions);
     }
+}
+
+static void a_volume_that_is_away_for_one_start_costs_no_change(void **unused)
+{
+    char away[PATH_MAX];
+    snprintf(away, sizeof(away), "%s", path_of("away"));
+    assert_int_equal(rename(path_of("0000000000000003.history"), away), 0);
+    assert_int_equal(restart(), 1);
+    keeper_check(&own);
+    assert_int_equal(rename(away, path_of("0000000000000003.history")), 0);
+    assert_int_equal(restart(), 0);
+    keeper_check(&own);
+    changes_expect();
+}
+
+static void move(const char *from, const char *to)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s", path_of(from));
+    assert_int_equal(rename(path, path_of(to)), 0);
+}
+
+static int publishing_refuse(void *context, const struct file_op *op)
+{
+    const char *end = op->kind == FILE_RENAME ? strrchr(op->name, '.') : NULL;
+    return end != NULL && strcmp(end, ".era") == 0 ? EIO : 0;
+}
+
+static void neither_an_interrupted_split_nor_a_trim_costs_the_volume_before_a_gap(void **unused)
+{
+    static const struct file_faults faults = {.before = publishing_refuse};
+    move("0000000000000003.history", "away");
+    eras_close(&own.past);
+    file_faults_set(&faults);
+    assert_int_equal(healing_open(&healing, &own.past, &own.options), -EIO);
+    file_faults_set(NULL);
+    assert_int_equal(restart(), 1);
+    assert_int_equal(eras_trim(&own.past, STORY_TIME_MS, UINT64_MAX, &(uint64_t){0}), 0);
+    move("away", "0000000000000003.history");
+    assert_int_equal(restart(), 0);
+    changes_expect();
+}
+
+static int item_count(void *n, const struct shelf_item *item)
+{
+    *(size_t *)n += item->stamp == STORY_TIME_MS;
+    return 0;
+}
+
+/* Of the versions that past_fill has added. */
+static size_t shelved(void)
+{
+    size_t n = 0;
+    assert_int_equal(shelf_walk(&own.past.replaced, &(uint64_t){0}, item_count, &n), 0);
+    return n;
+}
+
+static void a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back(void **unused)
+{
+    for (unsigned number = 1; number <= 4; number++) {
+        char name[64];
+        snprintf(name, sizeof(name), "replaced/%016u.history", number);
+        move(name, "away");
+        assert_int_equal(restart(), 1);
+        assert_int_equal(restart(), 0);
+        assert_int_equal(shelved(), number < 4 ? 2 : 3);
+        keeper_check(&own);
+        move("away", name);
+        assert_int_equal(restart(), 0);
+        assert_int_equal(shelved(), 3);
+    }
+}
+
+static void a_volume_that_has_missed_an_erasure_is_not_taken_back(void **unused)
+{
+    static const char *const names[] = {"0000000000000003.history",
+                                        "replaced/0000000000000002.history"};
+    for (size_t i = 0; i < 2; i++) {
+        move(names[i], "away");
+        assert_int_equal(restart(), 1);
+        assert_int_equal(note_write(own.directory, NOTE_ERASED, i + 1), 0);
+        move("away", names[i]);
+        assert_int_equal(restart(), 0);
+        assert_int_equal(access(path_of(names[i]), F_OK), -1);
+    }
+    assert_int_equal(shelved(), 2);
+    assert_int_equal(history_folder_remove(own.directory), 0);
+    assert_int_equal(access(own.directory, F_OK), -1);
 }
 
 static void a_missing_era_wants_a_copy(void **unused)
@@ -209,6 +290,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_missing_file_is_one_finding_and_wants_a_copy),
         TEST(a_volume_that_is_away_for_one_start_costs_no_change),
+        TEST(neither_an_interrupted_split_nor_a_trim_costs_the_volume_before_a_gap),
+        TEST(a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back),
+        TEST(a_volume_that_has_missed_an_erasure_is_not_taken_back),
         TEST(a_missing_era_wants_a_copy),
         TEST(the_log_may_bring_the_newest_volumes_again),
         TEST(a_restored_era_without_its_end_does_not_reach_the_present),
