@@ -279,6 +279,8 @@ int cold_files_open(struct cold_files *files, const struct cold_options *options
         status = known_check_size(files, files->items[i], false, error_text, error_text_size);
         if (status == 0 && files->n - i <= HEADERS_CHECKED_MAX) {
             status = known_check_header(files, files->items[i], error_text, error_text_size);
+            /* Scans tell a bad sector from errors that pass. */
+            status = status == TIERS_IO && files->accepts_damage ? 0 : status;
         }
         status = status == TIERS_CORRUPT && files->accepts_damage ? 0 : status;
     }

@@ -1,5 +1,6 @@
 /* Opening the cold tier: leftovers go, what is known must be there, and what is wrong is named. */
 #include "base/bytes.h"
+#include "base/file.h"
 #include "lib/system_calls.h"
 #include "unit/tiers/cold/fixture.h"
 
@@ -218,10 +219,31 @@ static void a_forbidden_io_uring_is_done_without_and_explained(void **state)
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
+static int read_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_READ && op->offset == 0 ? EIO : 0;
+}
+
+static void an_unreadable_header_is_left_to_repair(void **state)
+{
+    static const struct file_faults faults = {.before = read_refuse};
+    struct fixture *f = *state;
+    const uint64_t id = leave_a_segment(f);
+    file_faults_set(&faults);
+    const int without_repair = fixture_try_open(f);
+    f->options.accepts_damage = true;
+    const int with_repair = fixture_try_open(f);
+    file_faults_set(NULL);
+    assert_int_equal(without_repair, TIERS_IO);
+    assert_int_equal(with_repair, 0);
+    assert_true(segment_exists(f, id));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
+        TEST(an_unreadable_header_is_left_to_repair),
         TEST(leftover_segments_are_deleted_at_open_and_nothing_else),
         TEST(what_lies_beyond_the_known_size_is_cut_off),
         TEST(blocks_that_a_crash_left_behind_the_end_are_given_back),
