@@ -1,9 +1,11 @@
 /* See tiers/cold_disk.h. The work is done in cold/health.c and mover/deputy.c. */
 #include "tiers/cold_disk.h"
 
+#include "cold/piece.h"
 #include "engine.h"
 #include "mover/mover.h"
 #include "mover/trouble.h"
+#include "tiers/repair.h"
 
 void tiers_cold_watch(struct tiers *tiers)
 {
@@ -26,6 +28,25 @@ void tiers_cold_progress(const struct tiers *tiers, uint64_t *ret_reads, uint64_
     const struct cold_health *health = cold_health_of(tiers->cold);
     *ret_reads = atomic_load(&health->reads);
     *ret_writes = atomic_load(&health->writes);
+}
+
+bool tiers_cold_is_away(struct tiers *tiers, const struct tiers_damaged *version)
+{
+    struct warm_read *read;
+    struct warm_item item;
+    if (warm_read_open(tiers->warm, &read) != 0) {
+        return true;
+    }
+    int error = warm_read_begin(read);
+    if (error == 0) {
+        error = warm_get(read, version->space, version->key, version->key_len, &item);
+    }
+    warm_read_close(read);
+    if (error != 0) {
+        return error != TIERS_NOT_FOUND && error != TIERS_CORRUPT;
+    }
+    return item.cold && item.digest == version->digest &&
+           cold_place_is_away(tiers->cold, &item.location);
 }
 
 void tiers_cold_suspend(struct tiers *tiers, bool suspended)

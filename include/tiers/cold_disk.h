@@ -30,6 +30,11 @@ int tiers_cold_check(struct tiers *tiers, bool writes, char *error_text, size_t 
  * one that hangs. */
 void tiers_cold_progress(const struct tiers *tiers, uint64_t *ret_reads, uint64_t *ret_writes);
 
+/* Whether the index has that version (tiers/repair.h) in a segment that is missing or too short, or cannot tell now.
+ * Its reads say TIERS_CORRUPT, but the file may return. Waits for both disks. */
+struct tiers_damaged;
+bool tiers_cold_is_away(struct tiers *tiers, const struct tiers_damaged *version);
+
 /* For a disk that hangs or is gone. One thread at a time, and not beside tiers_close. While the disk is
  * suspended:
  *

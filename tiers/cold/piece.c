@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #define PIECE_BYTES COLD_BUFFER_BYTES
 
@@ -156,4 +157,19 @@ int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
 uint64_t cold_piece_offset(const struct cold_piece *piece)
 {
     return piece->offset;
+}
+
+bool cold_place_is_away(struct cold *cold, const struct cold_location *place)
+{
+    struct cold_file *file;
+    struct stat status;
+    uint64_t bytes;
+    const int error = cold_files_acquire(&cold->files, place->segment, &file, &bytes);
+    if (error != 0) {
+        return error != TIERS_STALE;
+    }
+    const bool is_away =
+        fstat(file->fd, &status) != 0 || (uint64_t)status.st_size < place->offset + place->bytes;
+    cold_files_release(&cold->files, file);
+    return is_away;
 }

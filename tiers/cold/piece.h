@@ -28,4 +28,7 @@ int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item);
 /* Where the next piece begins: behind the records that were returned. */
 uint64_t cold_piece_offset(const struct cold_piece *piece);
 
+/* Whether the record's file is missing, ends before the record does, or cannot be opened. A read calls that damage. */
+bool cold_place_is_away(struct cold *cold, const struct cold_location *place);
+
 #endif

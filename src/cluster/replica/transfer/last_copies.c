@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "runtime/log.h"
+#include "tiers/cold_disk.h"
 #include "tiers/testing.h"
 
 #include <errno.h>
@@ -179,8 +180,14 @@ static bool marker_replace(struct carrying *carrying, const struct tiers_damaged
     if (error) {
         return refuse(carrying->download, marker, tiers_strerror(error));
     }
+    struct tiers *tiers =
+        carrying->from.opened != NULL ? carrying->from.opened : carrying->download->options->tiers;
+    const bool was_away = tiers_cold_is_away(tiers, marker); /* It may return during the read */
     error = tiers_reader_get_wait(carrying->from.reader, marker->space, marker->key,
                                   marker->key_len, &copy);
+    if (error == TIERS_CORRUPT && (was_away || tiers_cold_is_away(tiers, marker))) {
+        return refuse(carrying->download, marker, "a cold segment is missing or too short");
+    }
     if (error) {
         return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ||
                refuse(carrying->download, marker, tiers_strerror(error));
