@@ -11,6 +11,7 @@
 #include "damage.h"
 #include "mover/private.h"
 #include "warm/item.h"
+#include "warm/private.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -165,10 +166,14 @@ struct search {
     struct warm_write *write; /* NULL until a pointer becomes a marker */
 };
 
-static bool is_given_up(enum trouble_try tried, enum trouble_search wanted, bool is_kept)
+/* A kept version in a missing file holds up purges and copies of the history. So it waits only if no member has a history,
+ * and not for ever. */
+static bool is_given_up(const struct warm *warm, enum trouble_try tried, enum trouble_search wanted,
+                        bool is_kept)
 {
     if (is_kept) {
-        return tried == TROUBLE_DAMAGED || tried == TROUBLE_MISSING;
+        return tried == TROUBLE_DAMAGED || tried == TROUBLE_GONE ||
+               (tried == TROUBLE_MISSING && !warm_is_alone(warm));
     }
     return tried == TROUBLE_DAMAGED && wanted == TROUBLE_CONDEMNED;
 }
@@ -189,7 +194,8 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
         error = 0;
     }
     if (wanted == TROUBLE_NOT_SEARCHED ||
-        !is_given_up(mover_trouble_tried(mover, item->location.segment), wanted, is_kept)) {
+        !is_given_up(mover->tiers->warm, mover_trouble_tried(mover, item->location.segment), wanted,
+                     is_kept)) {
         return error;
     }
     warm_item_lose(item);

@@ -71,7 +71,9 @@ void mover_trouble_note(struct mover *mover, uint64_t segment, enum trouble_try 
         trouble->retry_ms = now_ms + trouble->wait_ms;
         const bool lasts =
             read_failures_note(&trouble->failures, tried == TROUBLE_READ_ERRORS, now_ms);
-        trouble->tried = lasts ? TROUBLE_DAMAGED : tried;
+        const bool is_gone =
+            read_failures_note(&trouble->absences, tried == TROUBLE_MISSING, now_ms);
+        trouble->tried = lasts ? TROUBLE_DAMAGED : is_gone ? TROUBLE_GONE : tried;
         search_want(trouble, TROUBLE_SEARCHED);
     }
     thread_unlock(&mover->thread);

@@ -26,6 +26,7 @@ enum trouble_try {
     TROUBLE_UNREAD,    /* It could not read to the end. Intact records may be left */
     TROUBLE_READ_ERRORS, /* The disk has read only some blocks. If that lasts, the others count as damaged */
     TROUBLE_MISSING, /* The file or its end is not there */
+    TROUBLE_GONE,    /* That has lasted */
     TROUBLE_DAMAGED, /* Only damaged records are left */
 };
 
@@ -43,7 +44,7 @@ struct mover_troubles {
         uint64_t retry_ms;
         uint64_t wait_ms; /* Before the last try; 0: there was none */
         enum trouble_try tried;
-        struct read_failures failures;
+        struct read_failures failures, absences;
         enum trouble_search wanted, searched; /* By the next search, and by the one under way */
     } segments[MOVER_TROUBLES_MAX];
     size_t n;

@@ -6,6 +6,7 @@
 #include "engine.h"
 #include "keeping.h"
 #include "mover/mover.h"
+#include "warm/private.h"
 
 /* A hard disk passes this much in the time of a seek. */
 #define READ_BYTES_MAX (1u << 20)
@@ -181,7 +182,11 @@ static int version_read(struct reading *reading, const struct tiers_kept *versio
         const struct cold_location *place = &item.location;
         if (place->segment == failed.segment && place->offset == failed.offset) {
             mover_report_damage(reading->tiers->mover, place);
-            return TIERS_CORRUPT;
+            warm_read_rest(reading->read);
+            const struct tiers *tiers = reading->tiers;
+            return warm_is_alone(tiers->warm) && cold_place_is_away(tiers->cold, place)
+                       ? TIERS_IO
+                       : TIERS_CORRUPT;
         }
         if (reading->piece == NULL || !cold_piece_seek(reading->piece, place)) {
             if (reading->has_sought && failed.segment == 0) {

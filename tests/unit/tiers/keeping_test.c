@@ -8,6 +8,7 @@
 #include "tiers/checkpoint.h"
 #include "tiers/kept.h"
 #include "tiers/purge.h"
+#include "tiers/repair.h"
 #include "tiers/room.h"
 
 #define KEYS        1500
@@ -322,11 +323,48 @@ static void a_sole_member_flushes_beside_versions_that_damage_hides(void **state
     assert_int_equal(status_of(f).lost_until, f->model->revision);
 }
 
+static void status_take(void *ret_status, size_t i, int status, const struct tiers_record *record)
+{
+    *(int *)ret_status = status;
+}
+
+static void a_sole_member_waits_for_a_missing_segment_but_not_for_ever(void **state)
+{
+    struct fixture *f = *state;
+    char path[PATH_MAX], away[PATH_MAX];
+    keys_replace(f, 0, KEYS, 10);
+    work(f);
+    f->options.repairs = true;
+    for (int lasts = 0; lasts < 2; lasts++) {
+        expect_kept(f);
+        const struct tiers_kept *version = &listing.versions[listing.n - 1];
+        snprintf(path, sizeof(path), "%s/%016llx.seg", f->cold_dir,
+                 (unsigned long long)version->segment);
+        snprintf(away, sizeof(away), "%s/away", f->cold_dir);
+        fixture_close(f);
+        assert_int_equal(rename(path, away), 0);
+        engine_begin(f);
+        warm_overwrite_allow(f->tiers->warm, true);
+        tiers_repair_attend(f->tiers, NULL, NULL);
+        int status = 0;
+        for (int i = 0; i < 5; i++) {
+            (void)tiers_kept_read(f->tiers, version, 1, status_take, &status);
+            f->clock_ms += lasts ? READ_FAILURES_LASTING_MS : 0;
+            work(f);
+        }
+        assert_int_equal(status, lasts ? TIERS_CORRUPT : TIERS_IO);
+        fixture_close(f);
+        assert_int_equal(rename(away, path), 0);
+        engine_begin(f);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_sole_member_waits_for_a_missing_segment_but_not_for_ever),
         TEST(a_version_is_found_before_and_after_its_flush_and_a_restart),
         TEST(compaction_moves_them_and_frees_their_space_after_the_release),
         TEST(a_checkpoint_has_none_of_them),
