@@ -21,6 +21,11 @@ static void status_text_get(const json_t *status, const char *name, char *ret_te
     snprintf(ret_text, size, "%s", text != NULL ? text : "");
 }
 
+static uint64_t tiers_number_get(const json_t *status, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(json_object_get(status, "tiers"), name));
+}
+
 static bool status_parse(const char *text, struct neighbour *ret_neighbour)
 {
     json_t *status = json_loads(text, 0, NULL);
@@ -34,6 +39,8 @@ static bool status_parse(const char *text, struct neighbour *ret_neighbour)
                                .empty = json_is_true(json_object_get(status, "empty"))};
         ret_neighbour->joins_as_observer =
             json_is_true(json_object_get(status, "joins_as_observer"));
+        ret_neighbour->warm_bytes = tiers_number_get(status, "warm_stored_bytes");
+        ret_neighbour->cold_bytes = tiers_number_get(status, "cold_live_bytes");
         char reason[32];
         status_text_get(json_object_get(status, "not_ready"), "reason", reason, sizeof(reason));
         ret_neighbour->wrong_data = strcmp(reason, "wrong_data") == 0;

@@ -19,6 +19,7 @@ struct neighbour {
     uint64_t run;         /* Differs for each process */
     bool empty;           /* It has no data and waits to join a cluster */
     bool joins_as_observer;
+    uint64_t warm_bytes, cold_bytes; /* A copy of its state takes at least so much */
     char raft_address[256];
     char founder[256]; /* The node that it expects to found the cluster; may be empty */
 };

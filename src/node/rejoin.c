@@ -1,15 +1,20 @@
 /* See rejoin.h. */
 #include "node/rejoin.h"
 
+#include "base/disk.h"
 #include "base/file.h"
 #include "cluster/replica/replica.h"
 #include "node/datadir.h"
 #include "node/neighbour.h"
 #include "runtime/log.h"
 
+#include <fts.h>
+#include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 /* Half an election timeout apart: the others may still have to replace this node as their leader. */
 #define PROBES_MAX     12
@@ -61,6 +66,75 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
     }
 }
 
+struct room {
+    dev_t device;
+    uint64_t free_bytes;
+    uint64_t used_bytes; /* By the directory */
+};
+
+/* A directory that is yet to be made has the room of its parent. False: the disk cannot tell. */
+static bool room_find(const char *directory, struct room *ret_room)
+{
+    char path[PATH_MAX];
+    struct statvfs fs;
+    struct stat status;
+    snprintf(path, sizeof(path), "%s", directory);
+    const bool is_there = file_exists(path, NULL, 0) != 0;
+    const char *place = is_there ? path : dirname(path);
+    if (stat(place, &status) != 0 || statvfs(place, &fs) != 0 ||
+        disk_free_bytes(&fs) == DISK_BYTES_UNKNOWN) {
+        return false;
+    }
+    *ret_room = (struct room){.device = status.st_dev, .free_bytes = disk_free_bytes(&fs)};
+    FTS *walk = is_there ? fts_open((char *[]){path, NULL},
+                                    FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_XDEV, NULL)
+                         : NULL;
+    if (walk == NULL) {
+        return true;
+    }
+    for (const FTSENT *entry; (entry = fts_read(walk)) != NULL;) {
+        ret_room->used_bytes +=
+            entry->fts_info == FTS_F ? (uint64_t)entry->fts_statp->st_blocks * S_BLKSIZE : 0;
+    }
+    fts_close(walk);
+    return true;
+}
+
+static int room_compare(const char *directory, const struct room *room, uint64_t needed_bytes,
+                        char *ret_reason, size_t size)
+{
+    const uint64_t bytes = room->free_bytes + room->used_bytes;
+    if (bytes >= needed_bytes) {
+        return 0;
+    }
+    snprintf(ret_reason, size,
+             "the disk of %.200s has room for %" PRIu64 " MiB, and needs more than %" PRIu64 " MiB",
+             directory, bytes >> 20, needed_bytes >> 20);
+    return -1;
+}
+
+int rejoin_room_check(const struct config *config, uint64_t warm_bytes, uint64_t cold_bytes,
+                      char *ret_reason, size_t size)
+{
+    char inside[PATH_MAX];
+    struct room data, cold;
+    snprintf(inside, sizeof(inside), "%s/cold", config->data_dir);
+    const char *cold_dir = *config->cold_dir != '\0' ? config->cold_dir : inside;
+    const uint64_t data_bytes = warm_bytes + config->disk_free_bytes_min;
+    if (!room_find(config->data_dir, &data)) {
+        return 0;
+    }
+    const bool knows_cold = room_find(cold_dir, &cold);
+    if (knows_cold ? cold.device == data.device : cold_dir == inside) {
+        data.used_bytes += cold_dir != inside ? cold.used_bytes : 0;
+        return room_compare(config->data_dir, &data, data_bytes + cold_bytes, ret_reason, size);
+    }
+    if (knows_cold && room_compare(cold_dir, &cold, cold_bytes, ret_reason, size) != 0) {
+        return -1;
+    }
+    return room_compare(config->data_dir, &data, data_bytes, ret_reason, size);
+}
+
 /* 0, -1 with the reason, or DATA_IS_BACK. */
 static int place_give_up(const struct config *config, struct node_client *node_client,
                          struct datadir_member *member, char *ret_reason, size_t size)
@@ -83,6 +157,11 @@ static int place_give_up(const struct config *config, struct node_client *node_c
         return -1;
     }
     if (datadir_member_check(config->data_dir, config->cold_dir, member, ret_reason, size) != 0) {
+        return -1;
+    }
+    struct neighbour leader = {0}; /* Without an answer only the reserve counts */
+    (void)neighbour_ask(node_client, membership.leader, ASK_TIMEOUT_MS, &leader);
+    if (rejoin_room_check(config, leader.warm_bytes, leader.cold_bytes, ret_reason, size) != 0) {
         return -1;
     }
     return node_client_leave(node_client, membership.leader, &node,
