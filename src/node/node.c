@@ -289,6 +289,11 @@ static int directory_open(struct node *node)
         return node_fail("data directory not opened", error_text);
     }
     node->datadir_opened = true;
+    /* Whoever has lost the identity of a last member can still force a new cluster. */
+    if (!config->force_new_cluster &&
+        datadir_identity_check(&node->datadir, error_text, sizeof(error_text)) != 0) {
+        return node_fail("data directory not opened", error_text);
+    }
     return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0
                ? 0
                : node_fail("data directory not opened", error_text);
@@ -326,6 +331,15 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                                         .on_stopped = on_tiers_stopped,
                                         .context = node};
     assert(node->datadir_opened && node->storage.tiers == NULL);
+    /* A new index would take the segments for what a crash has left, unless it can read them. */
+    if (storage_lacks_index(place.warm_path, ret_reason, size) &&
+        datadir_has_segments(&node->datadir)) {
+        const size_t n = strlen(ret_reason);
+        snprintf(ret_reason + n, size - n,
+                 ", but its cold segments are there. Nothing was changed; put it back, or restore "
+                 "a backup");
+        return FINDING_MISMATCH;
+    }
     return damage_finding_of(storage_open(&node->storage, &node->config, &place, ret_reason, size),
                              0);
 }

@@ -18,9 +18,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define SEGMENT_NAMES "[0-9a-f]{16}\\.seg"
-#define WARM_NAMES    "(data|lock|new)\\.mdb|LOCK|probe|vital|filter\\.[0-9]+|heat(\\.new)?|\\.store"
-#define STATE_NAMES   SEGMENT_NAMES "|\\.probe|\\.store|(manifest|damaged)(\\.new)?"
+#define WARM_NAMES  "(data|lock|new)\\.mdb|LOCK|probe|vital|filter\\.[0-9]+|heat(\\.new)?|\\.store"
+#define STATE_NAMES SEGMENT_NAMES "|\\.probe|\\.store|(manifest|damaged)(\\.new)?"
 
 static int fail(const struct own_files *own, const char *action, const char *path)
 {

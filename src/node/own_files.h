@@ -11,6 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* For base/named_files.h. */
+#define SEGMENT_NAMES "[0-9a-f]{16}\\.seg"
+
 struct own_files {
     uint64_t id; /* Of the owner; 0: none yet */
     char *error_text;

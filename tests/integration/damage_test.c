@@ -1,6 +1,7 @@
 /* A node whose files were damaged while it was down refuses to start and names the file; once the
  * file is what it was, the node has all its keys. It mends the head of its index by itself. */
 #include "lib/expect.h"
+#include "lib/whole_file.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -147,9 +148,36 @@ static void a_single_node_gives_up_a_damaged_entry_only_on_order(void **state)
     *state = NULL;
 }
 
+static void a_missing_file_is_not_made_anew_and_may_return(void **state)
+{
+    static const char *const names[] = {"node", "state/CURRENT", "state/1/warm/data.mdb"};
+    struct cluster *cluster = *state = cluster_start(1, NULL);
+    char path[PATH_BYTES], away[PATH_BYTES], segment[PATH_BYTES];
+    keys_put(cluster);
+    stop(cluster);
+    snprintf(away, sizeof(away), "%s/away", cluster_directory(cluster, 0));
+    snprintf(segment, sizeof(segment), "%s/cold/1/0000000000000001.seg",
+             cluster_directory(cluster, 0));
+    whole_file_write_text(segment, "no record of it can be read");
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        snprintf(path, sizeof(path), "%s/%s", cluster_directory(cluster, 0), names[i]);
+        assert_int_equal(rename(path, away), 0);
+        cluster_node_start(cluster, 0);
+        assert_int_equal(cluster_node_wait_exit(cluster, 0, EXIT_MS), 1);
+        assert_true(cluster_logged(cluster, 0, textf("%s is missing", path)) > 0);
+        assert_true(access(path, F_OK) != 0 && access(segment, F_OK) == 0);
+        assert_int_equal(rename(away, path), 0);
+    }
+    cluster_node_run(cluster, 0);
+    keys_expect(cluster);
+    cluster_stop(cluster);
+    *state = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_missing_file_is_not_made_anew_and_may_return, cluster_teardown),
         cmocka_unit_test_teardown(a_node_with_damaged_files_refuses_to_start_and_names_them,
                                   cluster_teardown),
         cmocka_unit_test_teardown(damage_in_applied_entries_costs_nothing, cluster_teardown),
