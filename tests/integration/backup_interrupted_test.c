@@ -5,6 +5,8 @@
 #include "lib/wait.h"
 #include "lib/whole_file.h"
 
+#include <fcntl.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -24,6 +26,26 @@ static off_t backup_interrupt(const struct cluster *cluster)
     return size_of(partial);
 }
 
+/* Each snapshot has a thread. */
+static bool has_snapshot(const struct cluster *cluster)
+{
+    char pattern[64];
+    glob_t names;
+    bool has = false;
+    snprintf(pattern, sizeof(pattern), "/proc/%d/task/*/comm", cluster_node_pid(cluster, 0));
+    assert_int_equal(glob(pattern, 0, NULL, &names), 0);
+    for (size_t i = 0; i < names.gl_pathc && !has; i++) {
+        char name[32];
+        FILE *in = fopen(names.gl_pathv[i], "re");
+        if (in != NULL) {
+            has = fgets(name, sizeof(name), in) != NULL && strstr(name, "backup") != NULL;
+            fclose(in);
+        }
+    }
+    globfree(&names);
+    return has;
+}
+
 static void an_interrupted_backup_goes_on_with_the_same_state(void **state)
 {
     static const char *const flags[] = {"--warm-bytes=4MiB", NULL}; /* Cold values, too */
@@ -32,6 +54,7 @@ static void an_interrupted_backup_goes_on_with_the_same_state(void **state)
     uint64_t revision = cluster_status_number(cluster, 0, "revision");
     off_t written = backup_interrupt(cluster);
     assert_true(written < 30 << 20);
+    assert_true(has_snapshot(cluster));
     TIERKV(0, "revision", cluster, "put", "later", "x");
     TIERKV(0, "revision", cluster, "backup", file);
     assert_int_equal(revision_of_backup(cluster), revision);
@@ -49,7 +72,7 @@ static void a_backup_whose_snapshot_is_gone_begins_again(void **state)
     fill(cluster);
     backup_interrupt(cluster);
     TIERKV(0, "revision", cluster, "put", "later", "x");
-    test_sleep_ms(1500);
+    WAIT_UNTIL(!has_snapshot(cluster));
     TIERKV(0, "begins again", cluster, "backup", file);
     assert_int_equal(revision_of_backup(cluster), cluster_status_number(cluster, 0, "revision"));
     cluster_stop(cluster);
@@ -69,22 +92,38 @@ static void a_client_that_vanishes_does_not_keep_others_out(void **state)
     cluster_stop(cluster);
 }
 
-/* A node that is killed at any time after its start; with `mark`, soon after that file exists. */
-static void restore_interrupt(struct random *random, const char *mark)
+static pid_t restore_start(const char *source)
 {
-    char restore[sizeof(file) + 16], log[sizeof(file) + 16];
-    snprintf(restore, sizeof(restore), "--restore=%s", file);
+    char restore[sizeof(file) + 32], log[sizeof(file) + 16];
+    snprintf(restore, sizeof(restore), "--restore=%s", source);
     snprintf(log, sizeof(log), "%s.log", directory);
-    pid_t pid = process_start(
+    return process_start(
         (const char *const[]){TIERKVD_PATH, "--data-dir", directory, "--http-listen=127.0.0.1:0",
                               "--raft-listen=127.0.0.1:0", "--node-id=n0", restore, NULL},
         log);
-    for (int i = 0; mark != NULL && size_of(mark) <= 0 && i < 50000; i++) {
-        usleep(100);
-    }
-    usleep((useconds_t)random_below(random, mark != NULL ? 1000 : 150000));
-    kill(pid, SIGKILL);
-    process_wait(pid, 60000);
+}
+
+static void restore_kill(pid_t pid)
+{
+    assert_int_equal(kill(pid, SIGKILL), 0);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 128 + SIGKILL);
+}
+
+/* The node cannot finish first: it reads from a pipe that gets only half of the backup. */
+static void restore_kill_halfway(void)
+{
+    char path[sizeof(file) + 16], output[sizeof(path) + 8], input[sizeof(file) + 8], count[32];
+    snprintf(path, sizeof(path), "%s.pipe", file);
+    snprintf(input, sizeof(input), "if=%s", file);
+    snprintf(output, sizeof(output), "of=%s", path);
+    snprintf(count, sizeof(count), "count=%d", (int)(size_of(file) >> 20) / 2);
+    assert_int_equal(mkfifo(path, 0600), 0);
+    const int held = open(path, O_RDWR | O_CLOEXEC); /* So the node sees no end */
+    assert_true(held >= 0);
+    const pid_t pid = restore_start(path);
+    command_expect(0, "", (const char *const[]){"/bin/dd", input, output, "bs=1M", count, NULL});
+    restore_kill(pid);
+    close(held);
 }
 
 static void a_restore_that_is_killed_begins_again_and_is_never_half(void **state)
@@ -92,24 +131,24 @@ static void a_restore_that_is_killed_begins_again_and_is_never_half(void **state
     struct cluster *cluster = cluster_start(1, NULL);
     struct random random = random_new();
     char mark[sizeof(directory) + 16], restore[sizeof(file) + 16];
-    int halves = 0;
     fill(cluster);
     TIERKV(0, "revision", cluster, "backup", file);
     cluster_stop(cluster);
     snprintf(mark, sizeof(mark), "%s/restore", directory);
     snprintf(restore, sizeof(restore), "--restore=%s", file);
-    for (int i = 0; i < 25; i++) {
-        restore_interrupt(&random, i % 2 == 0 ? mark : NULL);
+    restore_kill_halfway();
+    REFUSED("its restore was interrupted", "--heartbeat=100ms");
+    for (int i = 0; i < 24; i++) { /* Every moment must be right */
+        const pid_t pid = restore_start(file);
+        usleep((useconds_t)random_below(&random, i % 2 == 0 ? 150000 : 1000));
+        restore_kill(pid);
         size_t n = 0;
         char *text = size_of(mark) > 0 ? whole_file_read(mark, &n) : NULL;
         if (text != NULL && strstr(text, "begun") != NULL) {
-            halves++;
             REFUSED("its restore was interrupted", "--heartbeat=100ms");
         }
         free(text);
     }
-    print_message("%d of 25 restores were half done\n", halves);
-    assert_true(halves > 0);
     struct cluster *restored = cluster_new(1, NULL);
     char flag[sizeof(directory) + 32];
     snprintf(flag, sizeof(flag), "--data-dir=%s", directory);
