@@ -1,5 +1,5 @@
 /* Requests that travel between members: node=, and forwarded changes of the membership. Also /watchers, which is
- * mostly asked that way. The cases share a cluster that checks rights, and the last ones take it apart. */
+ * mostly asked that way. The cases of a group share a cluster that checks rights. */
 #include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/rights.h"
@@ -21,10 +21,19 @@ static char etcd_address[32];
 
 #define TESTER(node) NODE(cluster, node, .headers = {"user-agent: tester"}, .token = token)
 
-/* As expect(), but a loaded machine may miss the 2 s of node=, or hold an election. */
+/* Whether the node has waited the 2 s of node= in vain, as it may on a busy machine. Its clock lags a little. */
+static bool question_ran_out(uint64_t asked_ms)
+{
+    return answered("~node_unreachable") && clock_now_ms() - asked_ms >= 1000;
+}
+
+/* As expect(), but asks again if the question ran out. */
 #define expect_served(node, request, code, wanted, ...)                                            \
     do {                                                                                           \
-        WAIT_UNTIL(ask(TESTER(node), request, ##__VA_ARGS__) != 503);                              \
+        uint64_t asked_ms;                                                                         \
+        WAIT_UNTIL((asked_ms = clock_now_ms(), ask(TESTER(node), request, ##__VA_ARGS__)) !=       \
+                       503 ||                                                                      \
+                   !question_ran_out(asked_ms));                                                   \
         if (answer.status != (code) || !answered(wanted)) {                                        \
             fail_msg("%s: %ld %s", request, answer.status, answer.body);                           \
         }                                                                                          \
@@ -37,6 +46,23 @@ static size_t leader_find(void)
     return node % N_NODES;
 }
 
+/* Waits until all that run follow the leader, and returns it. */
+static size_t leader_settle(void)
+{
+    const size_t leader = leader_find();
+    char named[64];
+
+    expect(TESTER(leader), "GET /status", 200, "");
+    snprintf(named, sizeof(named), "{'leader':'%s'}", answered_text("leader"));
+    for (size_t node = 0; node < N_NODES; node++) {
+        if (cluster_node_running(cluster, node)) {
+            eventually(TESTER(node), "GET /status", 200, named);
+            cluster_node_wait_ready(cluster, node);
+        }
+    }
+    return leader;
+}
+
 /* Returns the revision. */
 static long put(size_t node, const char *value)
 {
@@ -44,15 +70,28 @@ static long put(size_t node, const char *value)
     return (long)answered_number("revision");
 }
 
-static int open_cluster(void **state)
+static void nodes_start(const char *election_flag)
 {
-    cluster = cluster_new(N_NODES, (const char *const[]){CLUSTER_HASTY, NULL});
+    cluster = cluster_new(N_NODES, (const char *const[]){election_flag, NULL});
     snprintf(etcd_address, sizeof(etcd_address), "127.0.0.1:%u", port_free());
     cluster_node_flag(cluster, 2, textf("--etcd-listen=%s", etcd_address));
     cluster_restart(cluster);
     rights_open(&rights, cluster_address(cluster, cluster_wait_leader(cluster)));
     token = rights.root;
+}
+
+static int steady_start(void **state)
+{
+    nodes_start(CLUSTER_STEADY);
+    leader_settle();
     put(2, "one");
+    return 0;
+}
+
+static int hasty_start(void **state)
+{
+    nodes_start(CLUSTER_HASTY);
+    eventually(TESTER(2), "PUT /key/a/k one", 200, "");
     return 0;
 }
 
@@ -192,23 +231,30 @@ static void watchers_of_all_apis_show_what_they_were_sent(void **state)
 
 static void members_answer_without_a_leader(void **state)
 {
-    expect_served(2, "POST /members/n2/demote", 200, "");
+    eventually(TESTER(2), "POST /members/n2/demote", 200, "");
     cluster_node_stop(cluster, 0);
     WAIT_UNTIL(ask(TESTER(2), "GET /status?node=n1") == 200 && answered("~'leader': ''"));
     expect_served(1, "GET /tiers/usage?prefix=a/&node=n2", 200, "~'keys':1");
     expect(TESTER(1), "GET /status?node=n0", 503, "");
     assert_true(answered("~node_unreachable"));
     cluster_node_run(cluster, 0);
-    expect_served(2, "POST /members/n2/promote", 200, "");
+    eventually(TESTER(2), "POST /members/n2/promote", 200, "");
+}
+
+static void a_follower_passes_changes_of_its_role_on(void **state)
+{
+    expect(TESTER(2), "POST /members/n2/demote", 200, "");
+    expect(TESTER(2), "POST /members/n2/promote", 200, "");
+    cluster_node_wait_ready(cluster, 2);
 }
 
 static void a_follower_passes_a_transfer_on(void **state)
 {
     /* To the node that is asked, away from it, and between the others. */
     for (size_t to = 1; to <= N_NODES; to++) {
-        WAIT_UNTIL(ask(TESTER(1), "POST /transfer {'id':'n%zu'}", to % N_NODES) != 503 &&
-                   (answer.status != 200 || answered(textf("~{'leader':'n%zu'}", to % N_NODES))));
-        assert_int_equal(answer.status, 200);
+        expect(TESTER(1), "POST /transfer {'id':'n%zu'}", 200,
+               textf("~{'leader':'n%zu'}", to % N_NODES), to % N_NODES);
+        leader_settle();
     }
     expect_served(1, "POST /transfer {'id':'nobody'}", 404, "");
     assert_true(answered("~nobody is not a voter"));
@@ -236,7 +282,7 @@ static void a_follower_removes_the_leader_and_then_itself(void **state)
     expect_served((first + 1) % N_NODES, "DELETE /members/n%zu", 200, "", first);
     cluster_node_stop(cluster, first);
 
-    const size_t second = leader_find(), follower = N_NODES - first - second;
+    const size_t second = leader_settle(), follower = N_NODES - first - second;
     put(follower, "it follows the leader");
     expect(TESTER(follower), "DELETE /members/n%zu", 200, "", follower);
     expect_served(second, "GET /status?node=n%zu", 404, "~no_such_member", follower);
@@ -245,17 +291,21 @@ static void a_follower_removes_the_leader_and_then_itself(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_silent_member_leaves_room_for_questions_to_others),
         cmocka_unit_test(every_member_answers_through_every_other),
         cmocka_unit_test(the_asked_member_checks_the_range),
         cmocka_unit_test(events_can_come_without_values),
         cmocka_unit_test(watchers_of_all_apis_show_what_they_were_sent),
-        cmocka_unit_test(members_answer_without_a_leader),
+        cmocka_unit_test(a_follower_passes_changes_of_its_role_on),
         cmocka_unit_test(a_follower_passes_a_transfer_on),
-        cmocka_unit_test(a_transfer_without_a_reply_is_not_repeated),
         cmocka_unit_test(a_follower_removes_the_leader_and_then_itself),
     };
-    int failed = cmocka_run_group_tests(tests, open_cluster, close_cluster);
+    const struct CMUnitTest with_absences[] = {
+        cmocka_unit_test(members_answer_without_a_leader),
+        cmocka_unit_test(a_transfer_without_a_reply_is_not_repeated),
+        cmocka_unit_test(a_silent_member_leaves_room_for_questions_to_others),
+    };
+    int failed = cmocka_run_group_tests(tests, steady_start, close_cluster);
+    failed += cmocka_run_group_tests(with_absences, hasty_start, close_cluster);
     cluster_teardown(NULL);
     return failed;
 }

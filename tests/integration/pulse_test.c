@@ -10,6 +10,7 @@
 /* More than the entries between two marks of replica/health/pulse.h */
 #define ENTRIES_PAST_MARK 130
 
+#define ELECTION_MS 200
 static const char *const flags[] = {"--election-timeout=200ms", "--heartbeat=50ms", NULL};
 static struct cluster *cluster;
 
@@ -112,18 +113,24 @@ struct call {
     const char *method, *path, *body, *user;
 };
 
-/* False: a busy machine has left the node without a leader for a moment. */
+/* False: a busy machine has kept the leader silent, so that an observer has forgotten it. That takes more than an
+ * election timeout since the last answer, and never happens to the only voter. */
 static bool is_answered(size_t node, struct call call, long status, const char *text)
 {
+    static uint64_t served_ms; /* When the observer's last answered call was sent */
+    const uint64_t sent_ms = clock_now_ms();
+
     ask(NODE(cluster, node, .headers = {"tierkv-forward: true", call.user}, .body = call.body),
         "%s %s", call.method, call.path);
-    const bool is = answer.status == status && strstr(answer.body, text) != NULL;
-    if (!is && strstr(answer.body, "no_leader") == NULL &&
-        strstr(answer.body, "no leader") == NULL &&
-        strstr(answer.body, "No cluster leader") == NULL) {
+    if (answer.status == status && strstr(answer.body, text) != NULL) {
+        served_ms = node > 0 ? sent_ms : served_ms;
+        return true;
+    }
+    if (node == 0 || clock_now_ms() - served_ms < ELECTION_MS ||
+        !(answered("~no_leader") || answered("~no leader") || answered("~No cluster leader"))) {
         fail_msg("%s: %ld %s", call.path, answer.status, answer.body);
     }
-    return is;
+    return false;
 }
 
 static void call_expect(size_t node, struct call call, long status, const char *text)

@@ -185,21 +185,21 @@ static void an_address_beyond_its_rate_waits_and_others_do_not(void **state)
     assert_int_equal(SLOWED, slowed + 2);
 }
 
+/* While this is not 0, the monotonic clock stands at this time. */
+static _Atomic uint64_t standing_us;
+
 static void failures_cost_more_and_lead_to_refusal(void **state)
 {
     ((struct fixture *)*state)->options.handshakes_per_second_max = 1;
     struct fixture *f = tls_start(state, TLS_REQUIRED);
     const uint64_t refused = HANDSHAKES("refused");
-    bool was_refused = false;
-    for (int i = 2; i < 10 && !was_refused; i++) { /* A slow machine may let the debt run out */
-        char from[16];
-        snprintf(from, sizeof(from), "127.0.0.%d", i);
-        SSL *client = CLIENT_NEW(.address = f->address, .from = from);
-        raw_send(SSL_get_fd(client), "\x16\3\1\0\4none", 9);
-        assert_ends(SSL_get_fd(client));
-        tls_client_close(client);
-        was_refused = !is_let_in(f, from);
-    }
+    standing_us = clock_now_us(); /* So that the debt cannot run out */
+    SSL *client = CLIENT_NEW(.address = f->address, .from = "127.0.0.2");
+    raw_send(SSL_get_fd(client), "\x16\3\1\0\4none", 9);
+    assert_ends(SSL_get_fd(client));
+    tls_client_close(client);
+    const bool was_refused = !is_let_in(f, "127.0.0.2");
+    standing_us = 0;
     assert_true(was_refused);
     assert_int_equal(HANDSHAKES("refused"), refused + 1);
     assert_true(is_let_in(f, "127.0.0.20"));
@@ -216,6 +216,10 @@ int clock_gettime(clockid_t clock, struct timespec *ret_now)
     if (clock == CLOCK_THREAD_CPUTIME_ID) {
         added_s += work_is_costly ? 60 : 0;
         ret_now->tv_sec += added_s;
+    }
+    const int64_t now_us = (int64_t)standing_us;
+    if (clock == CLOCK_MONOTONIC && now_us != 0) {
+        *ret_now = (struct timespec){now_us / 1000000, now_us % 1000000 * 1000};
     }
     return result;
 }

@@ -261,22 +261,31 @@ static void a_session_keeps_its_kind_and_ends_with_a_reload(void **state)
     }
 }
 
+/* False: the machine is so busy that the certificate has ended first. Any other refusal fails the test. */
+static bool brief_sessions_begin(long life_s, SSL_SESSION *sessions[2])
+{
+    const time_t made_s = time(NULL);
+    MAKE(.name = "brief", .until_s = life_s);
+    for (size_t i = 0; i < 2; i++) {
+        const struct visit brief = {
+            .file = "brief", .version = versions[i], .session = &sessions[i]};
+        if (strstr(visit(brief), "brief") == NULL) {
+            assert_true(time(NULL) >= made_s + life_s);
+            return false;
+        }
+    }
+    return true;
+}
+
 static void a_session_ends_with_its_certificate(void **state)
 {
     assert_opens("n1.pem", "n1.key", "ca.pem", "ca.pem");
     SSL_SESSION *sessions[2] = {0};
-    long life_s = 1;
-    do { /* A busy machine needs a longer life */
+    long life_s = 2;
+    while (!brief_sessions_begin(life_s, sessions)) {
         life_s *= 2;
         assert_true(life_s < 100);
-        MAKE(.name = "brief", .until_s = life_s);
-    } while (
-        strstr(
-            visit((struct visit){.file = "brief", .version = versions[0], .session = &sessions[0]}),
-            "brief") == NULL ||
-        strstr(
-            visit((struct visit){.file = "brief", .version = versions[1], .session = &sessions[1]}),
-            "brief") == NULL);
+    }
     const time_t end_s = time(NULL) + life_s;
     WAIT_UNTIL(time(NULL) > end_s);
     for (size_t i = 0; i < 2; i++) {
