@@ -13,8 +13,8 @@ import sys
 
 from harness import PATIENT, ROOT, WAIT_S_MAX, Node, Stage, expect, wait
 
-# No later command depends on these. They are repeated, since a busy machine may elect or move values late.
-LOOKS = ("curl ", "tierkv health", "tierkv history", "tierkv list", "tierkv tiers")
+# These show what comes about in the background: a node is missed, values move. So they are repeated.
+LOOKS = ("tierkv health", "tierkv list", "tierkv tiers")
 # All that `deploy/up` may take without a port in its options: nine nodes and nine observers, also as a demo.
 UP_PORTS = [*range(8089, 8272), *range(2379, 2560)]
 README_NODE = {"http": "127.0.0.1:8091", "raft": "127.0.0.1:8089"}
@@ -80,7 +80,7 @@ def main(tierkv: str, tierkvd: str) -> None:
         finally:
             shell.end()
         expect("members of the README's node", len(first.api("GET", "/members")["members"]), 1)
-        stage.wait("the README's node takes a write", lambda: first.request("PUT", "/key/foo")[0] == 200)
+        expect("the README's node takes a write", first.request("PUT", "/key/foo")[0], 200)
         expect("its keys", [row["key"] for row in first.api("GET", "/key?prefix=")["keys"]], ["foo"])
 
 
