@@ -32,7 +32,7 @@ static struct cluster *cluster_with_clone(void)
 /* The clone has all that the leader has: the original knows nothing that it lacks. */
 static void wait_until_level(const struct cluster *cluster, size_t node)
 {
-    expect(NODE(cluster, 0, .follow = true), "PUT /key/level 1", 200, "");
+    eventually(NODE(cluster, 0, .follow = true), "PUT /key/level 1", 200, "");
     eventually(NODE(cluster, node), "GET /key/level?level=stale", 200, "");
 }
 

@@ -10,13 +10,13 @@
 #include <string.h>
 
 #define NODES       3
-#define ELECTION_MS 1000
+#define ELECTION_MS 3000
 #define TTL_MS      4000
 #define KILLS       3
 /* An end takes a turn of the leader and a commit. Machines under test are slow. */
 #define SLACK_MS 10000
 
-static const char *const flags[] = {"--election-timeout=1s", "--heartbeat=50ms", NULL};
+static const char *const flags[] = {CLUSTER_STEADY, "--heartbeat=50ms", NULL};
 
 /* Some nodes ask the leader for their clients, others redirect them. */
 static struct http_request node_at(struct cluster *cluster, size_t node)

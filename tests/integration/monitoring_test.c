@@ -172,8 +172,7 @@ static void a_node_reports_its_version_process_and_disks(void **state)
 
 static void the_leader_reports_a_lost_peer_and_its_return(void **state)
 {
-    struct cluster *cluster = monitored_new(
-        NODES, (const char *[]){"--election-timeout=1500ms", "--heartbeat=50ms", NULL});
+    struct cluster *cluster = monitored_new(NODES, (const char *[]){"--heartbeat=50ms", NULL});
     char lost[64], back[64], up[80], lag[80];
 
     for (size_t i = 0; i < NODES; i++) {

@@ -143,8 +143,7 @@ static void disk_release(off_t bytes)
 /* Where somebody can take writes, nobody is told that a disk is full. */
 static void a_leader_that_runs_short_of_disk_hands_over_without_refusing_a_write(void **state)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                        "--disk-free-bytes-min=64MiB", NULL};
+    static const char *const flags[] = {"--heartbeat=50ms", "--disk-free-bytes-min=64MiB", NULL};
     unsigned written = 0;
 
     disk_cluster_start(NODES, flags);

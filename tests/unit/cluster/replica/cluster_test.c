@@ -58,8 +58,12 @@ static void writes_go_on_after_the_leader_stopped(void **state)
     struct fixture *fixture = *state;
     three_nodes(fixture);
     for (int round = 0; round < 3; round++) {
+        for (int i = 0; i < 100; i++) {
+            char key[32];
+            snprintf(key, sizeof(key), "%d/%d", round, i);
+            put_settled(fixture, key, "value");
+        }
         struct node *leader = wait_for_leader(fixture);
-        put_many(leader, (const char *const[]){"a", "b", "c"}[round], 100, "value");
         node_stop(leader);
         struct node *next = wait_for_leader(fixture);
         assert_ptr_not_equal(next, leader);
