@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "warm/pages.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -61,7 +62,11 @@ static void page_load(struct warm_remains *remains, uint64_t number, unsigned ch
 {
     const size_t n = remains->pages.meta.page_bytes;
     struct warm_unread *unread = remains->unread;
-    const int error = warm_pages_read(&remains->pages, ret_bytes, n, number * n);
+    int error = warm_pages_read(&remains->pages, ret_bytes, n, number * n);
+    if (error == TIERS_IO) { /* The kernel may have read it together with a bad neighbour */
+        (void)posix_fadvise(remains->pages.fd, 0, 0, POSIX_FADV_RANDOM);
+        error = warm_pages_read(&remains->pages, ret_bytes, n, number * n);
+    }
     if (error != 0) {
         memset(ret_bytes, 0, n);
     }
