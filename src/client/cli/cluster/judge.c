@@ -68,8 +68,8 @@
       "The node keeps asking the others. "                                                         \
       "Write or delete a key only if every member names it. Check the disk.")                      \
     X(LOST_ALONE, "disk_corrupt", false,                                                           \
-      "Write these keys again, delete them, or run: tierkv rollback KEY REVISION. Check the "      \
-      "disk.")                                                                                     \
+      "Write these keys again, delete them, or run: tierkv rollback KEY REVISION. But first "      \
+      "check the disk: after read errors the values return by themselves.")                        \
     X(RECORD_LOST, "disk_corrupt", false,                                                          \
       "Check the disk. With other members the node keeps asking them. A single node needs a "      \
       "backup, or tierkvd --salvage=preview.")                                                     \
