@@ -135,7 +135,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->unheard = pulse_is_unheard(replica, status->leader_id);
     status->clock_skew_ms = replica->pulse.clock_skew_ms;
     status->state_differs = replica->pulse.state_differs || replica->has_other_state ||
-                            !agreement_holds(&replica->agreement);
+                            !agreement_holds(&replica->agreement) ||
+                            driver_refuses_leader(&replica->driver);
     status->rival = replica->rival.known;
     status->origin_id = state_cluster_id_before(replica->state);
     status->removed = atomic_load(&replica->status.removed);

@@ -518,7 +518,10 @@ static void hash_judge(struct judge *judge, const json_t *status)
     if (any_knows_that_it_differs(judge->survey)) {
         judge->states_differ = true;
         if (json_is_true(json_object_get(status, "state_differs"))) {
-            note(judge, FINDING_HASH, "its state hash differs from that of most members");
+            note(judge, FINDING_HASH, "%s",
+                 row_says(status, "leader", "")
+                     ? "it disagrees with another member about the state"
+                     : "its state hash differs from that of most members");
         }
         return;
     }

@@ -75,7 +75,8 @@ const char *replica_obstacle_cause(const struct replica_status *status,
         return "this node's state differs from the cluster's, so it serves nothing. Copy its "
                "directories before you replace it. Its log has the details";
     }
-    if (status->state_differs && obstacle == REPLICA_OBSTACLE_CATCHING_UP) {
+    if (status->state_differs &&
+        (obstacle == REPLICA_OBSTACLE_CATCHING_UP || obstacle == REPLICA_OBSTACLE_NO_LEADER)) {
         return "members disagree about the state, and this node waits for a majority: start the "
                "missing members";
     }
