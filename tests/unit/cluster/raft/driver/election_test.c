@@ -59,6 +59,36 @@ static void a_node_with_a_damaged_last_entry_elects_nobody_who_lacks_it(void **s
     sim_wait_for_agreement(sim);
 }
 
+static void a_node_with_a_damaged_last_entry_takes_no_handover(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    const struct roles roles = last_entry_damage(sim, false);
+    struct driver *driver = &roles.damaged->driver;
+    leader_replace(sim, roles);
+    const raft_term term = driver->raft.current_term;
+    const raft_index last = driver->log.last;
+    const raft_term last_term = log_cache_at(&driver->log, last)->term;
+    sim_receive(roles.damaged, term, last, last_term, 0, NULL, 0);
+    driver_receive(driver, &(struct raft_message){.type = RAFT_TIMEOUT_NOW,
+                                                  .server_id = 1,
+                                                  .server_address = "1",
+                                                  .timeout_now = {.term = term,
+                                                                  .last_log_index = last,
+                                                                  .last_log_term = last_term}});
+    assert_int_equal(driver->raft.state, RAFT_FOLLOWER);
+}
+
+/* The driver of replica/bare_voter.c */
+static void a_node_without_a_state_goes_by_the_end_that_it_has_lost(void **state)
+{
+    static const struct driver driver = {
+        .health = DRIVER_LACKS_STATE, .applied = BACKEND_ANY_STATE, .lost = {7, 2}};
+    assert_false(driver_may_elect(&driver, (struct driver_position){6, 2}));
+    assert_false(driver_may_elect(&driver, (struct driver_position){8, 1}));
+    assert_true(driver_may_elect(&driver, (struct driver_position){7, 2}));
+    assert_true(driver_may_elect(&driver, (struct driver_position){6, 3}));
+}
+
 static void a_leader_sends_a_confirmed_entry_again(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
@@ -115,6 +145,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SIM_TEST(a_node_with_a_damaged_last_entry_elects_nobody_who_lacks_it),
+        SIM_TEST(a_node_with_a_damaged_last_entry_takes_no_handover),
+        cmocka_unit_test(a_node_without_a_state_goes_by_the_end_that_it_has_lost),
         SIM_TEST(a_leader_sends_a_confirmed_entry_again),
         SIM_TEST(a_node_whose_state_has_the_damaged_entry_can_lead),
         SIM_TEST(a_node_elects_nobody_who_is_behind_its_state),
