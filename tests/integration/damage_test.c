@@ -130,6 +130,34 @@ static void damage_in_applied_entries_costs_nothing(void **state)
     }
 }
 
+/* Release 0.5.0 has left no receipt behind the two copies of the vote. */
+static void damage_in_applied_entries_needs_no_receipt(void **state)
+{
+    for (int is_last = 0; is_last < 2; is_last++) {
+        struct cluster *cluster = *state = cluster_start(1, (const char *const[]){NULL});
+        char path[PATH_BYTES];
+        size_t bytes;
+        keys_put(cluster);
+        stop(cluster);
+        assert_int_equal(truncate(textf("%s/log/vote", cluster_directory(cluster, 0)), 8192), 0);
+        snprintf(path, sizeof(path), "%s/log/" LOG_FIRST, cluster_directory(cluster, 0));
+        char *log = whole_file_read(path, &bytes);
+        const char *value = textf("/key/k%d", is_last ? KEYS - 1 : KEYS / 2);
+        const char *found = memmem(log, bytes, value, strlen(value));
+        assert_non_null(found);
+        bit_flip(path, found - log);
+        free(log);
+        cluster_node_run(cluster, 0);
+        expect(NODE(cluster, 0), "PUT /key/later 1", 200, "");
+        cluster_node_kill(cluster, 0);
+        cluster_node_run(cluster, 0);
+        expect(NODE(cluster, 0), "GET /key/later", 200, "");
+        keys_expect(cluster);
+        cluster_stop(cluster);
+        *state = NULL;
+    }
+}
+
 static void a_single_node_gives_up_a_damaged_entry_only_on_order(void **state)
 {
     const char *const flags[] = {"--flush-interval=1m", NULL};
@@ -181,6 +209,7 @@ int main(void)
         cmocka_unit_test_teardown(a_node_with_damaged_files_refuses_to_start_and_names_them,
                                   cluster_teardown),
         cmocka_unit_test_teardown(damage_in_applied_entries_costs_nothing, cluster_teardown),
+        cmocka_unit_test_teardown(damage_in_applied_entries_needs_no_receipt, cluster_teardown),
         cmocka_unit_test_teardown(a_single_node_gives_up_a_damaged_entry_only_on_order,
                                   cluster_teardown),
     };

@@ -25,8 +25,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#define NAME_BYTES      24 /* 16 digits and the suffix */
-#define RECORD_NAME     "vote"
+#define NAME_BYTES      24       /* 16 digits and the suffix */
 #define PURGED_NAME     "purged" /* Has the serial of the last purge as a line of text */
 #define ZEROS_BYTES     (1u << 20)
 #define XFS_SUPER_MAGIC 0x58465342
@@ -239,8 +238,8 @@ int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_dis
                        (status.f_type == EXT4_SUPER_MAGIC || status.f_type == XFS_SUPER_MAGIC);
     disk->worker = worker_new("log files", event_fd, REMOVALS_MAX);
     disk->writer = log_writer_new(event_fd);
-    disk->receipts =
-        receipt_writer_new(disk->folder, RECORD_NAME, (uint64_t)LOG_DISK_COPIES * LOG_BLOCK_BYTES);
+    disk->receipts = receipt_writer_new(disk->folder, LOG_RECORD_NAME,
+                                        (uint64_t)LOG_DISK_COPIES * LOG_BLOCK_BYTES);
     if (disk->worker == NULL || disk->writer == NULL || disk->receipts == NULL) {
         log_disk_close(disk);
         return -ENOMEM;
@@ -432,7 +431,7 @@ uint64_t log_disk_purged(struct log_disk *disk)
 static int block_read(const struct log_disk *disk, unsigned block, void *ret_block)
 {
     memset(ret_block, 0, LOG_BLOCK_BYTES);
-    int fd = file_open(disk->folder, RECORD_NAME, O_RDONLY, 0);
+    int fd = file_open(disk->folder, LOG_RECORD_NAME, O_RDONLY, 0);
     if (fd < 0) {
         return errno == ENOENT ? 0 : -errno;
     }
@@ -461,8 +460,8 @@ int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)
 int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block)
 {
     assert(copy < LOG_DISK_COPIES);
-    bool is_new = faccessat(disk->folder, RECORD_NAME, F_OK, 0) != 0;
-    int fd = file_open(disk->folder, RECORD_NAME, O_WRONLY | O_CREAT | O_DSYNC, 0600);
+    bool is_new = faccessat(disk->folder, LOG_RECORD_NAME, F_OK, 0) != 0;
+    int fd = file_open(disk->folder, LOG_RECORD_NAME, O_WRONLY | O_CREAT | O_DSYNC, 0600);
     if (fd < 0) {
         return -errno;
     }

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/file.h"
+#include "base/number.h"
 #include "cluster/log/format.h"
 
 #include <dirent.h>
@@ -57,31 +58,57 @@ int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers, size_
     return 0;
 }
 
+/* Follows the entries after `index`, also across damage. */
+static uint64_t groups_last_index(uint64_t number, const char *bytes, size_t n, uint64_t index)
+{
+    for (size_t at = 0, needed; at < n;) {
+        struct log_group group;
+        if (log_group_decode(number, bytes + at, n - at, &group, &needed)) {
+            index = number_most(index, group.index);
+            at += log_group_bytes(group.entry.bytes);
+        } else {
+            index += index > 0 && log_group_begins(bytes + at, n - at, index + 1);
+            at += 8;
+        }
+    }
+    return index;
+}
+
+/* 0: there is no receipt. */
+static uint64_t receipt_index(int folder)
+{
+    unsigned char block[LOG_BLOCK_BYTES] = {0};
+    struct log_receipt receipt;
+    const int fd = file_open(folder, LOG_RECORD_NAME, O_RDONLY, 0);
+    if (fd < 0) {
+        return 0;
+    }
+    const ssize_t n = file_read(fd, block, sizeof(block), LOG_DISK_COPIES * sizeof(block));
+    close(fd);
+    return n > 0 && log_receipt_decode(block, &receipt) ? receipt.origin.index : 0;
+}
+
 /* False: the segment was never used. */
 static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
 {
     char name[32];
     struct log_origin origin = {0};
-    struct log_group group;
-    size_t needed;
     snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)number);
     const int fd = file_open(folder, name, O_RDONLY, 0);
+    if (fd < 0 && errno == ENOENT) {
+        return false; /* A log that has just opened removes such files */
+    }
     const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
     const size_t n = size > 0 ? (size_t)size : 0;
     void *bytes = n > 0 ? malloc(n) : NULL;
     const bool is_read = bytes != NULL && file_read(fd, bytes, n, 0) == size;
     const bool is_used = is_read && log_origin_decode(number, bytes, n, &origin) == 0;
-    *ret_index = origin.index;
-    for (size_t at = log_origin_bytes(origin.bytes);
-         is_used && at < n && log_group_find(number, 0, bytes, n, &at, &group, &needed);
-         at += log_group_bytes(group.entry.bytes)) {
-        *ret_index = group.index > *ret_index ? group.index : *ret_index;
-    }
+    *ret_index = is_read ? groups_last_index(number, bytes, n, origin.index) : 0;
     free(bytes);
     if (fd >= 0) {
         close(fd);
     }
-    return is_used || (!is_read && size != 0);
+    return is_used || *ret_index > 0 || (!is_read && size != 0);
 }
 
 uint64_t log_files_last_index(const char *directory)
@@ -96,6 +123,7 @@ uint64_t log_files_last_index(const char *directory)
     while (n > 0 && !segment_last_index(folder, numbers[n - 1], &index)) {
         n--;
     }
+    index = index > 0 ? number_most(index, receipt_index(folder)) : 0;
     free(numbers);
     close(folder);
     return index;

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define LOG_RECORD_NAME "vote"
+
 /* For base/named_files.h: the files of a log, and those of release 0.1, which libraft's backend has written. */
 #define LOG_FILE_NAMES "[0-9]{16}\\.log|vote|purged(\\.new)?"
 #define LOG_FORMER_FILE_NAMES                                                                      \
@@ -16,7 +18,8 @@
  * caller frees the array. */
 int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers, size_t *ret_n);
 
-/* The index of the last entry in the log of that directory, which is not open. 0: it cannot tell. */
+/* The index of the last entry in the log of that directory, to which nobody appends. Damaged and unfinished entries count if
+ * they have left a trace. 0: it cannot tell. */
 uint64_t log_files_last_index(const char *directory);
 
 #endif

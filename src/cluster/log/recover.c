@@ -46,6 +46,8 @@ struct recovery {
         n_bad;           /* Offsets of its blocks that cannot be read. The buffer has zeros */
     uint64_t unreadable; /* The last file whose origin cannot be read; 0: none */
     uint64_t remnant;    /* The last one with a single write, but no origin; 0: none */
+    uint64_t originless; /* The file of the receipt, if its origin is lost; 0: none */
+    uint64_t missing;    /* The same, if it does not exist */
     struct log_receipt receipt; /* segment 0: there is none, or it is passed */
     struct log_position seen;   /* The last entry so far */
     bool has_begun;             /* An origin is loaded */
@@ -182,6 +184,7 @@ static int originless_place(struct recovery *recovery)
     if (has_receipt || (has_group && later_write_exists(recovery, at, group.write_first))) {
         const struct log_origin origin = {.index = has_group ? group.write_first - 1
                                                              : recovery->receipt.origin.index};
+        recovery->originless = has_receipt ? number : recovery->originless;
         return segment_place(log, number, &origin, recovery->found.bytes);
     }
     if (has_bad_block(recovery, 0, has_group ? SIZE_MAX : 1)) {
@@ -218,7 +221,7 @@ static int origin_read(struct recovery *recovery, uint64_t number)
 
 static int origins_read(struct recovery *recovery, const uint64_t *numbers, size_t n)
 {
-    const struct log *log = recovery->log;
+    struct log *log = recovery->log;
     for (size_t i = 0; i < n; i++) {
         const int error = origin_read(recovery, numbers[i]);
         if (error != 0) {
@@ -227,10 +230,17 @@ static int origins_read(struct recovery *recovery, const uint64_t *numbers, size
     }
     const uint64_t newest = log->n_segments > 0 ? log->segments[log->n_segments - 1].number : 0;
     recovery->segment = &recovery->found;
-    recovery->found.number = number_most(recovery->unreadable, recovery->receipt.segment);
-    if (recovery->found.number > newest) {
-        const int error = recovery->found.number == recovery->unreadable ? -EIO : -ENOENT;
-        return refuse(recovery, error, "%s", strerror(-error));
+    if (recovery->unreadable > newest) {
+        recovery->found.number = recovery->unreadable;
+        return refuse(recovery, -EIO, "%s", strerror(EIO));
+    }
+    if (recovery->receipt.segment > newest) {
+        recovery->missing = recovery->originless = recovery->receipt.segment;
+        log->next = number_most(log->next, recovery->missing + 1);
+        return log_segment_add(log, recovery->missing, recovery->receipt.origin.index + 1, 0) !=
+                       NULL
+                   ? 0
+                   : -ENOMEM;
     }
     if (recovery->receipt.segment < newest) {
         recovery->receipt.segment = 0; /* Its entry may be replaced */
@@ -255,12 +265,14 @@ static int gap_note(struct recovery *recovery, size_t at, int cause)
 {
     struct log_damage *damage = &recovery->log->damage;
     const unsigned long long index = recovery->seen.index + 1;
-    if (cause == -ENOENT) {
+    if (recovery->segment->number == recovery->missing) {
+        refuse(recovery, cause, "it is missing");
+    } else if (cause == -ENOENT) {
         refuse(recovery, cause, "it ends before entry %llu: is the next file missing?", index);
     } else if (cause != -EBADMSG) {
         refuse(recovery, cause, "%s, after byte %zu", strerror(-cause), at);
     } else if (at == 0) {
-        refuse(recovery, cause, "its beginning is damaged");
+        refuse(recovery, cause, recovery->bytes == 0 ? "it is empty" : "its beginning is damaged");
     } else {
         refuse(recovery, cause, "damaged at byte %zu: entry %llu was stored, and is missing", at,
                index);
@@ -402,6 +414,10 @@ static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
         } else if (group_next(recovery, &next, &group) && group.index == index) {
             at = next;
             error = group_take(recovery, &group, &at);
+        } else if (upto != UINT64_MAX && recovery->segment[1].bytes == 0 &&
+                   !has_bad_block(recovery, at, SIZE_MAX) &&
+                   !later_write_exists(recovery, at, index) && !has_remains(recovery, at)) {
+            recovery->is_in_gap = true; /* The next file is to blame, and notes the gap */
         } else if (upto != UINT64_MAX || receipt_is_ahead(recovery) ||
                    later_write_exists(recovery, at, index)) {
             error = gap_cross(recovery, &at, upto);
@@ -479,7 +495,9 @@ static int start_segment(struct recovery *recovery, size_t *ret_start)
            log->segments[needed].first > log->options.applied + 1) {
         needed--;
     }
-    if (log->segments[needed].first > log->options.applied + 1) {
+    /* Without its origin, a segment may have begun earlier than it seems. */
+    if (log->segments[needed].first > log->options.applied + 1 &&
+        log->segments[needed].number != recovery->originless) {
         recovery->segment = &log->segments[start];
         return refuse(recovery, -EBADMSG,
                       "the log begins after entry %llu, but the state is only at index %llu: the "
@@ -497,6 +515,10 @@ static int segment_take(struct recovery *recovery, size_t i)
     const uint64_t upto = i + 1 < log->n_segments ? log->segments[i + 1].first - 1 : UINT64_MAX;
     size_t at = 0;
     recovery->segment = &log->segments[i];
+    if (recovery->segment->number == recovery->missing) {
+        const int error = gap_note(recovery, 0, -ENOENT);
+        return error != 0 ? error : receipt_take(recovery, &at);
+    }
     int error = segment_read(recovery, SIZE_MAX);
     if (error != 0) {
         return error;
@@ -526,7 +548,7 @@ static int segments_read(struct recovery *recovery)
     log->damage.can_cut =
         log->damage.error == -EBADMSG && recovery->has_begun && log->last >= log->settled;
     /* What the last write left may be in the page cache or in the disk's only. */
-    error = log_disk_sync(log->disk, recovery->segment->number);
+    error = recovery->missing == 0 ? log_disk_sync(log->disk, recovery->segment->number) : 0;
     return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 

@@ -2,6 +2,7 @@
  * done. */
 #include "cluster/raft/backend.h"
 
+#include "cluster/log/files.h"
 #include "cluster/raft/driver/driver.h"
 #include "runtime/log.h"
 #include "state/machine/state.h"
@@ -524,6 +525,8 @@ int backend_restart(struct backend *backend, const struct segment_base *base)
 
 /* ---- A log that misses entries ---- */
 
+#define SKIPPED "the log lacks entries that the state has: it begins after them"
+
 /* The newest configuration, also behind a gap. The caller closes it. */
 static int configuration_newest(const struct backend *backend,
                                 struct raft_configuration *ret_configuration, raft_index *ret_index)
@@ -560,6 +563,14 @@ static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
 {
     const struct segment_base *base = &backend->remainder.base;
     const struct log_damage *damage = log_damage(backend->log);
+    /* A receipt may lag, so a missing last file may have had entries that a peer counts on. The only voter applies
+     * nothing that it has not stored. */
+    if (is_only_voter
+            ? backend->applied != BACKEND_ANY_STATE && backend->applied > damage->last.index
+            : damage->error == -ENOENT && base->index == damage->last.index &&
+                  base->index > damage->settled) {
+        return false;
+    }
     return base->configuration.n > 0 && base->index <= backend->applied &&
            (base->index <= damage->settled ||
             (backend->applied != BACKEND_ANY_STATE &&
@@ -588,6 +599,54 @@ static int remainder_load(struct backend *backend)
     return error;
 }
 
+/* A server gets its row in the state before it enters the configuration. So if the state and the loaded entries name only
+ * this node, the applied entries between them have added nobody. Sets that configuration, which the caller closes. */
+static bool configuration_infer(const struct backend *backend, struct segment_base *base)
+{
+    struct raft_configuration loaded;
+    size_t n = 0;
+    const struct command_member *members =
+        backend->state != NULL ? state_members(backend->state, &n) : NULL;
+    if (n != 1 || members[0].raft_id != backend->vote ||
+        backend_configuration(backend, &loaded) != 0) {
+        return false;
+    }
+    if (loaded.n != 1 || loaded.servers[0].id != backend->vote) {
+        raft_configuration_close(&loaded);
+        return false;
+    }
+    base->configuration = loaded;
+    base->configuration_index = base->index;
+    return true;
+}
+
+/* Without a receipt, a damaged last write looks unfinished. If the state has it, a sole member begins its log behind it.
+ * Another one may have confirmed it: see gaps_store. Its state guards its vote. */
+static int applied_end_check(struct backend *backend)
+{
+    struct segment_base base = {
+        .index = backend->applied, .term = backend->term, .cluster_id = cluster_id_of(backend)};
+    if (backend->state == NULL || backend->last >= base.index ||
+        log_damage(backend->log)->error != 0 ||
+        log_files_last_index(backend->directory) != base.index) {
+        return 0;
+    }
+    if (!configuration_infer(backend, &base)) {
+        return backend_vote_store(backend, backend->term + 1, 0);
+    }
+    log_warning(SKIPPED, LOG_TEXT("cause", "its last write is damaged"),
+                LOG_U64("index", base.index));
+    const int rv = backend_restart(backend, &base);
+    raft_configuration_close(&base.configuration);
+    return rv;
+}
+
+/* Neither the state nor the log has an entry to go on from. */
+static bool has_nothing_left(const struct backend *backend)
+{
+    return backend->is_cut_alone && backend->applied == 0 && backend->last == 0;
+}
+
 /* Follows the table in backend.h, in memory. 0 or a negative errno number. */
 static int gaps_decide(struct backend *backend)
 {
@@ -597,11 +656,18 @@ static int gaps_decide(struct backend *backend)
     if (error != 0) {
         return error;
     }
+    if (backend->remainder.newest_index == 0 && backend->remainder.base.index != 0) {
+        (void)configuration_infer(backend, &backend->remainder.base);
+    }
     if (state_covers_gaps(backend, is_only_voter)) {
         return remainder_load(backend);
     }
     backend->is_cut_alone = is_only_voter;
-    return damage->can_cut ? 0 : damage->error;
+    /* backend_configure needs no entry: it can begin the log at the state. */
+    const bool can_give_up = is_only_voter && backend->remainder.newest_index != 0 &&
+                             damage->settled <= backend->applied &&
+                             (damage->error == -EBADMSG || damage->error == -ENOENT);
+    return (damage->can_cut || can_give_up) && !has_nothing_left(backend) ? 0 : damage->error;
 }
 
 /* A leader never sends entries again that this node has confirmed to it. The new term makes it forget that. */
@@ -613,8 +679,8 @@ static int gaps_store(struct backend *backend)
         return 0;
     }
     if (backend->last == last.index && loaded_term(backend, last.index) == last.term) {
-        log_warning("the log lacks entries that the state has: it begins after them",
-                    LOG_TEXT("cause", damage->text), LOG_U64("index", backend->loaded.base.index));
+        log_warning(SKIPPED, LOG_TEXT("cause", damage->text),
+                    LOG_U64("index", backend->loaded.base.index));
         return 0;
     }
     log_warning("the log is damaged: until a leader has sent its end again, this node votes only "
@@ -667,7 +733,11 @@ static int files_load(struct backend *backend, struct log_options options, char 
     backend->lost = log_lost(backend->log);
     error = log_damage(backend->log)->error != 0 ? gaps_decide(backend) : 0;
     if (error != 0) {
-        snprintf(error_text, error_text_size, "%s", log_damage(backend->log)->text);
+        snprintf(error_text, error_text_size, "%s%s", log_damage(backend->log)->text,
+                 has_nothing_left(backend)
+                     ? ". The state has no write yet. Bring the file back, restore a backup, or "
+                       "begin anew with an empty data directory"
+                     : "");
     }
     return error;
 }
@@ -732,7 +802,7 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
     if (files_load(backend, options, error_text, error_text_size) != 0) {
         goto fail;
     }
-    if (gaps_store(backend) != 0) {
+    if (gaps_store(backend) != 0 || applied_end_check(backend) != 0) {
         snprintf(error_text, error_text_size, "%s", backend->io.errmsg);
         goto fail;
     }
@@ -762,7 +832,7 @@ int backend_look(const char *directory, raft_index applied,
         backend.remainder.base.configuration.n > 0) {
         error = 0; /* Some state covers the gaps */
     } else if (error == 0 && backend.is_cut_alone) {
-        error = -EBADMSG;
+        error = log_damage(backend.log)->error;
     }
     if (error == 0 && configuration_newest(&backend, ret_configuration, ret_index) != 0) {
         error = -ENOMEM;

@@ -4,7 +4,7 @@
  * If the start misses entries that were stored, the first row that fits decides:
  *
  *   the state has them, and the log can begin behind them    it begins there
- *   a read has failed, or a file is missing                  backend_open fails
+ *   a read has failed; with other voters, a file is missing  backend_open fails
  *   this node is the only voter                              io.load fails, unless backend_configure comes first
  *   otherwise                                                the log ends before them, and `lost` is set */
 #ifndef TIERKV_CLUSTER_RAFT_BACKEND_H

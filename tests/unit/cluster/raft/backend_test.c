@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "cluster/log/disk.h"
+#include "cluster/log/files.h"
 #include "cluster/raft/backend.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
@@ -235,6 +236,51 @@ static void a_read_error_or_a_missing_file_cuts_nothing(void **state)
     harm_undo();
 }
 
+static void damage_does_not_make_a_log_look_older(void **state)
+{
+    log_make(RAFT_VOTER);
+    entry_harm(LAST, HARM_ZEROS);
+    assert_int_equal(log_files_last_index(temp_folder), LAST);
+    harm_undo();
+    assert_int_equal(truncate(path_of("vote"), (off_t)LOG_DISK_COPIES * LOG_BLOCK_BYTES), 0);
+    for (raft_index block = 0; block <= LAST - HALF; block++) {
+        harm(SECOND, block, block < LAST - HALF ? HARM_ZEROS : HARM_PAYLOAD);
+        assert_int_equal(log_files_last_index(temp_folder), LAST);
+        harm_undo();
+    }
+}
+
+/* Only a state that ends at the receipt needs no order. */
+static void second_file_give_up(const char *cause)
+{
+    assert_true(starts(LAST) && !backend.is_cut_alone && backend.last == LAST);
+    stop();
+    assert_true(starts(LAST + 1) && backend.is_cut_alone);
+    stop();
+    assert_true(starts(LAST - 1) && backend.is_cut_alone);
+    assert_non_null(strstr(log_damage(backend.log)->text, cause));
+    configure(1, RAFT_VOTER);
+    stop();
+    assert_int_equal(look(LAST - 1), 1);
+}
+
+static void the_only_voter_goes_on_without_its_last_file(void **state)
+{
+    log_make(RAFT_STANDBY);
+    assert_int_equal(unlink(path_of(SECOND)), 0);
+    second_file_give_up(SECOND ": it is missing");
+}
+
+static void the_only_voter_goes_on_with_nothing_but_an_empty_file(void **state)
+{
+    log_make(RAFT_STANDBY);
+    assert_int_equal(unlink(path_of(FIRST)), 0);
+    assert_int_equal(truncate(path_of(SECOND), 0), 0);
+    assert_false(starts(0));
+    assert_non_null(strstr(text, "it is empty. The state has no write"));
+    second_file_give_up(SECOND ": it is empty");
+}
+
 static void the_scrubber_gives_up_a_damaged_segment(void **state)
 {
     const struct log_scrub_options options = {.interval_ms = 1};
@@ -274,6 +320,9 @@ int main(void)
         IN_FOLDER(the_only_voter_gives_up_entries_only_on_order),
         IN_FOLDER(entries_that_may_not_be_committed_are_not_skipped),
         IN_FOLDER(a_read_error_or_a_missing_file_cuts_nothing),
+        IN_FOLDER(damage_does_not_make_a_log_look_older),
+        IN_FOLDER(the_only_voter_goes_on_without_its_last_file),
+        IN_FOLDER(the_only_voter_goes_on_with_nothing_but_an_empty_file),
         IN_FOLDER(the_scrubber_gives_up_a_damaged_segment),
         IN_FOLDER(the_scrubber_gives_up_nothing_for_a_read_error),
     };
