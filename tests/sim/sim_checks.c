@@ -170,6 +170,7 @@ static unsigned voters_having(const struct sim_node *node,
             const struct sim_node *voter = node->world->nodes[k];
             have += voter->endpoint.id == configuration->servers[i].id &&
                     (sim_disk_has(&voter->disk, index, term) ||
+                     (index == voter->disk.damaged_index && term == voter->disk.damaged_term) ||
                      sim_members_lost_disk(node->world->members, voter));
         }
     }
@@ -312,7 +313,7 @@ void sim_checks_started(struct sim_checks *checks, const struct sim_node *node)
     struct tiers_position position;
 
     tiers_position_applied(node->tiers, &position);
-    if (position.index == 0) {
+    if (position.index == 0 || node->is_astray) {
         return;
     }
     if (position.index > checks->committed) {
@@ -338,8 +339,11 @@ static int apply(void *context, raft_index index, raft_term term, enum raft_entr
     const struct sim_node *node = sim_node_current;
     struct sim_checks *checks = node->world->checks;
 
-    if (node->crashing) {
+    if (node->crashing || node->world->will_revert) {
         return behind->apply(context, index, term, type, payload);
+    }
+    if (node->is_astray) {
+        sim_fail("%s applies index %llu, although its state differs", node->name, index);
     }
     sim_event("apply", node->place, index, term);
     /* Check this first, because the replica may acknowledge what it applies. */
@@ -440,10 +444,13 @@ int init_watched(struct driver *driver, struct raft_io *io, const struct driver_
 {
     struct sim_node *node = sim_node_current;
 
-    node->replica = context; /* It may lead before its start is complete */
     node->io = io;
     node->endpoint.id = options->id;
-    sim_disk_loaded(&node->disk, &node->replica->backend);
+    sim_disk_loaded(&node->disk, (const struct backend *)io);
+    if (node->tiers == NULL) { /* The voter of a rebuild neither applies nor leads */
+        return init_really(driver, io, options, callbacks, context);
+    }
+    node->replica = context; /* It may lead before its start is complete */
     behind = callbacks;
     watching = *callbacks;
     watching.apply = apply;

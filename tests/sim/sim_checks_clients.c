@@ -81,7 +81,8 @@ static uint64_t key_read(const struct sim_node *node, size_t key)
     if (error == 0) {
         memcpy(&value, tiers_record_value(record), sizeof(value));
         tiers_record_release(record);
-    } else if (error == TIERS_CORRUPT && sim_damage_explains(node->world->damage, node, key)) {
+    } else if ((error == TIERS_CORRUPT && sim_damage_explains(node->world->damage, node, key)) ||
+               (error != TIERS_NOT_FOUND && sim_node_reads_fail(node))) {
         value = SIM_VALUE_DAMAGED;
     } else if (error != TIERS_NOT_FOUND) {
         sim_fail("a read on %s: %s", node->name, tiers_strerror(error));

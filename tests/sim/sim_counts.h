@@ -100,6 +100,15 @@
     X(DAMAGED_COLD, "cold values damaged")                                                         \
     X(REPAIRED, "damaged values that could be read again")                                         \
     X(COPIES_TAKEN, "good copies taken by a repair")                                               \
+    X(READS_FAILED, "failed reads of warm files")                                                  \
+    X(COLD_READS_FAILED, "failed reads of cold files")                                             \
+    X(ENGINES_STOPPED, "engines stopped by read errors")                                           \
+    X(CHECKS_REPEATED, "checks that could not read the index")                                     \
+    X(DAMAGED_INDEXES, "indexes damaged")                                                          \
+    X(DAMAGED_ENTRIES, "last log entries damaged")                                                 \
+    X(REBUILDS, "states rebuilt")                                                                  \
+    X(STATES_BEFORE_JOIN, "states from before the rebuilding node joined")                         \
+    X(DISKS_REVERTED, "disks reverted to a snapshot")                                              \
     X(DEMOTED, "values in the cold tier at the end")
 
 enum sim_count {

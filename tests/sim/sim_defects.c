@@ -2,6 +2,7 @@
  * uses these functions instead of the real ones. */
 #include "cluster/replica/quota/verdict.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/download.h"
 #include "core/kv/call.h"
 #include "core/watch/erased.h"
 #include "record/record.h"
@@ -303,6 +304,78 @@ struct tiers_record *record_maybe(enum tiers_space space, const void *key, size_
         record->bytes[key_len] ^= 1;
     }
     return record;
+}
+
+/* ---- Faults of storage ---- */
+
+bool download_really(struct download *download) __asm__("__real_download_begin");
+bool download_maybe(struct download *download) __asm__("__wrap_download_begin");
+enum damage_finding finding_really(enum tiers_finding finding,
+                                   uint64_t unreadable_ms) __asm__("__real_damage_finding_of");
+enum damage_finding finding_maybe(enum tiers_finding finding,
+                                  uint64_t unreadable_ms) __asm__("__wrap_damage_finding_of");
+bool elect_really(const struct driver *driver,
+                  struct driver_position last) __asm__("__real_driver_may_elect");
+bool elect_maybe(const struct driver *driver,
+                 struct driver_position last) __asm__("__wrap_driver_may_elect");
+bool dissents_really(struct driver *driver,
+                     const struct raft_message *message) __asm__("__real_driver_dissents");
+bool dissents_maybe(struct driver *driver,
+                    const struct raft_message *message) __asm__("__wrap_driver_dissents");
+bool allows_really(struct replica *replica, uint64_t index,
+                   uint64_t fingerprint) __asm__("__real_agreement_allows_read");
+bool allows_maybe(struct replica *replica, uint64_t index,
+                  uint64_t fingerprint) __asm__("__wrap_agreement_allows_read");
+
+bool elect_maybe(const struct driver *driver, struct driver_position last)
+{
+    return sim_world->story->defect == SIM_DEFECT_DAMAGED_IS_TORN || elect_really(driver, last);
+}
+
+bool dissents_maybe(struct driver *driver, const struct raft_message *message)
+{
+    return sim_world->story->defect != SIM_DEFECT_STATE_NOT_COMPARED &&
+           dissents_really(driver, message);
+}
+
+bool allows_maybe(struct replica *replica, uint64_t index, uint64_t fingerprint)
+{
+    return sim_world->story->defect == SIM_DEFECT_STATE_NOT_COMPARED ||
+           allows_really(replica, index, fingerprint);
+}
+
+enum damage_finding finding_maybe(enum tiers_finding finding, uint64_t unreadable_ms)
+{
+    const enum damage_finding real = finding_really(finding, unreadable_ms);
+
+    return real == FINDING_READ_ERROR &&
+                   sim_world->story->defect == SIM_DEFECT_UNREADABLE_IS_DAMAGED
+               ? FINDING_DAMAGED_STATE
+               : real;
+}
+
+static bool lists(const struct raft_configuration *members, raft_id id)
+{
+    for (unsigned i = 0; i < members->n; i++) {
+        if (members->servers[i].id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool download_maybe(struct download *download)
+{
+    if (!download_really(download)) {
+        return false;
+    }
+    if (sim_node_current->rebuild == NULL ||
+        lists(&download->manifest.configuration, download->preamble.source)) {
+        return true;
+    }
+    sim_count(SIM_COUNT_STATES_BEFORE_JOIN);
+    return sim_world->story->defect != SIM_DEFECT_EARLY_STATE_REFUSED ||
+           download_fail(download, "its state does not list this node as a member");
 }
 
 /* ---- Answers ---- */

@@ -87,8 +87,11 @@ static void stored(void *context, const struct log_disk_write *write)
         disk->last = origin.index;
         sim_count(SIM_COUNT_LOGS_TAKEN_BACK);
     }
-    while (group_next(write, &at, &group)) {
+    for (size_t begin = at; group_next(write, &at, &group); begin = at) {
         entry_store(disk, group.index, &group.entry);
+        disk->tail.segment = write->segment;
+        disk->tail.offset = write->offset + begin;
+        disk->tail.bytes = LOG_HEADER_BYTES + group.entry.bytes;
     }
 }
 
@@ -109,6 +112,7 @@ void sim_disk_loaded(struct sim_disk *disk, const struct backend *backend)
         sim_count(SIM_COUNT_ENTRIES_LOST);
     }
     disk->cut_last = 0;
+    disk->tail.bytes = 0;
 }
 
 /* ---- Latency, failures and crashes ---- */
@@ -118,7 +122,10 @@ static void begun(void *context, enum log_disk_work work)
     struct sim_disk *disk = context;
 
     disk->due_ms[work] = *disk->now_ms + random_below(disk->random, disk->latency_ms_max + 1);
-    disk->n_requests += work == LOG_DISK_WRITE;
+    if (work == LOG_DISK_WRITE) {
+        disk->n_requests++;
+        disk->tail.bytes = 0;
+    }
 }
 
 static const struct log_disk_watch watch = {.begun = begun, .stored = stored};
@@ -152,7 +159,7 @@ void sim_disk_replace(struct sim_disk *disk)
     log_disk_files_free(disk->files);
     files_new(disk);
     sim_disk_break(disk, disk->refuses, disk->fails);
-    disk->base = disk->last = disk->cut_last = 0;
+    disk->base = disk->last = disk->cut_last = disk->damaged_index = 0;
 }
 
 void sim_disk_break(struct sim_disk *disk, bool refuses, bool fails)
@@ -209,6 +216,19 @@ void sim_disk_crash(struct sim_disk *disk)
     if (log_disk_files_crash(disk->files)) {
         sim_count(SIM_COUNT_APPENDS_TORN);
     }
+}
+
+bool sim_disk_damage_last(struct sim_disk *disk)
+{
+    if (disk->tail.bytes == 0) {
+        return false;
+    }
+    log_disk_files_damage_at(disk->files, disk->tail.segment,
+                             disk->tail.offset + random_below(disk->random, disk->tail.bytes));
+    disk->damaged_index = disk->last;
+    disk->damaged_term = disk->terms[disk->last];
+    sim_count(SIM_COUNT_DAMAGED_ENTRIES);
+    return true;
 }
 
 /* ---- Between the backend and the log ---- */

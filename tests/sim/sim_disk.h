@@ -49,6 +49,12 @@ struct sim_disk {
     raft_term *terms; /* By index */
     size_t terms_capacity;
     raft_index cut_last; /* Of the write that a crash has cut off; or 0 */
+    struct {
+        uint64_t segment, offset,
+            bytes;            /* No bytes: the last write was not a whole one with entries */
+    } tail;                   /* Where the last entry lies */
+    raft_index damaged_index; /* The node has confirmed this entry, so a leader may count on it */
+    raft_term damaged_term;
 };
 
 /* Borrows `now_ms` and `random`. */
@@ -67,6 +73,9 @@ uint64_t sim_disk_due_ms(const struct sim_disk *disk);
 void sim_disk_complete(struct sim_disk *disk, bool all);
 /* Loses what is not durable. */
 void sim_disk_crash(struct sim_disk *disk);
+
+/* Flips a bit of the last entry. The node must not run. False: the log does not end with a confirmed entry. */
+bool sim_disk_damage_last(struct sim_disk *disk);
 
 /* The node starts with what its log has loaded. */
 void sim_disk_loaded(struct sim_disk *disk, const struct backend *backend);

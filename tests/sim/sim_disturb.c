@@ -23,7 +23,7 @@ static struct sim_node *any_node(struct sim_world *world)
 
 static void crash(struct sim_node *node)
 {
-    if (!node->running) {
+    if (!sim_node_is_up(node)) {
         return;
     }
     sim_node_crash(node);
@@ -34,7 +34,7 @@ static void restart(struct sim_node *node)
     if (node->failed) {
         crash(node);
     }
-    if (!node->running && node->founded) {
+    if (!sim_node_is_up(node) && node->founded) {
         sim_node_start(node, false);
     }
 }
@@ -139,7 +139,7 @@ static void reject(struct sim_world *world, const struct sim_node *node)
 
 static void machine_crash(struct sim_node *node)
 {
-    if (node->running) {
+    if (sim_node_is_up(node)) {
         sim_count(SIM_COUNT_CRASHES_SILENT);
         sim_links_silence(node->world->links, node);
         sim_node_crash(node);
@@ -217,7 +217,7 @@ static void clock_jump(struct sim_world *world, struct sim_node *node)
 
 static void stop(struct sim_node *node)
 {
-    if (node->running && !node->failed) {
+    if (sim_node_is_up(node) && !node->failed) {
         sim_node_stop(node);
     }
 }
@@ -328,7 +328,7 @@ void sim_disturb_heal(struct sim_world *world)
         sim_disk_break(&node->disk, false, false);
         node->disk.stalled = false;
         node->log_disk_low = node->tiers_disk_full = false;
-        node->paused_until_ms = 0;
+        node->paused_until_ms = node->reads_fail_until_ms = 0;
         node->crash_at_write = 0;
         node->disk.latency_ms_max = LATENCY_MS;
         restart(node);

@@ -504,6 +504,7 @@ static bool may_fail(const struct sim_call *run)
         return true;
     case KV_TIERS:
         return run->node->failed || sim_node_disk_is_full(run->node) ||
+               sim_node_reads_fail(run->node) ||
                (call->cause == TIERS_CORRUPT &&
                 sim_damage_explains(run->node->world->damage, run->node, SIM_KEYS_MAX));
     case KV_COMPACTED:

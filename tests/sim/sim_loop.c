@@ -1,6 +1,8 @@
 /* See sim_loop.h. The functions have libuv's names and replace its own. */
 #include "sim/sim_loop.h"
 
+#include "sim/sim_node.h"
+
 #include <assert.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -9,16 +11,9 @@
 /* For a uv_run() that waits until the last handle is closed. */
 #define TURNS_MAX 10000
 
-static struct sim_loop *offered;
-
-void sim_loop_offer(struct sim_loop *loop)
-{
-    offered = loop;
-}
-
 static struct sim_handle *handle_add(uv_loop_t *uv, void *handle, uv_handle_type type)
 {
-    struct sim_loop *loop = uv->data;
+    struct sim_loop *loop = uv->internal_fields;
 
     assert(loop->n < SIM_HANDLES_MAX);
     struct sim_handle *added = &loop->handles[loop->n++];
@@ -31,7 +26,7 @@ static struct sim_handle *handle_add(uv_loop_t *uv, void *handle, uv_handle_type
 static struct sim_handle *handle_of(void *handle)
 {
     const uv_handle_t *wanted = handle;
-    struct sim_loop *loop = wanted->loop->data;
+    struct sim_loop *loop = wanted->loop->internal_fields;
 
     for (size_t i = 0; i < loop->n; i++) {
         if (loop->handles[i].handle == wanted) {
@@ -158,12 +153,11 @@ void sim_loop_turn(struct sim_loop *loop)
 
 int uv_loop_init(uv_loop_t *uv)
 {
-    struct sim_loop *loop = offered;
+    struct sim_loop *loop = &sim_node_current->loop;
 
-    assert(loop != NULL);
-    offered = NULL;
+    assert(loop->uv == NULL);
     memset(uv, 0, sizeof(*uv));
-    uv->data = loop;
+    uv->internal_fields = loop;
     loop->uv = uv;
     loop->n = 0;
     uv_update_time(uv);
@@ -172,7 +166,7 @@ int uv_loop_init(uv_loop_t *uv)
 
 int uv_loop_close(uv_loop_t *uv)
 {
-    struct sim_loop *loop = uv->data;
+    struct sim_loop *loop = uv->internal_fields;
 
     if (loop->n > 0) {
         return UV_EBUSY;
@@ -188,7 +182,7 @@ const char *uv_strerror(int error)
 
 int uv_run(uv_loop_t *uv, uv_run_mode mode)
 {
-    struct sim_loop *loop = uv->data;
+    struct sim_loop *loop = uv->internal_fields;
     unsigned turns = 0;
 
     do {
@@ -201,7 +195,7 @@ int uv_run(uv_loop_t *uv, uv_run_mode mode)
 
 void uv_update_time(uv_loop_t *uv)
 {
-    const struct sim_loop *loop = uv->data;
+    const struct sim_loop *loop = uv->internal_fields;
 
     uv->time = loop->now_ms(loop->context);
 }

@@ -33,6 +33,7 @@ struct sim_handle {
     uv_close_cb closed;
 };
 
+/* uv_loop_init() takes the loop of the current node. */
 struct sim_loop {
     uint64_t (*now_ms)(void *context);
     /* Called in the middle of a turn, to deliver events of disk and network. With `wait` the loop
@@ -43,9 +44,6 @@ struct sim_loop {
     struct sim_handle handles[SIM_HANDLES_MAX];
     size_t n;
 };
-
-/* The next uv_loop_init() uses this loop. now_ms, poll and context must be set. */
-void sim_loop_offer(struct sim_loop *loop);
 
 /* When the loop itself has something to do; SIM_NEVER if nothing. */
 uint64_t sim_loop_due_ms(const struct sim_loop *loop);

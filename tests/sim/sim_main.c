@@ -49,7 +49,11 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_RENEWAL_UNCONFIRMED] = "renewal",
                                                  [SIM_DEFECT_LEASES_NOT_EXTENDED] = "extend",
                                                  [SIM_DEFECT_END_IS_PROOF] = "proof",
-                                                 [SIM_DEFECT_REFUSAL_IGNORED] = "refusal"};
+                                                 [SIM_DEFECT_REFUSAL_IGNORED] = "refusal",
+                                                 [SIM_DEFECT_EARLY_STATE_REFUSED] = "rebuild",
+                                                 [SIM_DEFECT_UNREADABLE_IS_DAMAGED] = "unreadable",
+                                                 [SIM_DEFECT_DAMAGED_IS_TORN] = "torn",
+                                                 [SIM_DEFECT_STATE_NOT_COMPARED] = "reverted"};
 
 static bool defect_read(const char *name, enum sim_defect *ret_defect)
 {
@@ -74,7 +78,7 @@ static int usage(void)
         "(read, answer, vote, sync, skip, twice, elsewhere, lease, handover, guard, request, "
         "lock,\n"
         "delete, version, miss, repeat, copy, pages, results, compare, wait, quota, erased,\n"
-        "purge, extend, proof, refusal).\n"
+        "purge, renewal, extend, proof, refusal, rebuild, unreadable, torn, reverted).\n"
         "--trace prints each event, and logs of the nodes to standard error; for one seed:\n"
         "  sim --first 17 --seeds 1 --trace\n",
         stderr);

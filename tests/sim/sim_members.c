@@ -4,6 +4,7 @@
 #include "sim/sim_client.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_release.h"
+#include "sim/sim_storage.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -214,9 +215,9 @@ static void rest(struct sim_members *members)
 
 static void node_down(struct sim_node *node, bool crash)
 {
-    if (node->running && crash) {
+    if (sim_node_is_up(node) && crash) {
         sim_node_crash(node);
-    } else if (node->running) {
+    } else if (sim_node_is_up(node)) {
         sim_node_stop(node);
     }
 }
@@ -293,6 +294,15 @@ static void role_change(struct sim_members *members, struct sim_node *member)
     }
 }
 
+void sim_members_replace_disk(struct sim_members *members, struct sim_node *member)
+{
+    assert(members->goal == GOAL_NONE);
+    node_down(member, true);
+    sim_node_replace_disk(member, false);
+    sim_node_start(member, false);
+    goal_set(members, GOAL_DISK, member, member);
+}
+
 static void goal_choose(struct sim_members *members)
 {
     struct sim_node *member = any_member(members, true);
@@ -303,7 +313,7 @@ static void goal_choose(struct sim_members *members)
         rest(members); /* The pending join would undo the change */
         return;
     }
-    if (kind < 4) {
+    if (kind < 4 || sim_storage_victim(members->world->storage) != NULL) {
         goal_set(members, GOAL_HANDOVER, NULL, NULL);
     } else if (kind < 5 && all_joined(members)) {
         address_change(members, member);
@@ -318,10 +328,7 @@ static void goal_choose(struct sim_members *members)
     } else if (kind > 11 && sim_release_due(members->world, UINT64_MAX) == NULL) {
         role_change(members, member); /* Release 0.1 has no observers */
     } else if (kind == 11 && all_joined(members) && voters_n(members->world) >= VOTERS_LEAST) {
-        node_down(member, true);
-        sim_node_replace_disk(member, false);
-        sim_node_start(member, false);
-        goal_set(members, GOAL_DISK, member, member);
+        sim_members_replace_disk(members, member);
     } else {
         rest(members);
     }

@@ -16,6 +16,8 @@ void sim_members_free(struct sim_members *members);
 
 /* The operator chooses goals from now on, or stops choosing new ones. */
 void sim_members_change(struct sim_members *members, bool on);
+/* The idle operator gives the member an empty disk, and has it replace itself. */
+void sim_members_replace_disk(struct sim_members *members, struct sim_node *member);
 /* Whether this member has a vote, as far as the leader knows. */
 bool sim_members_votes(const struct sim_world *world, const struct sim_node *node);
 /* Whether all intended members have joined and the operator has finished. */

@@ -2,6 +2,7 @@
 #include "sim/sim_node.h"
 
 #include "cluster/peer/identity.h"
+#include "cluster/replica/rebuild.h"
 #include "engine.h"
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
@@ -28,6 +29,7 @@
 #define TRANSFER_BYTES     (4u << 20) /* Per second */
 #define LOG_RETAINED_BYTES (256u << 10)
 #define TRANSFER_LOG_BYTES (1u << 20)
+#define RETRY_MS           300
 #define COMMIT_PAUSE_MS    20 /* Before a received state becomes the live one */
 
 struct sim_node *sim_node_current;
@@ -67,11 +69,26 @@ static void on_ready(void *context)
     }
 }
 
+/* A part has stopped. Returns whether the engine names a read error as the cause. The node then opens again. */
+static bool read_error_take(struct sim_node *node)
+{
+    if (!sim_node_reads_fail(node) || node->tiers == NULL ||
+        tiers_finding(node->tiers) != TIERS_FOUND_READ_ERROR) {
+        return false;
+    }
+    if (!node->failed) {
+        sim_count(SIM_COUNT_ENGINES_STOPPED);
+    }
+    node->finding = damage_finding_of(TIERS_FOUND_READ_ERROR, 0);
+    node->failed = node->reopens = true;
+    return true;
+}
+
 static void on_tiers_failed(void *context, int error, const char *detail)
 {
-    const struct sim_node *node = context;
+    struct sim_node *node = context;
 
-    if (!node->crashing && !sim_node_disk_is_full(node)) {
+    if (!node->crashing && !read_error_take(node) && !sim_node_disk_is_full(node)) {
         sim_fail("the tiers of %s stopped: %s (%d)", node->name, detail, error);
     }
 }
@@ -84,7 +101,9 @@ static void on_failed(void *context, const char *reason)
         return;
     }
     sim_event("node stopped by itself", node->place, 0, 0);
-    if (!sim_node_disk_is_full(node)) {
+    if (read_error_take(node)) {
+        tiers_apply_abandon(node->tiers);
+    } else if (!sim_node_disk_is_full(node) && !node->is_astray) {
         sim_fail("%s stopped: %s", node->name, reason);
     }
     node->failed = true;
@@ -131,7 +150,11 @@ static int state_commit(void *context, char *error_text, size_t error_text_size)
 
 static void state_received(void *context)
 {
-    ((struct sim_node *)context)->reopens = true;
+    struct sim_node *node = context;
+
+    sim_count(node->rebuild != NULL ? SIM_COUNT_REBUILDS : SIM_COUNT_TRANSFERS_DONE);
+    node->finding = FINDING_NOTHING;
+    node->reopens = true;
 }
 
 /* ---- Files ---- */
@@ -153,8 +176,8 @@ static bool file_operation(void *context, const struct libc_op *op, ssize_t *res
     if (node == NULL || (op->kind == LIBC_WRITE && !is_file(op->fd))) {
         return false;
     }
-    if (node->running && !node->crashing && op->kind == LIBC_WRITE && node->crash_at_write > 0 &&
-        --node->crash_at_write == 0) {
+    if (sim_node_is_up(node) && !node->crashing && op->kind == LIBC_WRITE &&
+        node->crash_at_write > 0 && --node->crash_at_write == 0) {
         sim_count(SIM_COUNT_CRASHES_IN_A_WRITE);
         node->crashing = true;
         node->endpoint.up = false;
@@ -207,6 +230,11 @@ bool sim_node_disk_is_full(const struct sim_node *node)
     return node->disk.full || node->tiers_disk_full;
 }
 
+bool sim_node_reads_fail(const struct sim_node *node)
+{
+    return node->world->now_ms < node->reads_fail_until_ms;
+}
+
 static void node_name(struct sim_node *node)
 {
     if (node->disks == 0) {
@@ -220,7 +248,7 @@ void sim_node_move(struct sim_node *node)
 {
     unsigned port = 8080 + 2 * node->addresses;
 
-    assert(!node->running);
+    assert(!sim_node_is_up(node));
     node->addresses++;
     snprintf(node->http_address, sizeof(node->http_address), "host%zu:%u", node->place + 1, port);
     snprintf(node->endpoint.address, sizeof(node->endpoint.address), "host%zu:%u", node->place + 1,
@@ -229,9 +257,12 @@ void sim_node_move(struct sim_node *node)
 
 void sim_node_replace_disk(struct sim_node *node, bool rename)
 {
-    assert(!node->running);
+    assert(!sim_node_is_up(node));
     sim_disk_replace(&node->disk);
     node->disks++;
+    node->finding = FINDING_NOTHING;
+    node->is_astray = false;
+    node->retry_ms = node->reads_fail_until_ms = 0;
     if (rename) {
         node_name(node);
     }
@@ -258,7 +289,7 @@ void sim_node_init(struct sim_node *node, struct sim_world *world, size_t place)
 
 void sim_node_free(struct sim_node *node)
 {
-    if (node->running) {
+    if (sim_node_is_up(node)) {
         sim_node_crash(node);
     }
     sim_disk_close(&node->disk);
@@ -291,42 +322,46 @@ const char *sim_node_version(const struct sim_node *node)
     return node->old ? "0.1.0" : "0.5.0";
 }
 
+static struct replica_options options_of(struct sim_node *node, bool bootstrap)
+{
+    return (struct replica_options){.directory = node->datadir.log_path,
+                                    .identity_path = node->datadir.identity_path,
+                                    .name = node->name,
+                                    .raft_address = node->endpoint.address,
+                                    .raft_listen = node->endpoint.address,
+                                    .http_address = node->http_address,
+                                    .version = sim_node_version(node),
+                                    .bootstrap = bootstrap,
+                                    .election_timeout_ms = (unsigned)node->world->election_ms,
+                                    .heartbeat_ms = (unsigned)node->world->heartbeat_ms,
+                                    .operations_max = 1024,
+                                    .operations_bytes_max = 16 << 20,
+                                    .entry_bytes_max = 64 << 10,
+                                    .entries_in_flight_max = 8,
+                                    .log_compression = true,
+                                    .log_cache_bytes = LOG_CACHE_BYTES,
+                                    .transfer_bytes_per_second_max = TRANSFER_BYTES,
+                                    .log_retained_bytes = LOG_RETAINED_BYTES,
+                                    .transfer_log_bytes_max = TRANSFER_LOG_BYTES,
+                                    .tiers = node->tiers,
+                                    .manifest_path = node->datadir.manifest_path,
+                                    .state_begin = state_begin,
+                                    .state_commit = state_commit,
+                                    .state_received = state_received,
+                                    .on_changes = sim_watches_changes,
+                                    .on_erased = sim_watches_erased,
+                                    .on_failed = on_failed,
+                                    .context = node};
+}
+
 static int replica_open(struct sim_node *node, bool bootstrap, char *error, size_t error_size)
 {
-    struct replica_options options = {.directory = node->datadir.log_path,
-                                      .identity_path = node->datadir.identity_path,
-                                      .name = node->name,
-                                      .raft_address = node->endpoint.address,
-                                      .raft_listen = node->endpoint.address,
-                                      .http_address = node->http_address,
-                                      .version = sim_node_version(node),
-                                      .bootstrap = bootstrap,
-                                      .election_timeout_ms = (unsigned)node->world->election_ms,
-                                      .heartbeat_ms = (unsigned)node->world->heartbeat_ms,
-                                      .operations_max = 1024,
-                                      .operations_bytes_max = 16 << 20,
-                                      .entry_bytes_max = 64 << 10,
-                                      .entries_in_flight_max = 8,
-                                      .log_compression = true,
-                                      .log_cache_bytes = LOG_CACHE_BYTES,
-                                      .transfer_bytes_per_second_max = TRANSFER_BYTES,
-                                      .log_retained_bytes = LOG_RETAINED_BYTES,
-                                      .transfer_log_bytes_max = TRANSFER_LOG_BYTES,
-                                      .tiers = node->tiers,
-                                      .manifest_path = node->datadir.manifest_path,
-                                      .state_begin = state_begin,
-                                      .state_commit = state_commit,
-                                      .state_received = state_received,
-                                      .on_changes = sim_watches_changes,
-                                      .on_erased = sim_watches_erased,
-                                      .on_failed = on_failed,
-                                      .context = node};
+    const struct replica_options options = options_of(node, bootstrap);
     struct tiers_position position;
     const uint64_t history = random_below(&node->random, 6); /* None, a new one, or all */
 
     tiers_position_applied(node->tiers, &position);
     node->history_oldest = history == 0 ? 0 : history == 1 ? position.revision + 1 : 1;
-    sim_loop_offer(&node->loop);
     sim_watches_open(node->world->watches, node);
     int rv = replica_start(&options, &node->replica, error, error_size);
     if (rv != 0) {
@@ -335,65 +370,123 @@ static int replica_open(struct sim_node *node, bool bootstrap, char *error, size
     return rv;
 }
 
-/* Returns false if a full disk prevented it. */
-static bool node_open(struct sim_node *node, bool bootstrap)
+static bool serving_open(struct sim_node *node, bool bootstrap, char *error, size_t error_size)
+{
+    if (tiers_start(node, error, error_size) != 0) {
+        node->tiers = NULL;
+        return false;
+    }
+    if (replica_open(node, bootstrap, error, error_size) != 0) {
+        node->replica = NULL;
+        node->io = NULL;
+        tiers_close(node->tiers);
+        node->tiers = NULL;
+        return false;
+    }
+    node->running = true;
+    node->mover_due_ms = node->world->now_ms;
+    sim_checks_started(node->world->checks, node);
+    return true;
+}
+
+static bool rebuild_open(struct sim_node *node, char *error, size_t error_size)
+{
+    const struct replica_options options = options_of(node, false);
+
+    sim_event("rebuild", node->place, 0, 0);
+    snprintf(error, error_size, "it cannot rebuild");
+    node->mover_due_ms = SIM_NEVER;
+    node->rebuild = rebuild_start(&options, node->datadir.warm_path, node->datadir.cold_path);
+    return node->rebuild != NULL;
+}
+
+static enum damage_action action_of(const struct sim_node *node)
+{
+    return damage_policy_decide(
+        &(struct damage_facts){.finding = node->finding, .sources = SOURCES_SOME});
+}
+
+/* The part of the server's start that a member with peers needs. Check and decision are the real ones. */
+static bool state_open_by_policy(struct sim_node *node, bool bootstrap, char *error,
+                                 size_t error_size)
+{
+    if (action_of(node) == ACTION_CHECK) {
+        uint64_t offset = 0;
+        const enum tiers_finding found =
+            tiers_index_check(node->datadir.warm_path, &offset, error, error_size);
+        sim_event("index checked", node->place, found, 0);
+        node->finding = damage_finding_of(found, node->world->now_ms - node->reads_fail_since_ms);
+    }
+    switch (action_of(node)) {
+    case ACTION_SERVE:
+        return serving_open(node, bootstrap, error, error_size);
+    case ACTION_REBUILD:
+        return rebuild_open(node, error, error_size);
+    case ACTION_CHECK:
+        sim_count(SIM_COUNT_CHECKS_REPEATED);
+        return false;
+    default:
+        sim_fail("%s needs an operator for finding %d: %s", node->name, node->finding, error);
+    }
+}
+
+/* Only a full disk and read errors may prevent it. */
+static void node_open(struct sim_node *node, bool bootstrap)
 {
     char error[600] = "";
-    int rv = datadir_open(node->folder, "", &node->datadir, error, sizeof(error));
 
-    if (rv == 0) {
-        rv = tiers_start(node, error, sizeof(error));
-        if (rv == 0) {
-            rv = replica_open(node, bootstrap, error, sizeof(error));
-            if (rv == 0) {
-                return true;
-            }
-            node->replica = NULL;
-            node->io = NULL;
-            tiers_close(node->tiers);
+    if (datadir_open(node->folder, "", &node->datadir, error, sizeof(error)) == 0) {
+        if (state_open_by_policy(node, bootstrap, error, sizeof(error))) {
+            return;
         }
-        node->tiers = NULL;
         datadir_close(&node->datadir);
     }
-    if (!sim_node_disk_is_full(node)) {
+    if (sim_node_reads_fail(node)) {
+        node->retry_ms = node->world->now_ms + RETRY_MS;
+    } else if (!sim_node_disk_is_full(node)) {
         sim_fail("%s does not start: %s", node->name, error);
     }
-    return false;
 }
 
 void sim_node_start(struct sim_node *node, bool bootstrap)
 {
     struct sim_node *before = enter(node);
 
-    assert(!node->running);
+    assert(!sim_node_is_up(node));
     node->crashing = node->failed = node->reopens = false;
     node->joins = node->joins || !node->founded;
     node->founded = true;
     node->lives++;
     sim_event("start", node->place, node->lives, node->disk.last);
-    if (node_open(node, bootstrap)) {
-        node->running = true;
-        node->mover_due_ms = node->world->now_ms;
-        sim_checks_started(node->world->checks, node);
-    }
+    node->retry_ms = 0;
+    node_open(node, bootstrap);
     sim_node_current = before;
 }
 
-static void node_close(struct sim_node *node)
+static void serving_close(struct sim_node *node)
 {
-    fetch_broke_off(node);
     sim_calls_lose(node->world->calls, node);
     node->stops = true;
     replica_stop(node->replica);
     node->stops = false;
     sim_watches_close(node->world->watches, node);
     node->replica = NULL;
-    node->io = NULL;
     if (node->crashing) {
         atomic_store(&node->tiers->stopped, TIERS_STOPPED); /* So that closing does not flush */
     }
     tiers_close(node->tiers);
     node->tiers = NULL;
+}
+
+static void node_close(struct sim_node *node)
+{
+    fetch_broke_off(node);
+    if (node->running) {
+        serving_close(node);
+    }
+    (void)rebuild_stop(node->rebuild);
+    node->rebuild = NULL;
+    node->io = NULL;
     datadir_close(&node->datadir);
     node->running = false;
     node->woken = false;
@@ -405,7 +498,7 @@ void sim_node_crash(struct sim_node *node)
 {
     struct sim_node *before = enter(node);
 
-    assert(node->running);
+    assert(sim_node_is_up(node));
     sim_event("crash", node->place, node->disk.last, node->disk.n_requests);
     sim_count(SIM_COUNT_CRASHES);
     node->crashing = true;
@@ -418,7 +511,7 @@ void sim_node_stop(struct sim_node *node)
 {
     struct sim_node *before = enter(node);
 
-    assert(node->running);
+    assert(sim_node_is_up(node));
     sim_event("stop", node->place, node->disk.last, node->disk.n_requests);
     sim_count(SIM_COUNT_STOPS);
     node_close(node);
@@ -439,8 +532,8 @@ uint64_t sim_node_due_ms(const struct sim_node *node)
                      node->woken || sim_streams_wait(node) ? node->world->now_ms : SIM_NEVER};
     uint64_t due_ms = SIM_NEVER;
 
-    if (!node->running) {
-        return SIM_NEVER;
+    if (!sim_node_is_up(node)) {
+        return node->retry_ms != 0 ? node->retry_ms : SIM_NEVER;
     }
     /* The loop's timers use the node's own clock. */
     if (at[0] != SIM_NEVER) {
@@ -454,12 +547,18 @@ uint64_t sim_node_due_ms(const struct sim_node *node)
 
 void sim_node_turn(struct sim_node *node)
 {
+    if (!sim_node_is_up(node)) {
+        sim_node_start(node, false);
+        return;
+    }
     struct sim_node *before = enter(node);
     uint64_t now = node->world->now_ms;
 
     node->woken = false;
     node->turned_ms = now;
-    sim_loop_turn(&node->loop);
+    if (node->loop.uv != NULL) { /* A rebuild goes on without its voter */
+        sim_loop_turn(&node->loop);
+    }
     sim_fibers_run(node);
     if (node->preloads != NULL && node->preloads_due_ms <= now) {
         sim_node_preload(node);
@@ -475,7 +574,6 @@ void sim_node_turn(struct sim_node *node)
     if (node->crashing) { /* It crashed in the middle of a write */
         sim_node_crash(node);
     } else if (node->reopens) {
-        sim_count(SIM_COUNT_TRANSFERS_DONE);
         sim_node_stop(node);
         sim_node_start(node, false);
     }

@@ -11,6 +11,7 @@
 #include "cluster/replica/replica.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
+#include "node/damage_policy.h"
 #include "node/datadir.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_loop.h"
@@ -18,6 +19,7 @@
 
 #include <pthread.h>
 
+struct rebuild;
 struct sim_world;
 
 struct sim_node {
@@ -47,7 +49,15 @@ struct sim_node {
     uint64_t mover_pause_ms_max; /* Between two steps of the mover */
     bool woken;                  /* An item waits in its inbox */
 
-    bool running;
+    uint64_t reads_fail_until_ms; /* See sim_storage.h */
+    uint64_t reads_fail_since_ms;
+    bool index_reads_fail, cold_reads_fail;
+    enum damage_finding finding; /* What its next start knows of its state */
+    bool is_astray;              /* Its state has entries that the cluster has lost */
+    struct rebuild *rebuild;     /* In place of engine and replica; or NULL */
+    uint64_t retry_ms; /* It is down for read errors, and starts again then; 0: it does not */
+
+    bool running;  /* With engine and replica */
     bool stops;    /* The engine's callbacks do not reach the replica any more */
     bool crashing; /* Its output is ignored from now on */
     bool failed;   /* It has stopped by itself */
@@ -72,6 +82,12 @@ extern struct sim_node *sim_node_current;
 
 void sim_node_init(struct sim_node *node, struct sim_world *world, size_t place);
 void sim_node_free(struct sim_node *node);
+
+/* Whether it runs or rebuilds, and so can crash or stop. */
+static inline bool sim_node_is_up(const struct sim_node *node)
+{
+    return node->running || node->rebuild != NULL;
+}
 
 /* With `bootstrap` a new node forms a cluster of one. */
 void sim_node_start(struct sim_node *node, bool bootstrap);
@@ -99,6 +115,7 @@ int sim_node_submit(struct sim_node *node, struct replica_operation *operation);
 /* Whether the disk of the Raft log or of the engine is full. The node may then stop by itself, and
  * may fail to start. */
 bool sim_node_disk_is_full(const struct sim_node *node);
+bool sim_node_reads_fail(const struct sim_node *node);
 bool sim_node_is_leader(const struct sim_node *node);
 /* Like replica_status(), with the node's own clock. */
 void sim_node_status(const struct sim_node *node, struct replica_status *ret_status);

@@ -1,13 +1,15 @@
 /* Answers system calls of a node's code: clocks, random numbers, free space, threads. While no
  * node's code runs, the real system answers. */
-#include "cluster/replica/replica_private.h"
+#include "base/thread.h"
 #include "runtime/log.h"
 #include "sim/sim_fiber.h"
 #include "sim/sim_node.h"
 #include "sim/sim_world.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/random.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -15,6 +17,7 @@
 #include <unistd.h>
 
 #define WALL_CLOCK_MS UINT64_C(1800000000000) /* Start time of all stories */
+#define PAUSE_STEP_MS 20
 #define DISK_BLOCK    4096u
 
 uint64_t sim_wall_clock_ms(const struct sim_node *node)
@@ -109,7 +112,7 @@ int create(pthread_t *ret_thread, const pthread_attr_t *attributes, void *(*run)
     if (node == NULL) { /* A check reads the engine, which then needs no threads */
         return EAGAIN;
     }
-    if (((const struct thread *)argument)->run != replica_loop_run) {
+    if (strcmp(((const struct thread *)argument)->name, "raft") != 0) {
         *ret_thread = sim_fiber_start(node, run, argument);
         return 0;
     }
@@ -156,10 +159,20 @@ int cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex, const struct ti
     return ETIMEDOUT;
 }
 
+/* A rebuild may ask in vain for long, so its pauses take their time. */
 int cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
                    const struct timespec *until)
 {
-    return cond_timedwait(cond, mutex, until);
+    const uint64_t until_ms = (uint64_t)until->tv_sec * 1000 + (uint64_t)until->tv_nsec / 1000000;
+
+    if (sim_node_current->rebuild == NULL ||
+        clock_ms(sim_node_current, clock) + PAUSE_STEP_MS > until_ms) {
+        return cond_timedwait(cond, mutex, until);
+    }
+    pthread_mutex_unlock(mutex);
+    const bool has_waited = sim_fiber_wait(PAUSE_STEP_MS);
+    pthread_mutex_lock(mutex);
+    return has_waited ? 0 : ETIMEDOUT;
 }
 
 int sleep_for(const struct timespec *time, struct timespec *ret_remaining)

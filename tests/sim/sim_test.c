@@ -203,6 +203,26 @@ static void a_failover_that_waits_for_the_timeout_is_found(void **unused)
     is_found(SIM_DEFECT_REFUSAL_IGNORED, SIM_MOOD_CALM, 50, "no successor has committed");
 }
 
+static void a_rebuild_that_refuses_a_state_from_before_its_join_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_EARLY_STATE_REFUSED, SIM_MOOD_CALM, 1, "wait for each other");
+}
+
+static void a_read_error_that_counts_as_damage_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_UNREADABLE_IS_DAMAGED, SIM_MOOD_CALM, 1, "do not return");
+}
+
+static void a_vote_that_forgets_a_damaged_entry_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_DAMAGED_IS_TORN, SIM_MOOD_CALM, 1, "which is committed");
+}
+
+static void a_member_that_serves_a_differing_state_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_STATE_NOT_COMPARED, SIM_MOOD_CALM, 1, "its state differs");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +256,10 @@ int main(void)
         cmocka_unit_test(a_new_leader_that_adds_no_time_to_leases_is_found),
         cmocka_unit_test(an_ended_connection_that_counts_as_proof_is_found),
         cmocka_unit_test(a_failover_that_waits_for_the_timeout_is_found),
+        cmocka_unit_test(a_rebuild_that_refuses_a_state_from_before_its_join_is_found),
+        cmocka_unit_test(a_read_error_that_counts_as_damage_is_found),
+        cmocka_unit_test(a_vote_that_forgets_a_damaged_entry_is_found),
+        cmocka_unit_test(a_member_that_serves_a_differing_state_is_found),
     };
     if (access("/dev/shm", W_OK) == 0) {
         setenv("TMPDIR", "/dev/shm", 0);

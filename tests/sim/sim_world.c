@@ -13,6 +13,8 @@
 #include "sim/sim_model.h"
 #include "sim/sim_quota.h"
 #include "sim/sim_release.h"
+#include "sim/sim_scene.h"
+#include "sim/sim_storage.h"
 #include "sim/sim_txn.h"
 #include "sim/sim_watch.h"
 
@@ -131,9 +133,9 @@ static void world_advance(struct sim_world *world)
         sim_leases_due_ms(world->leases),   sim_txns_due_ms(world->txns),
         sim_kvs_due_ms(world->kvs),         sim_calls_due_ms(world->calls),
         sim_quotas_due_ms(world->quotas),   sim_erasures_due_ms(world->erasures)};
-    uint64_t due_ms = world->disturb_due_ms;
+    uint64_t due_ms = world->clients_wait ? world->now_ms + HEARTBEAT_MS : world->disturb_due_ms;
 
-    for (size_t i = 0; i < sizeof(at) / sizeof(*at); i++) {
+    for (size_t i = 0; i < sizeof(at) / sizeof(*at) && !world->clients_wait; i++) {
         due_ms = at[i] < due_ms ? at[i] : due_ms;
     }
     for (size_t i = 0; i < world->n; i++) {
@@ -142,6 +144,21 @@ static void world_advance(struct sim_world *world)
     }
     assert(due_ms != SIM_NEVER);
     world->now_ms = due_ms > world->now_ms ? due_ms : world->now_ms + 1;
+}
+
+static void parts_turn(struct sim_world *world)
+{
+    sim_storage_turn(world->storage);
+    sim_damage_turn(world->damage);
+    sim_clients_turn(world->clients);
+    sim_members_turn(world->members);
+    sim_leases_turn(world->leases);
+    sim_txns_turn(world->txns);
+    sim_kvs_turn(world->kvs);
+    sim_quotas_turn(world->quotas);
+    sim_erasures_turn(world->erasures);
+    sim_calls_turn(world->calls);
+    sim_watches_turn(world->watches);
 }
 
 void sim_world_step(struct sim_world *world)
@@ -156,16 +173,11 @@ void sim_world_step(struct sim_world *world)
     for (size_t i = 0; i < world->n; i++) {
         sim_checks_lease(world->checks, world->nodes[i]);
     }
-    sim_damage_turn(world->damage);
-    sim_clients_turn(world->clients);
-    sim_members_turn(world->members);
-    sim_leases_turn(world->leases);
-    sim_txns_turn(world->txns);
-    sim_kvs_turn(world->kvs);
-    sim_quotas_turn(world->quotas);
-    sim_erasures_turn(world->erasures);
-    sim_calls_turn(world->calls);
-    sim_watches_turn(world->watches);
+    if (world->clients_wait) {
+        sim_members_turn(world->members);
+    } else {
+        parts_turn(world);
+    }
     for (size_t i = 0; i < world->n; i++) {
         if (sim_node_due_ms(world->nodes[i]) <= world->now_ms) {
             sim_node_turn(world->nodes[i]);
@@ -311,6 +323,13 @@ static void recover(struct sim_world *world)
         }
         sim_world_step(world);
     }
+    for (end_ms = world->now_ms + END_MS_MAX; sim_storage_victim(world->storage) != NULL;) {
+        if (world->now_ms >= end_ms) {
+            sim_fail("%s does not recover from its damage, although nothing is broken any more",
+                     sim_storage_victim(world->storage)->name);
+        }
+        sim_world_step(world);
+    }
     succession(world);
     sim_leases_rest(world->leases);
     sim_txns_rest(world->txns);
@@ -370,7 +389,8 @@ static void world_open(struct sim_world *world, const struct sim_story *story,
     }
     world->disturb_ms_max = world->mood == SIM_MOOD_CALM ? DISTURB_MS_MAX : RESTLESS_MS_MAX;
     world->checks = sim_checks_new(world);
-    *ret_n = n = random_below(&world->random, 3) == 0 ? NODES_MOST : NODES_LEAST;
+    *ret_n = n =
+        random_below(&world->random, 3) == 0 && !sim_scene_exists(story) ? NODES_MOST : NODES_LEAST;
     world->n = NODES_OUTSIDE + n;
     world->clients = sim_clients_new(world);
     world->members = sim_members_new(world);
@@ -378,6 +398,7 @@ static void world_open(struct sim_world *world, const struct sim_story *story,
     world->model = sim_model_new();
     world->txns = sim_txns_new(world);
     world->damage = sim_damage_new(world);
+    world->storage = sim_storage_new(world);
     world->calls = sim_calls_new(world);
     world->kvs = sim_kvs_new(world);
     world->quotas = sim_quotas_new(world);
@@ -407,6 +428,7 @@ static void world_close(struct sim_world *world)
     sim_erasures_free(world->erasures);
     sim_failover_free(world->failover);
     sim_damage_free(world->damage);
+    sim_storage_free(world->storage);
     sim_calls_free(world->calls);
     sim_watches_free(world->watches);
     sim_model_free(world->model);
@@ -429,8 +451,12 @@ void sim_story_tell(const struct sim_story *story, struct sim_result *result)
     sim_world = world;
     log_configure(LOG_LEVEL_INFO, LOG_FORMAT_LOGFMT);
     world_open(world, story, result, &n);
-    sim_release_mix(world, n);
-    cluster_form(world, n);
+    if (sim_scene_exists(story)) {
+        sim_scene_play(world);
+    } else {
+        sim_release_mix(world, n);
+        cluster_form(world, n);
+    }
     sim_members_change(world->members, random_below(&world->random, 3) > 0);
     world->disturb_due_ms = world->now_ms;
     for (end_ms = world->now_ms + story->duration_ms; world->now_ms < end_ms;) {

@@ -49,6 +49,11 @@ enum sim_defect {
     SIM_DEFECT_LEASES_NOT_EXTENDED,   /* That, and its successor adds no time to the leases */
     SIM_DEFECT_END_IS_PROOF,          /* An ended connection counts as a closed port */
     SIM_DEFECT_REFUSAL_IGNORED, /* Followers wait for their timeout although the port is closed */
+    /* In the scenes */
+    SIM_DEFECT_EARLY_STATE_REFUSED,   /* A rebuild refuses a state from before its node joined */
+    SIM_DEFECT_UNREADABLE_IS_DAMAGED, /* An index that cannot be read now counts as damaged */
+    SIM_DEFECT_DAMAGED_IS_TORN, /* A node votes as if it had never had its damaged last entry */
+    SIM_DEFECT_STATE_NOT_COMPARED, /* A node lets a leader replace entries that its state has applied */
     SIM_DEFECTS
 };
 
@@ -69,7 +74,7 @@ struct sim_story {
     bool trace; /* Print each event */
 };
 
-enum sim_part { SIM_PART_QUOTAS, SIM_PART_ERASURES, SIM_PART_TRIAL };
+enum sim_part { SIM_PART_QUOTAS, SIM_PART_ERASURES, SIM_PART_TRIAL, SIM_PART_STORAGE };
 /* Without a defect the seed decides. A story with a defect has only the part that is to find it. */
 bool sim_story_has(const struct sim_story *story, enum sim_part part);
 
@@ -93,6 +98,7 @@ struct sim_links;
 struct sim_members;
 struct sim_model;
 struct sim_quotas;
+struct sim_storage;
 struct sim_txns;
 struct sim_watches;
 
@@ -116,6 +122,7 @@ struct sim_world {
     struct sim_members *members;
     struct sim_model *model;
     struct sim_quotas *quotas;
+    struct sim_storage *storage;
     struct sim_txns *txns;
     struct sim_watches *watches;
     uint64_t election_ms, heartbeat_ms; /* For nodes that start */
@@ -124,6 +131,9 @@ struct sim_world {
     uint64_t disturb_ms_max;    /* Between two disturbances */
     bool voters_bounce;         /* A node may crash right after a vote, and restart at once */
     bool bounce[SIM_NODES_MAX]; /* Nodes to crash and restart in the next step */
+    bool clients_wait;          /* Until the end of the scene */
+    bool
+        will_revert; /* The cluster will lose what it commits now, so the checks do not record it */
     char folder[TEMP_FOLDER_PATH_BYTES];
 };
 

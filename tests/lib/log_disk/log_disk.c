@@ -112,6 +112,7 @@ void log_disk_files_copy(const struct log_disk_files *from, struct log_disk_file
         to->all[to->n++].contents = memcpy(contents, file->contents, file->bytes);
     }
     memcpy(to->record, from->record, sizeof(to->record));
+    memcpy(to->receipt, from->receipt, sizeof(to->receipt));
 }
 
 /* ---- Completion and crashes ---- */
