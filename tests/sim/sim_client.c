@@ -370,6 +370,12 @@ static void request_begin(struct sim_client *client)
     client->node = world->nodes[anywhere || client->request == REQUEST_STALE
                                     ? random_below(&all->random, world->n)
                                     : client->believes];
+    /* Other requests would wait there, so chance alone would seldom ask before the lease ends. */
+    if (client->request == REQUEST_CONSISTENT && !client->forward &&
+        client->node->only_raft_hangs && client->node->paused_until_ms > world->now_ms &&
+        sim_node_is_leader(client->node)) {
+        client->request = REQUEST_DEFAULT;
+    }
     sim_event("asks", client->number, client->request, client->node->place);
     if (!client->node->running || client->node->failed) {
         request_refused(client, REPLICA_NO_LEADER);
