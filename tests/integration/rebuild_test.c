@@ -102,6 +102,22 @@ static uint64_t files_sum(const char *pattern)
     return sum;
 }
 
+/* A merge may have read the block before its damage, and then replaces it. Only then another block is hit. */
+static void index_damage_until_found(struct cluster *cluster, size_t node, size_t found_before)
+{
+    index_damage(cluster, node);
+    for (struct wait wait = wait_new();; wait_pause(&wait, 200)) {
+        const bool is_gone = damage_index_is_gone(damage_node_of(cluster, node));
+        if (cluster_logged(cluster, node, "the state is damaged") > found_before) {
+            return;
+        }
+        assert_true(clock_now_ms() < wait.end_ms);
+        if (is_gone) {
+            index_damage(cluster, node);
+        }
+    }
+}
+
 static void leader_and_follower_heal_under_writes(void **state)
 {
     struct cluster *cluster = filled(state, 3, flags);
@@ -111,21 +127,12 @@ static void leader_and_follower_heal_under_writes(void **state)
                                                           .value_bytes = 200,
                                                           .timeout_ms = 5000,
                                                           .seed = random_seed()});
-    struct random random = random_new();
     for (size_t round = 0; round < 2; round++) {
         const size_t node = (cluster_wait_leader(cluster) + round) % 3;
         const size_t before = cluster_logged(cluster, node, "the state is damaged");
         const uint64_t identity = files_sum(path_of(cluster, node, "node"));
         load_wait(load, 50, WAIT_MS_MAX);
-        /* A flush may replace the block before anything reads it. */
-        for (int i = 0; i < 1000 && cluster_logged(cluster, node, "the state is damaged") == before;
-             i++) {
-            (void)damage_index(damage_node_of(cluster, node), DAMAGE_FLIP, &random);
-            for (int k = 0;
-                 k < 100 && cluster_logged(cluster, node, "the state is damaged") == before; k++) {
-                usleep(20000);
-            }
-        }
+        index_damage_until_found(cluster, node, before);
         cluster_wait_logged(cluster, node, REBUILT, before + 1);
         load_wait(load, 50, WAIT_MS_MAX);
         cluster_node_wait_ready(cluster, node);
@@ -149,7 +156,9 @@ static void a_start_replaces_a_missing_short_or_damaged_index(void **state)
         cluster_node_stop(cluster, 2);
         const char *path = path_of(cluster, 2, textf("state/%zu/warm/data.mdb", way + 1));
         if (way == 0) {
+            assert_true(damage_index_is_gone(damage_node_of(cluster, 2)));
             index_damage(cluster, 2);
+            assert_false(damage_index_is_gone(damage_node_of(cluster, 2)));
         } else {
             assert_int_equal(way == 1 ? unlink(path) : truncate(path, way == 2 ? 0 : 3 * 4096), 0);
         }
@@ -674,7 +683,8 @@ static void history_and_erasures_go_on_after_a_rebuild(void **state)
     cluster_node_stop(cluster, 2);
     note_write(cluster, 2, "");
     eventually(NODE(cluster, 0, .follow = true), "PUT /key/kept meanwhile", 200, "");
-    eventually(NODE(cluster, 0, .follow = true), "DELETE /history/secret", 202, "");
+    eventually(NODE(cluster, 0, .follow = true, .headers = {"Idempotency-Key: 1"}),
+               "DELETE /history/secret", 202, "");
     cluster_node_start(cluster, 2);
     keys_expect(cluster, 2);
     eventually(NODE(cluster, 2), "GET /status", 200, "{'erasures':1,'erasures_pending':0}");

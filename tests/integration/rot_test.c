@@ -430,8 +430,8 @@ static void replacement_end(size_t node, pid_t command)
     reader.lives[node]++;
 }
 
-/* A merge may have read the block before its damage, and then replaces it. So if the scrubber finds the whole index
- * intact, another block is hit. */
+/* A merge may have read the block before its damage, and then replaces it. Only then may the scrubber find
+ * nothing, and another block is hit. */
 static void rebuild_await(size_t node, uint64_t rebuilds, enum damage_way way)
 {
     for (int tries = 0;; tries++) {
@@ -440,6 +440,9 @@ static void rebuild_await(size_t node, uint64_t rebuilds, enum damage_way way)
                    healing_metric(answer.body, "tierkv_tiers_warm_scrubs_total") >= scrubs + 2);
         if (healing_metric(answer.body, "tierkv_rebuilds_total") > rebuilds) {
             return;
+        }
+        if (!damage_index_is_gone(damage_node_of(cluster, node))) {
+            fail_msg("the scrubber of n%zu has passed over a damaged block", node);
         }
         print_message("the damaged block of n%zu has gone\n", node);
         assert_in_range(tries, 0, 3);

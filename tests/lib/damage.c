@@ -14,6 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 /* Patterns for glob(), below the data directory and below the cold one. */
 static const struct {
     const char *name, *data, *cold;
@@ -233,11 +236,13 @@ enum {
     ROW_OVERFLOWS = 1,
     TREE_ROOT_AT = 40,
     TREE_DEPTH_MAX = 8,
+    BLOCK_CHECK_BYTES = 8,
+    BLOCK_DIRECTORY_BYTES_AT = 12,
     BLOCK_DIRECTORY_AT = 14,
 };
 
 struct image {
-    const char *bytes;
+    char *bytes;
     size_t size, page_bytes;
 };
 
@@ -249,6 +254,15 @@ static size_t number_at(const struct image *image, size_t at, size_t length)
         memcpy(&number, image->bytes + at, length);
     }
     return number;
+}
+
+/* The caller frees its bytes. */
+static struct image image_read(const char *path)
+{
+    struct image image = {0};
+    image.bytes = whole_file_read(path, &image.size);
+    image.page_bytes = number_at(&image, META_PAGE_BYTES_AT, 4);
+    return image;
 }
 
 static size_t rows_count(const struct image *image, size_t page)
@@ -270,8 +284,8 @@ static size_t row_data_at(const struct image *image, size_t row)
                : at;
 }
 
-/* Where a random block of the newest transaction begins, or 0. */
-static size_t block_choose(const struct image *image, struct random *random)
+/* Where the newest transaction has the root page of its blocks. */
+static size_t root_find(const struct image *image)
 {
     const size_t second = image->page_bytes;
     const size_t meta =
@@ -288,6 +302,14 @@ static size_t block_choose(const struct image *image, struct random *random)
             page = number_at(image, row_data_at(image, row) + TREE_ROOT_AT, 8) * image->page_bytes;
         }
     }
+    return page;
+}
+
+/* Where a random live block begins, or 0. */
+static size_t block_choose(const struct image *image, struct random *random)
+{
+    size_t page = root_find(image);
+
     for (int depth = 0; depth < TREE_DEPTH_MAX && rows_count(image, page) > 0; depth++) {
         size_t row = row_at(image, page, random_below(random, rows_count(image, page)));
         if (!(number_at(image, page + PAGE_FLAGS_AT, 2) & PAGE_BRANCH)) {
@@ -305,16 +327,60 @@ size_t damage_index(struct damage_node node, enum damage_way way, struct random 
     damage_pause(node);
     glob_t files = damage_files(node, DAMAGE_WARM);
     for (size_t i = 0; i < files.gl_pathc; i++) {
-        struct image image;
-        char *bytes = whole_file_read(files.gl_pathv[i], &image.size);
-        image.bytes = bytes;
-        image.page_bytes = number_at(&image, META_PAGE_BYTES_AT, 4);
+        const struct image image = image_read(files.gl_pathv[i]);
         size_t block = block_choose(&image, random);
         hits +=
             block == 0 ? 0 : damage_place(files.gl_pathv[i], block + BLOCK_DIRECTORY_AT + 2, way);
-        free(bytes);
+        free(image.bytes);
     }
     globfree(&files);
     damage_resume(node);
     return hits;
+}
+
+/* Computes the check of tiers/warm/block.h without the engine, which may be at fault. */
+static bool block_is_intact(const struct image *image, size_t row)
+{
+    const size_t name = row + ROW_HEADER_BYTES,
+                 name_bytes = number_at(image, row + ROW_KEY_BYTES_AT, 2);
+    const size_t block = row_data_at(image, row), checked = block + BLOCK_CHECK_BYTES;
+    const size_t end =
+        block + BLOCK_DIRECTORY_AT + number_at(image, block + BLOCK_DIRECTORY_BYTES_AT, 2);
+
+    if (name + name_bytes > image->size || block > image->size || end > image->size) {
+        return false;
+    }
+    const uint64_t seed = XXH3_64bits(image->bytes + name, name_bytes) + number_at(image, row, 4);
+    return number_at(image, block, BLOCK_CHECK_BYTES) ==
+           XXH3_64bits_withSeed(image->bytes + checked, end - checked, seed);
+}
+
+static bool tree_is_intact(const struct image *image, size_t page, int depth)
+{
+    const bool is_branch = number_at(image, page + PAGE_FLAGS_AT, 2) & PAGE_BRANCH;
+    bool is_intact = depth < TREE_DEPTH_MAX && rows_count(image, page) > 0;
+
+    for (size_t i = 0; is_intact && i < rows_count(image, page); i++) {
+        const size_t row = row_at(image, page, i);
+        is_intact = is_branch ? tree_is_intact(image, number_at(image, row, 6) * image->page_bytes,
+                                               depth + 1)
+                              : block_is_intact(image, row);
+    }
+    return is_intact;
+}
+
+/* The block's place would prove nothing: LMDB copies a leaf with its damage. */
+bool damage_index_is_gone(struct damage_node node)
+{
+    damage_pause(node);
+    glob_t files = damage_files(node, DAMAGE_WARM);
+    bool is_gone = files.gl_pathc > 0;
+    for (size_t i = 0; is_gone && i < files.gl_pathc; i++) {
+        const struct image image = image_read(files.gl_pathv[i]);
+        is_gone = tree_is_intact(&image, root_find(&image), 0);
+        free(image.bytes);
+    }
+    globfree(&files);
+    damage_resume(node);
+    return is_gone;
 }

@@ -7,6 +7,7 @@
 
 #include <glob.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -58,6 +59,8 @@ size_t damage_value_count(struct damage_node node, enum damage_kind kind, const 
                           size_t length);
 /* Damages the directory of one live block of the warm index. Returns 0 before the first flush. */
 size_t damage_index(struct damage_node node, enum damage_way way, struct random *random);
+/* Whether each live block has an intact directory. After damage_index() it proves that the block has been replaced. */
+bool damage_index_is_gone(struct damage_node node);
 /* Damages a random byte that is not zero, in a random file of that kind. It may be a dead one.
  * `ret_spot` may be NULL. */
 size_t damage_anywhere(struct damage_node node, enum damage_kind kind, enum damage_way way,
