@@ -16,7 +16,7 @@
 #define ADMIN   "--authority=ca.pem", "--token-file=admin.token"
 #define MONITOR "--authority=ca.pem", "--token-file=monitor.token"
 
-static const char *const quick[] = {"--election-timeout=500ms", "--heartbeat=50ms", NULL};
+static const char *const flags[] = {"--heartbeat=50ms", NULL};
 static struct cluster *cluster;
 static struct process_result last;
 
@@ -59,7 +59,7 @@ static void volume_lose(size_t node)
 
 static void health_follows_a_cluster_to_its_end(void **state)
 {
-    cluster = cluster_start(3, quick);
+    cluster = cluster_start(3, flags);
     WAIT_UNTIL(SAYS("survive 1 more failure", "health", "-e", cluster_address(cluster, 1)));
     expect(said("% free") ? 1 : 0, "working voters: 3 of 3"); /* This machine's disk may be short */
     EXPECT(0, "n0\nn1\nn2\n", "complete", "4", "tierkv", "-t60s", "members", "replace", "");
@@ -94,7 +94,7 @@ static void health_follows_a_cluster_to_its_end(void **state)
 static void one_command_brings_back_a_voter_or_an_observer(void **state)
 {
     static struct terminal terminal;
-    cluster = cluster_start(3, quick);
+    cluster = cluster_start(3, flags);
     EXPECT(0, "revision", "put", "key", "kept");
     volume_lose(2);
     WAIT_UNTIL(SAYS("warning", "health") && said("Run: tierkv members replace n2"));
@@ -127,7 +127,7 @@ static void tokens_suffice_although_an_empty_node_knows_no_users(void **state)
     }
     char alternatives[128];
     snprintf(alternatives, sizeof(alternatives), "DNS:n1.node.tierkv,IP:%s", hosts_address(1));
-    cluster = cluster_new(3, quick);
+    cluster = cluster_new(3, flags);
     cluster_use_tls(cluster);
     assert_int_equal(chdir(cluster_folder(cluster)), 0);
     certificates_make(".", (struct certificate_options){.kind = CERTIFICATE_NODE,

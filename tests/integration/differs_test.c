@@ -9,14 +9,14 @@
 
 #define FORWARDED(node) NODE(cluster, node, .headers = {"tierkv-forward: true"})
 #define READ            "GET /key/misread?raw&level=consistent"
+#define ANY_LEADER      "--election-timeout=200ms"
 
-static const char *const flags[] = {"--election-timeout=200ms", "--heartbeat=50ms", NULL};
 static struct cluster *cluster;
 
 /* That node stores only half of the value of the key `misread`: see tests/lib/broken. */
-static void cluster_run(size_t misreading)
+static void cluster_run(size_t misreading, const char *election_flag)
 {
-    cluster = cluster_new(3, flags);
+    cluster = cluster_new(3, (const char *const[]){election_flag, "--heartbeat=50ms", NULL});
     for (size_t node = 0; node < 3; node++) {
         assert_int_equal(
             setenv("BROKEN", node == misreading ? "misreads a key, and stalls" : "", 1), 0);
@@ -47,7 +47,7 @@ static void expect_only_stop_of(size_t wrong)
 
 static void a_wrong_leader_stops_and_its_followers_go_on(void **state)
 {
-    cluster_run(0);
+    cluster_run(0, CLUSTER_STEADY);
     WAIT_UNTIL(is_written(1));
     expect_only_stop_of(0);
     cluster_stop(cluster);
@@ -55,7 +55,7 @@ static void a_wrong_leader_stops_and_its_followers_go_on(void **state)
 
 static void two_voters_that_disagree_wait_for_the_third(void **state)
 {
-    cluster_run(1);
+    cluster_run(1, CLUSTER_STEADY);
     cluster_node_stop(cluster, 2);
     WAIT_UNTIL(is_written(0));
     const size_t follower = 1 - cluster_wait_leader(cluster);
@@ -75,7 +75,7 @@ static void two_voters_that_disagree_wait_for_the_third(void **state)
 static void a_member_whose_disk_is_later_than_the_others_stops_and_keeps_its_data(void **state)
 {
     char copies[2][PATH_MAX];
-    cluster_run(SIZE_MAX);
+    cluster_run(SIZE_MAX, ANY_LEADER);
     cluster_kill(cluster);
     for (size_t node = 0; node < 2; node++) {
         snprintf(copies[node], PATH_MAX, "%s.copy", cluster_directory(cluster, node));

@@ -290,6 +290,7 @@ static void a_node_that_is_cut_off_sends_its_leases_elsewhere(void **state)
                                    .path = "/lease/5",
                                    .headers = {"tierkv-forward: true"},
                                    .timeout_ms = (uint32_t)wait_bound_ms(7000)};
+    cluster_node_wait_ready(cluster, node);
     assert_int_equal(http_status(grant), 200);
     struct grpc_client *client = grpc_client_open(addresses[node]);
     struct grpc_client_call *unused = grpc_client_begin(client, WATCH_PATH, needs_leader);
@@ -335,9 +336,9 @@ static void without_a_leader_only_those_who_ask_are_told_to_give_up(void **state
     cluster_stop(cluster);
 }
 
-static int nodes_start(const char *election_flag)
+static int nodes_start(void **state)
 {
-    const char *const flags[] = {election_flag, "--log-cache-bytes=1MiB", "--log-retained-bytes=0",
+    const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
                                  "--flush-interval=50ms", NULL};
     char listen[160];
 
@@ -349,16 +350,6 @@ static int nodes_start(const char *election_flag)
         cluster_node_run(cluster, i);
     }
     return 0;
-}
-
-static int steady_start(void **state)
-{
-    return nodes_start(CLUSTER_STEADY);
-}
-
-static int hasty_start(void **state)
-{
-    return nodes_start(CLUSTER_HASTY);
 }
 
 static void the_nodes_stop_in_order(void **state)
@@ -382,6 +373,6 @@ int main(void)
         cmocka_unit_test(a_node_that_is_cut_off_sends_its_leases_elsewhere),
         cmocka_unit_test(without_a_leader_only_those_who_ask_are_told_to_give_up),
     };
-    const int failed = cmocka_run_group_tests(tests, steady_start, cluster_teardown);
-    return failed + cmocka_run_group_tests(leaderless, hasty_start, cluster_teardown);
+    const int failed = cmocka_run_group_tests(tests, nodes_start, cluster_teardown);
+    return failed + cmocka_run_group_tests(leaderless, nodes_start, cluster_teardown);
 }

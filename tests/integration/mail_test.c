@@ -70,28 +70,16 @@ static long put(size_t node, const char *value)
     return (long)answered_number("revision");
 }
 
-static void nodes_start(const char *election_flag)
+static int nodes_start(void **state)
 {
-    cluster = cluster_new(N_NODES, (const char *const[]){election_flag, NULL});
+    cluster = cluster_new(N_NODES, NULL);
     snprintf(etcd_address, sizeof(etcd_address), "127.0.0.1:%u", port_free());
     cluster_node_flag(cluster, 2, textf("--etcd-listen=%s", etcd_address));
     cluster_restart(cluster);
     rights_open(&rights, cluster_address(cluster, cluster_wait_leader(cluster)));
     token = rights.root;
-}
-
-static int steady_start(void **state)
-{
-    nodes_start(CLUSTER_STEADY);
     leader_settle();
     put(2, "one");
-    return 0;
-}
-
-static int hasty_start(void **state)
-{
-    nodes_start(CLUSTER_HASTY);
-    eventually(TESTER(2), "PUT /key/a/k one", 200, "");
     return 0;
 }
 
@@ -260,16 +248,14 @@ static void a_follower_passes_a_transfer_on(void **state)
     assert_true(answered("~nobody is not a voter"));
 }
 
-/* The next leader would answer 200. So it does if the election is over before the request comes. */
+/* The next leader would answer 200. */
 static void a_transfer_without_a_reply_is_not_repeated(void **state)
 {
-    for (int i = 0; i < 5 && !answered("~'outcome':'unknown'"); i++) {
-        const size_t leader = leader_find(), follower = (leader + 1) % N_NODES;
-        cluster_node_wait_ready(cluster, follower);
-        cluster_node_signal(cluster, leader, SIGSTOP);
-        ask(TESTER(follower), "POST /transfer");
-        cluster_node_signal(cluster, leader, SIGCONT);
-    }
+    const size_t leader = leader_settle(), follower = (leader + 1) % N_NODES;
+
+    cluster_node_signal(cluster, leader, SIGSTOP);
+    ask(TESTER(follower), "POST /transfer");
+    cluster_node_signal(cluster, leader, SIGCONT);
     assert_true(answered("~'outcome':'unknown'"));
 }
 
@@ -304,8 +290,8 @@ int main(void)
         cmocka_unit_test(a_transfer_without_a_reply_is_not_repeated),
         cmocka_unit_test(a_silent_member_leaves_room_for_questions_to_others),
     };
-    int failed = cmocka_run_group_tests(tests, steady_start, close_cluster);
-    failed += cmocka_run_group_tests(with_absences, hasty_start, close_cluster);
+    int failed = cmocka_run_group_tests(tests, nodes_start, close_cluster);
+    failed += cmocka_run_group_tests(with_absences, nodes_start, close_cluster);
     cluster_teardown(NULL);
     return failed;
 }

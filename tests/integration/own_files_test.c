@@ -37,14 +37,14 @@ static bool put(const struct cluster *cluster, const char *value)
 static struct cluster *start(size_t n)
 {
     char flag[256];
-    struct cluster *cluster =
-        cluster_new(n, (const char *[]){"--election-timeout=600ms", "--heartbeat=50ms",
-                                        "--memory-bytes=256MiB", "--rejoin", NULL});
+    struct cluster *cluster = cluster_new(
+        n, (const char *[]){"--heartbeat=50ms", "--memory-bytes=256MiB", "--rejoin", NULL});
     snprintf(flag, sizeof(flag), "--initial-cluster=%s", cluster_endpoints(cluster));
     for (size_t i = 0; i < n; i++) {
         cluster_node_flag(cluster, i, flag);
         cold_set(cluster, i, path_of(cluster, i, ".cold"));
     }
+    cluster_node_drop_flags(cluster, 0, "--rejoin"); /* It would delay the founding */
     cluster_restart(cluster);
     WAIT_UNTIL(put(cluster, "kept"));
     return cluster;

@@ -9,6 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* For cases that wait for many timeouts. None of their steps needs the leader to stay. */
+#define ANY_LEADER "--election-timeout=600ms"
+
 static struct cluster *cluster;
 
 /* The node's data directory with a suffix. Valid until the next call. */
@@ -35,13 +38,13 @@ static bool has_role(size_t node, const char *role)
 }
 
 /* As in a StatefulSet: all have the same settings, and the first three found the cluster. */
-static void start(size_t n, const char *flag)
+static void start(size_t n, const char *flag, const char *election_flag)
 {
     char founders[128];
-    cluster = cluster_new(n, (const char *[]){"--election-timeout=600ms", "--heartbeat=50ms",
-                                              "--memory-bytes=256MiB", "--log-cache-bytes=1MiB",
-                                              "--log-compression=false", "--drain-timeout=60s",
-                                              flag, NULL});
+    cluster =
+        cluster_new(n, (const char *[]){election_flag, "--heartbeat=50ms", "--memory-bytes=256MiB",
+                                        "--log-cache-bytes=1MiB", "--log-compression=false",
+                                        "--drain-timeout=60s", flag, NULL});
     snprintf(founders, sizeof(founders), "%s,%s,%s", cluster_address(cluster, 0),
              cluster_address(cluster, 1), cluster_address(cluster, 2));
     for (size_t i = 0; i < n; i++) {
@@ -72,7 +75,7 @@ static void expect_return(size_t node)
 
 static void a_founder_that_loses_either_disk_or_both_takes_its_place_again(void **state)
 {
-    start(3, "--rejoin");
+    start(3, "--rejoin", ANY_LEADER);
     for (unsigned lost = 1; lost <= 3; lost++) {
         cluster_node_kill(cluster, 0);
         whole_file_write_text(path_of(0, "/notes"), "of the operator");
@@ -92,7 +95,7 @@ static void a_founder_that_loses_either_disk_or_both_takes_its_place_again(void 
 static void without_a_quorum_of_the_others_nothing_is_deleted(void **state)
 {
     char cold[512];
-    start(3, "--rejoin");
+    start(3, "--rejoin", ANY_LEADER);
     cluster_node_kill(cluster, 1);
     cluster_node_kill(cluster, 2);
     snprintf(cold, sizeof(cold), "%s", path_of(2, ".cold"));
@@ -107,7 +110,7 @@ static void without_a_quorum_of_the_others_nothing_is_deleted(void **state)
 
 static void a_cold_disk_that_was_only_unmounted_is_not_taken_for_the_new_one(void **state)
 {
-    start(3, "--rejoin");
+    start(3, "--rejoin", ANY_LEADER);
     for (size_t i = 1; i <= 2; i++) {
         cluster_node_kill(cluster, 2);
         setting_add(2, "cold-dir", path_of(2, i == 1 ? ".below" : ".cold"));
@@ -119,7 +122,7 @@ static void a_cold_disk_that_was_only_unmounted_is_not_taken_for_the_new_one(voi
 
 static void empty_founders_form_no_second_cluster_beside_a_survivor(void **state)
 {
-    start(4, "--rejoin");
+    start(4, "--rejoin", ANY_LEADER);
     for (size_t i = 0; i < 3; i++) {
         cluster_node_kill(cluster, i);
         temp_folder_remove(path_of(i, ".cold"));
@@ -139,7 +142,7 @@ static void empty_founders_form_no_second_cluster_beside_a_survivor(void **state
 
 static void an_outdated_volume_joins_again(void **state)
 {
-    start(3, "--rejoin");
+    start(3, "--rejoin", ANY_LEADER);
     cluster_node_kill(cluster, 2);
     WAIT_UNTIL(ask(LEADER, "DELETE /members/n2") != 0 && !has_role(2, ""));
     expect_return(2);
@@ -157,7 +160,7 @@ static void an_outdated_volume_joins_again(void **state)
 static void another_node_with_the_same_name_takes_no_place_and_says_why(void **state)
 {
     char address[32], body[256];
-    start(3, "--rejoin");
+    start(3, "--rejoin", ANY_LEADER);
     snprintf(body, sizeof(body), "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}",
              cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
     eventually(LEADER, "POST /leave %s", 409, "", body); /* It is alive */
@@ -168,13 +171,13 @@ static void another_node_with_the_same_name_takes_no_place_and_says_why(void **s
     setting_add(2, "cold-dir", path_of(2, ".second.cold"));
     cluster_node_start(cluster, 2);
     eventually(NODE(cluster, 2), "GET /readyz", 503, "~n2 has other addresses");
-    assert_true(has_role(2, "voter"));
+    WAIT_UNTIL(has_role(2, "voter"));
     cluster_stop(cluster);
 }
 
 static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void **state)
 {
-    start(5, "--leave-on-stop");
+    start(5, "--leave-on-stop", CLUSTER_STEADY);
     cluster_node_stop(cluster, 1);
     assert_true(has_role(1, "voter")); /* A founder stays */
     expect_return(1);
@@ -213,7 +216,7 @@ static void a_node_that_is_elected_while_it_stops_still_leaves(void **state)
     static const char head[] = "PUT /key/b HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1\r\n"
                                "tierkv-forward: true\r\nexpect: 100-continue\r\n\r\n";
     char line[sizeof("HTTP/1.1 100")] = "";
-    start(4, "--leave-on-stop");
+    start(4, "--leave-on-stop", CLUSTER_STEADY);
     WAIT_UNTIL(has_role(3, "voter"));
     const int unfinished = wire_connect(cluster_address(cluster, 3)); /* It prolongs the stop */
     assert_true(wire_write(unfinished, head, sizeof(head) - 1));

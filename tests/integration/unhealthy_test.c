@@ -89,10 +89,7 @@ static void lead_there(void)
 
 static void a_leader_whose_disk_hangs_gives_no_old_values(void **state)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                        "--request-timeout=3s", NO_LIMIT, NULL};
-    size_t leader = MOUNTED;
-    long status = 0;
+    static const char *const flags[] = {"--heartbeat=50ms", "--request-timeout=3s", NO_LIMIT, NULL};
 
     disk_cluster_start(NODES, flags);
     lead_there();
@@ -100,11 +97,8 @@ static void a_leader_whose_disk_hangs_gives_no_old_values(void **state)
     disk_freeze(cluster_directory(cluster, MOUNTED));
     /* The other two store it. The leader then finds that its own write hangs, and hands over. */
     expect(NODE(cluster, MOUNTED), "PUT /key/b 1", 200, "");
-    for (uint64_t end = clock_now_ms() + WAIT_MS_MAX; status != 200 && clock_now_ms() < end;) {
-        leader = 1 + leader % (NODES - 1);
-        status = ask(NODE(cluster, leader), "PUT /key/a new");
-    }
-    assert_int_equal(status, 200);
+    WAIT_UNTIL(ask(NODE(cluster, 1), "PUT /key/a new") == 200 ||
+               ask(NODE(cluster, 2), "PUT /key/a new") == 200);
     expect(NODE(cluster, MOUNTED), "GET /key/a", 503, "");
     expect(NODE(cluster, MOUNTED), "GET /key/absent?level=stale", 404, "");
     expect(NODE(cluster, MOUNTED), "GET /key/a?level=stale&max_stale=100ms", 503, "");

@@ -197,7 +197,7 @@ int main(void)
         TEST(a_single_node_bootstraps_and_takes_writes),
         TEST(a_node_keeps_its_state_over_a_restart),
         TEST(joined_nodes_replicate_and_agree),
-        HASTY_TEST(writes_go_on_after_the_leader_stopped),
+        TEST(writes_go_on_after_the_leader_stopped),
         TEST(the_log_is_truncated_below_what_is_durable),
         TEST(a_join_that_conflicts_is_refused),
         TEST(a_joined_node_may_move_its_client_address),

@@ -411,6 +411,19 @@ static inline struct node *node_lead(struct fixture *fixture, struct node *node)
     return wait_for_leader(fixture);
 }
 
+static inline bool is_leader_lost(int status)
+{
+    return status == REPLICA_UNKNOWN || status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER;
+}
+
+/* A join that outlives a change of leader. */
+static inline void join_settled(struct fixture *fixture, struct node *node)
+{
+    int rv;
+    WAIT_UNTIL(!is_leader_lost(rv = join(wait_for_leader(fixture), node)));
+    assert_int_equal(rv, 0);
+}
+
 /* A write that outlives a change of leader: it may be committed twice, to the same effect. */
 static inline void put_settled(struct fixture *fixture, const char *key, const char *value)
 {
@@ -418,8 +431,7 @@ static inline void put_settled(struct fixture *fixture, const char *key, const c
     int rv;
     do {
         rv = put(wait_for_leader(fixture), key, value);
-    } while ((rv == REPLICA_UNKNOWN || rv == REPLICA_NOT_LEADER || rv == REPLICA_NO_LEADER) &&
-             clock_now_ms() < end);
+    } while (is_leader_lost(rv) && clock_now_ms() < end);
     assert_int_equal(rv, 0);
 }
 
@@ -452,10 +464,10 @@ static inline void wait_for_agreement(const struct fixture *fixture)
 /* Returns the leader. */
 static inline struct node *three_nodes(struct fixture *fixture)
 {
-    struct node *leader = node_lead(fixture, &fixture->nodes[0]);
+    node_lead(fixture, &fixture->nodes[0]);
     for (int i = 1; i < VOTERS; i++) {
         node_start(&fixture->nodes[i], false);
-        assert_int_equal(join(leader, &fixture->nodes[i]), 0);
+        join_settled(fixture, &fixture->nodes[i]);
     }
     return wait_for_leader(fixture);
 }

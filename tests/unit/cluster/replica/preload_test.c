@@ -166,7 +166,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_committed_write_gets_its_result_after_a_handover, setup,
                                         resume_and_teardown),
-        cmocka_unit_test_setup_teardown(a_leader_whose_reads_hang_hands_over, setup_hasty,
+        cmocka_unit_test_setup_teardown(a_leader_whose_reads_hang_hands_over, setup,
                                         resume_and_teardown),
         cmocka_unit_test_setup_teardown(a_lock_with_waiters_is_preloaded, setup_hasty,
                                         resume_and_teardown),

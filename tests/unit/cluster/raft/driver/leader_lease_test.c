@@ -162,7 +162,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_that_hangs_is_not_believed_once_another_may_lead,
-                                        setup_hasty, go_on_and_teardown),
+                                        setup, go_on_and_teardown),
         cmocka_unit_test_setup_teardown(
             a_leader_that_was_deposed_while_it_hung_never_leads_when_it_goes_on, setup,
             go_on_and_teardown),

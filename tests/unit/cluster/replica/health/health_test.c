@@ -24,7 +24,7 @@ static void a_leader_whose_flushes_hang_hands_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        HASTY_TEST(a_leader_whose_flushes_hang_hands_over),
+        TEST(a_leader_whose_flushes_hang_hands_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

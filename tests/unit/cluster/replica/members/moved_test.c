@@ -21,8 +21,7 @@ static void members_that_all_moved_elect_a_leader_once_they_have_met(void **stat
     replica_member_met(fixture->nodes[0].replica, "node2", fixture->nodes[1].raft_address);
     wait_for_leader(fixture);
     for (int i = 0; i < VOTERS; i++) {
-        struct replica_change change = {.join = join_request(&fixture->nodes[i])};
-        assert_int_equal(change_on_leader(fixture, REPLICA_JOIN, &change), 0);
+        join_settled(fixture, &fixture->nodes[i]);
     }
     put_settled(fixture, "a", "2");
     wait_for_agreement(fixture);

@@ -260,7 +260,7 @@ int main(void)
         TEST(an_observer_gets_the_state_when_the_log_is_too_short),
         TEST(an_observer_that_lost_its_disk_joins_again),
         TEST(an_observer_gets_a_vote_and_loses_it),
-        HASTY_TEST(an_observer_forgets_a_silent_leader),
+        TEST(an_observer_forgets_a_silent_leader),
         TEST(no_vote_is_taken_that_the_majority_needs),
         TEST(a_replaced_observer_is_followed_by_an_observer),
         TEST(members_of_release_0_1_take_no_observers),
