@@ -281,7 +281,7 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=kv_next,--wrap=kv_txn_guard_read,--wrap=rebase_begin
                     LINKER:--wrap=verdict_find,--wrap=erased_touches,--wrap=tiers_purge_at,--wrap=leases_turn
                     LINKER:--wrap=download_begin,--wrap=damage_finding_of,--wrap=driver_may_elect
-                    LINKER:--wrap=driver_dissents,--wrap=agreement_allows_read
+                    LINKER:--wrap=driver_dissents,--wrap=agreement_allows_read,--wrap=last_copies_note
                     LINKER:--wrap=pthread_create,--wrap=pthread_join
                     LINKER:--wrap=pthread_cond_wait,--wrap=pthread_cond_timedwait,--wrap=pthread_cond_clockwait
                     LINKER:--wrap=nanosleep,--wrap=log_write

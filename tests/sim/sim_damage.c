@@ -1,9 +1,11 @@
 /* See sim_damage.h. */
 #include "sim/sim_damage.h"
 
+#include "cluster/replica/transfer/last_copies.h"
 #include "engine.h"
 #include "lib/damage.h"
 #include "reader/private.h"
+#include "sim/sim_checks_private.h"
 #include "sim/sim_members.h"
 #include "state/command/command.h"
 #include "tiers/damage.h"
@@ -71,6 +73,26 @@ int peek_at_once(struct tiers_reader *reader, enum tiers_space space, const void
     const bool waits = error == TIERS_CORRUPT && reader->awaits_repairs &&
                        !is_failing(reader->tiers, key, key_len);
     return waits ? TIERS_BUSY : error;
+}
+
+/* ---- A value that waits for its repair travels as a marker. The receiver must repair it, too ---- */
+
+bool marker_really(struct download *download,
+                   const struct tiers_damaged *marker) __asm__("__real_last_copies_note");
+bool marker_watched(struct download *download,
+                    const struct tiers_damaged *marker) __asm__("__wrap_last_copies_note");
+
+bool marker_watched(struct download *download, const struct tiers_damaged *marker)
+{
+    struct sim_damage *damage = sim_world->damage;
+    const size_t place = sim_node_current->place;
+
+    if (marker->key_len > 3 && memcmp(marker->key, "key", 3) == 0) {
+        const size_t key = sim_key_of(marker->key, marker->key_len);
+        sim_event("marker", place, key, 0);
+        damage->was_hit[place][key] = damage->is_unread[place][key] = true;
+    }
+    return marker_really(download, marker);
 }
 
 /* ---- Damage ---- */
