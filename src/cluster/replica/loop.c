@@ -548,6 +548,9 @@ static void writes_turn(struct replica *replica)
 static void turn_settle(struct replica *replica)
 {
     agreement_turn(replica);
+    if (!agreement_holds(&replica->agreement) && !replica->driver.closing) {
+        transfer_serve_cancel(replica);
+    }
     queue_flush(&replica->queue);
     leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
     if (replica->driver.closing || replica->driver.failed) {

@@ -104,6 +104,17 @@ static uint64_t kept_revision(const struct state *state)
     return is_kept ? import->ended : 0;
 }
 
+static bool is_caught_up(const struct replica *replica)
+{
+    return atomic_load(&replica->catch_up.current_ms) != 0 && agreement_holds(&replica->agreement);
+}
+
+static bool state_differs(const struct replica *replica)
+{
+    return replica->pulse.state_differs || replica->has_other_state ||
+           !agreement_holds(&replica->agreement) || driver_refuses_leader(&replica->driver);
+}
+
 static void status_fill(const struct replica *replica, struct replica_status *status)
 {
     const struct driver *driver = &replica->driver;
@@ -130,13 +141,10 @@ static void status_fill(const struct replica *replica, struct replica_status *st
                                       : replica_now_ms(replica) - replica->catch_up.last_contact_ms;
     }
     status->proposals_waiting = atomic_load(&replica->queue.limit.n);
-    status->caught_up =
-        atomic_load(&replica->catch_up.current_ms) != 0 && agreement_holds(&replica->agreement);
+    status->caught_up = is_caught_up(replica);
     status->unheard = pulse_is_unheard(replica, status->leader_id);
     status->clock_skew_ms = replica->pulse.clock_skew_ms;
-    status->state_differs = replica->pulse.state_differs || replica->has_other_state ||
-                            !agreement_holds(&replica->agreement) ||
-                            driver_refuses_leader(&replica->driver);
+    status->state_differs = state_differs(replica);
     status->rival = replica->rival.known;
     status->origin_id = state_cluster_id_before(replica->state);
     status->removed = atomic_load(&replica->status.removed);
@@ -242,7 +250,9 @@ void status_refresh(struct replica *replica)
     /* Only this thread writes the status, so it reads without a lock. */
     if (leadership_role(replica) != status->published.role ||
         driver->raft.current_term != status->published.term ||
-        leadership_leader(replica) != status->published.leader_id) {
+        leadership_leader(replica) != status->published.leader_id ||
+        is_caught_up(replica) != status->published.caught_up ||
+        state_differs(replica) != status->published.state_differs) {
         status_publish(replica);
     } else if (leadership_renew(replica)) {
         atomic_fetch_add(&status->version, 1);

@@ -48,7 +48,6 @@ void agreement_dispute(struct replica *replica, bool is_disputed)
         return;
     }
     agreement->standing = is_disputed ? AGREEMENT_DISPUTED : AGREEMENT_AGREED;
-    status_publish(replica);
     log_at(is_disputed ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
            is_disputed ? "members disagree about the state: this node waits for a majority"
                        : "this node's state is confirmed",
@@ -61,7 +60,6 @@ static void outvote(struct replica *replica, const char *finding, uint64_t index
     agreement->standing = AGREEMENT_OUTVOTED;
     agreement->finding = finding;
     agreement->finding_index = index;
-    status_publish(replica);
     replica_loop_wake(replica);
 }
 
@@ -106,10 +104,6 @@ void agreement_turn(struct replica *replica)
         outvote(replica, "the writes that it has applied contradict the cluster's",
                 driver->dissent.index);
     }
-    if (agreement_holds(agreement)) {
-        return;
-    }
-    transfer_serve_cancel(replica);
     if (agreement->standing != AGREEMENT_OUTVOTED) {
         return;
     }

@@ -13,16 +13,11 @@
 #define REVISION 5
 #define HASH     77
 
-void publish_skip(struct replica *of) __asm__("__wrap_status_publish");
 void wake_skip(struct replica *of) __asm__("__wrap_replica_loop_wake");
 void position_tell(struct tiers *tiers,
                    struct tiers_position *ret_position) __asm__("__wrap_tiers_position_applied");
 
 static struct replica replica;
-
-void publish_skip(struct replica *of)
-{
-}
 
 void wake_skip(struct replica *of)
 {
