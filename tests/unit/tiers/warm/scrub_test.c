@@ -507,9 +507,14 @@ static void a_page_that_the_disk_cannot_read_stops_the_engine_by_name(void **sta
     fixture_open(s->f, false);
     assert_int_equal(tiers_reader_open(s->f->tiers, &reader), 0);
     file_faults_set(&faults);
-    fixture_settle(s->f);
+    for (int second = 0; second <= 5; second++, s->f->clock_ms += 1000) {
+        assert_int_equal(s->f->failures, 0);
+        fixture_settle(s->f);
+    }
     file_faults_set(NULL);
     assert_int_equal(s->f->failures, 1);
+    assert_int_equal(tiers_finding(s->f->tiers), TIERS_FOUND_READ_ERROR);
+    assert_false(tiers_index_is_damaged(s->f->tiers));
     assert_int_equal(tiers_flush(s->f->tiers), TIERS_STOPPED);
     assert_int_equal(tiers_reader_get(reader, TIERS_SPACE_USER, "key/0", 5, &read, &record),
                      TIERS_NOT_FOUND);
