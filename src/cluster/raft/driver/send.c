@@ -519,11 +519,16 @@ void driver_answered(struct driver *driver, raft_id id,
     }
     if (result->rejected == 0) {
         peer->snapshot_due = false;
+        peer->told_last = 0;
     }
     if (!peer->snapshot_due) {
         return;
     }
-    peer->told_last = result->last_log_index;
+    /* A peer with other entries names one place less at each try. It also rejects the messages behind that try, and
+     * then names the end of its log again. */
+    if (result->last_log_index < peer->told_last || !reaches(driver, peer->told_last)) {
+        peer->told_last = result->last_log_index;
+    }
     raft_index match = 0;
     if (!is_paced(driver, peer, &match)) {
         if (!reaches(driver, match)) {

@@ -210,6 +210,36 @@ static void a_follower_that_lacks_what_is_on_disk_only_is_continued_from_there(v
 }
 
 /* The core does not know. */
+/* After a restart the core knows nothing of the entries on disk, so the driver must find where the logs part. */
+static void so_is_a_former_leader_with_entries_of_its_own(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *former = sim_wait_for_leader(sim);
+    sim->network.delay_ms_max = 1; /* In order, as on a connection */
+    sim_write_everywhere(sim, former);
+    sim_cut_off(sim, former, true);
+    sim_write_many(former, 12, 8, 5);
+    sim_run(sim, 100);
+    sim_crash(former);
+    const raft_index middle = sim_write_many(sim_wait_for_leader(sim), 40, 30000, 10);
+    sim_run(sim, 500);
+    for (struct sim_node *node = sim->nodes; node < sim->nodes + 3; node++) {
+        assert_true(node == former || sim_snapshot(node, middle, 1, 1) == 0);
+    }
+    const raft_index last = sim_write_many(sim_wait_for_leader(sim), 40, 30000, 10);
+    sim_run(sim, 500);
+    for (struct sim_node *node = sim->nodes; node < sim->nodes + 3; node++) {
+        if (node != former) {
+            sim_crash(node);
+        }
+        sim_start(node);
+    }
+    assert_true(sim_wait_for_leader(sim)->driver.log.first > former->driver.log.last + 1);
+    sim_cut_off(sim, former, false);
+    sim_wait_until_applied(sim, former, last);
+    assert_int_equal(former->offered, 0);
+}
+
 static void a_follower_whose_entries_were_lost_on_disk_is_told_that_it_needs_the_state(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
@@ -345,6 +375,7 @@ int main(void)
         SIM_TEST(a_lost_read_round_is_repeated),
         SIM_TEST(the_leader_goes_on_without_a_follower_that_is_too_far_behind),
         SIM_TEST(a_follower_that_lacks_what_is_on_disk_only_is_continued_from_there),
+        SIM_TEST(so_is_a_former_leader_with_entries_of_its_own),
         SIM_TEST(a_follower_whose_entries_were_lost_on_disk_is_told_that_it_needs_the_state),
         SIM_TEST(a_configuration_behind_other_new_entries_takes_effect_on_followers),
         SIM_TEST(a_spare_becomes_a_voter_once_it_has_caught_up),
