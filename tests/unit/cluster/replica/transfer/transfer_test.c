@@ -111,16 +111,16 @@ static void a_follower_that_was_away_for_long_gets_the_state_and_goes_on(void **
 static _Atomic bool cold_disk_is_full;
 
 /* Answers in the system's place. Only the folder of a node's second state can seem full. */
-int statvfs(const char *path, struct statvfs *ret_disk)
+int statvfs(const char *file, struct statvfs *buf)
 {
-    const int fd = open(path, O_PATH | O_CLOEXEC);
+    const int fd = open(file, O_PATH | O_CLOEXEC);
     if (fd < 0) {
         return -1;
     }
-    const int result = fstatvfs(fd, ret_disk);
+    const int result = fstatvfs(fd, buf);
     close(fd);
-    if (cold_disk_is_full && strstr(path, "/state1") != NULL) {
-        ret_disk->f_bavail = 0;
+    if (cold_disk_is_full && strstr(file, "/state1") != NULL) {
+        buf->f_bavail = 0;
     }
     return result;
 }
