@@ -133,8 +133,9 @@ static const char render_details[] =
 
 static const char exec_details[] =
     "The key db/host below PREFIX becomes DB_HOST. Later prefixes win. The command gets tierkv's\n"
-    "signals, and tierkv exits with its code. --check gets the new variables, "
-    "too.\n" DELIVERY_DETAILS;
+    "signals, and tierkv exits with its code. --check gets the new variables, too.\n"
+    "Under systemd, set KillMode=mixed, or a stop sends the command two "
+    "signals.\n" DELIVERY_DETAILS;
 
 static const char rollout_details[] =
     "import and put start a rollout with --rollout or --hosts. Hosts take part if their sync, "
@@ -164,6 +165,7 @@ static const char lock_details[] =
     "If tierkv is killed or cannot renew the lock, or a signal ends COMMAND, all processes of\n"
     "COMMAND get SIGTERM, and SIGKILL before the lock passes on. $TIERKV_LOCK_TOKEN grows with\n"
     "each holder: other systems can refuse writes with an older one.\n"
+    "Under systemd, set KillMode=mixed, or a stop sends the command two signals.\n"
     "\n"
     "Options stand before KEY:\n"
     "\n"
