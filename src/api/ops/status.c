@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "front/http/respond.h"
+#include "front/loop/caller.h"
 #include "runtime/log.h"
 #include "runtime/metrics_system.h"
 #include "security/tls/tls.h"
@@ -173,6 +174,7 @@ static json_t *status_json(const struct report *report)
     if (expiry_s != INT64_MAX) {
         json_object_set_new(object, "certificate_expires_ms", json_integer(expiry_s * 1000));
     }
+    json_object_set_new(object, "auth_enabled", json_boolean(loop_grants(report->loop)->enabled));
     json_object_set_new(object, "quotas", quotas_json(server->options.replica));
     json_object_set_new(object, "history", history_json(&status));
     json_object_set_new(object, "raft", raft_json(&status));

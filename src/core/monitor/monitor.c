@@ -3,11 +3,14 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "cluster/replica/replica.h"
 #include "core/monitor/series.h"
 #include "core/monitor/top.h"
 #include "core/monitor/totals.h"
 #include "runtime/events.h"
+#include "runtime/log.h"
 #include "runtime/metrics.h"
+#include "state/grants/registry.h"
 #include "tierkv/version.h"
 
 #include <inttypes.h>
@@ -24,6 +27,7 @@ struct monitor {
     uint64_t term;
     const char *policy;
     struct replica_status cluster; /* Has no members until the node has caught up */
+    bool is_open;                  /* The log has said that RBAC is off */
     /* The current step of the series: what it began with, and its end */
     struct totals totals;
     struct metrics_latencies writes;
@@ -93,6 +97,27 @@ static void policy_look(struct monitor *monitor, const char *name)
     monitor->policy = name;
 }
 
+/* A node that has not caught up may yet learn of an administrator. */
+static void rights_look(struct monitor *monitor, const struct replica_status *status)
+{
+    struct grants *grants = NULL;
+    const bool is_open = !grants_registry_renew(replica_grants(monitor->replica), &grants)->enabled;
+
+    grants_release(grants);
+    if (!status->caught_up || !status->registered || is_open == monitor->is_open) {
+        return;
+    }
+    monitor->is_open = is_open;
+    if (is_open) {
+        log_warning("RBAC is off",
+                    LOG_TEXT("effect", "every account on this machine may do everything"),
+                    LOG_TEXT("advice", "Add an administrator: tierkv user add NAME --role root. "
+                                       "If there is one: tierkv auth enable"));
+    } else {
+        log_info("RBAC is on");
+    }
+}
+
 /* ---- The series ---- */
 
 static void lags_note(const struct replica_status *status, struct series_step *step)
@@ -150,6 +175,7 @@ static void look(struct monitor *monitor)
     tiers_placement(monitor->tiers, &placement);
     leader_look(monitor, &status);
     members_look(monitor, &status);
+    rights_look(monitor, &status);
     policy_look(monitor, placement.policy.name);
     totals_keep(&totals);
     if (totals.of[TOTAL_MS] >= monitor->step_due_ms) {

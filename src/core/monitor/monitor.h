@@ -1,5 +1,5 @@
 /* A thread that looks at the replica and the engine four times a second. It turns their changes into
- * events (runtime/events.h), and keeps the time for totals.h, series.h and top.h.
+ * events (runtime/events.h), and keeps the time for totals.h, series.h and top.h. It warns while RBAC is off.
  *
  * Those belong to the process, as the metrics do. So events and series go on when a node reopens its
  * parts with a copied state. */

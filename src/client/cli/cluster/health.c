@@ -63,6 +63,11 @@ static void report_print(const json_t *report)
            row_says(report, "leader", "") ? "none" : row_text(report, "leader"));
     histories_print(json_object_get(report, "members"));
     repairs_print(json_object_get(report, "members"));
+    if (json_is_false(json_object_get(report, "auth_enabled"))) {
+        puts("RBAC is off: every account on a node's machine may do everything\n"
+             "  Add an administrator: tierkv user add NAME --role root. If there is one: "
+             "tierkv auth enable");
+    }
     const json_t *findings = json_object_get(report, "findings");
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);

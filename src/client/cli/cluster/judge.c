@@ -713,11 +713,14 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
                          : !is_safe                            ? "critical"
                          : json_array_size(judge.findings) > 0 ? "warning"
                                                                : "healthy";
+    /* No finding, because a cluster may be open on purpose. Only a leader is sure to know. */
+    json_t *auth =
+        judge.leader != NULL ? json_object_get(survey->view->status, "auth_enabled") : NULL;
     json_t *report =
-        json_pack("{s:s,s:b,s:i,s:s?,s:i,s:i,s:o,s:o}", "status", status, "writes_safe", is_safe,
-                  "failure_tolerance", is_safe ? judge.n_working - quorum : 0, "leader",
+        json_pack("{s:s,s:b,s:i,s:s?,s:i,s:i,s:o,s:o,s:O*}", "status", status, "writes_safe",
+                  is_safe, "failure_tolerance", is_safe ? judge.n_working - quorum : 0, "leader",
                   judge.leader, "voters", judge.n_voters, "voters_working", judge.n_working,
-                  "findings", judge.findings, "members", judge.members);
+                  "findings", judge.findings, "members", judge.members, "auth_enabled", auth);
     if (judge.no_memory) {
         json_decref(report);
         return NULL;
