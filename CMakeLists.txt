@@ -115,6 +115,7 @@ if(TIERKV_INSTALL)
   install(FILES README.md CONTRIBUTING.md CHANGELOG.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
   install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
   install(DIRECTORY deploy/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy PATTERN rules_test.yaml EXCLUDE)
+  install(DIRECTORY deploy/systemd/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/tierkv)
   tierkv_install_package()
 endif()
 
