@@ -7,6 +7,7 @@
 
 # The Raft log and the warm tier. Use an SSD: each write waits for an fsync here.
 # Create another directory with: install -d -o tierkv -g tierkv -m 700 DIRECTORY
+# On a disk of its own, use a directory below the mount point: without the disk, the node then cannot start empty.
 # To change a directory later, stop the node and move its contents.
 data_dir: /var/lib/tierkv
 
