@@ -46,6 +46,7 @@ struct exchange {
     bool reuse_broken;               /* libcurl before 8.0; see version_and_reuse() */
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
+    exchange_resolver *resolver; /* May be NULL */
     const struct credentials *credentials;
     char detail[CURL_ERROR_SIZE]; /* libcurl's text for the last failure */
     char cause[700];              /* Ours, if TLS has failed */
@@ -108,6 +109,11 @@ void exchange_close(struct exchange *exchange)
         close(exchange->bell);
     }
     free(exchange);
+}
+
+void exchange_resolver_set(struct exchange *exchange, exchange_resolver *resolver)
+{
+    exchange->resolver = resolver;
 }
 
 bool exchange_disconnect(struct exchange *exchange)
@@ -428,6 +434,26 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     return code;
 }
 
+static CURLcode resolve_and_perform(struct exchange *exchange, const struct reception *reception)
+{
+    if (exchange->resolver == NULL) {
+        return perform(exchange, reception);
+    }
+    const struct exchange_request *request = reception->request;
+    struct curl_slist found = {.data = exchange->resolver(endpoint_address(request->endpoint),
+                                                          request->connect_timeout_ms,
+                                                          &exchange->cancelled)};
+    if (found.data == NULL) {
+        return exchange_cancelled(exchange) ? CURLE_ABORTED_BY_CALLBACK
+                                            : CURLE_COULDNT_RESOLVE_HOST;
+    }
+    curl_easy_setopt(exchange->curl, CURLOPT_RESOLVE, *found.data != '\0' ? &found : NULL);
+    const CURLcode code = perform(exchange, reception);
+    curl_easy_setopt(exchange->curl, CURLOPT_RESOLVE, NULL);
+    free(found.data);
+    return code;
+}
+
 /* With TLS 1.3 the client sends its request before it learns that its certificate was refused. That try has
  * not reached the server. An earlier one on a kept connection may have. */
 static void handshake_blame(struct exchange *exchange, CURLcode code, struct reception *reception,
@@ -474,7 +500,7 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
         goto out;
     }
     exchange->detail[0] = '\0';
-    CURLcode code = perform(exchange, &reception);
+    CURLcode code = resolve_and_perform(exchange, &reception);
     answer.failure = curl_code_translate(code, &reception);
     answer.cause = answer.failure == EXCHANGE_NO_MEMORY ? "out of memory"
                    : reception.too_long                 ? "the answer is too long"

@@ -71,6 +71,11 @@ void exchange_close(struct exchange *exchange);
 /* Always fills *ret_answer. Call exchange_answer_free() on it. */
 void exchange_run(struct exchange *exchange, const struct exchange_request *request,
                   struct exchange_answer *ret_answer);
+/* Finds the addresses of "host:port" within `ms`, or until *cancelled. Returns "host:port:address,address" from malloc,
+ * or an empty text to leave it to libcurl. NULL: there are none. */
+typedef char *exchange_resolver(const char *address, uint64_t ms, const _Atomic bool *cancelled);
+/* In place of libcurl's resolver, which waits beyond any time limit, and then drops the answer. */
+void exchange_resolver_set(struct exchange *exchange, exchange_resolver *resolver);
 /* Closes the kept connections. False: out of memory, and they stay. */
 bool exchange_disconnect(struct exchange *exchange);
 /* Any thread may call it. The current exchange and all later ones end at once. */
