@@ -304,7 +304,7 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
 {
     struct search search = {.past = past, .changes = changes, .revision = revision};
     uint64_t begin;
-    if (changes->deletes_only) {
+    if (changes->deletes_only && resumed_at(past, changes->after) == 0) {
         return ends_find(past, changes, revision);
     }
     struct past *first = past_after(past, changes->after, &begin);
