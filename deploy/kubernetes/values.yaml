@@ -36,6 +36,7 @@ restore:
 
 service:
   type: ClusterIP
+  labels: {}
   annotations: {}
 clusterDomain: cluster.local
 
@@ -49,13 +50,26 @@ resources:
   limits: {memory: 1Gi}
 affinity: {} # If empty, the pods prefer different machines and zones
 podAnnotations: {}
+extraVolumes: [] # Such as [{name: audit, emptyDir: {}}]
+extraVolumeMounts: [] # Such as [{name: audit, mountPath: /audit}]
 
 # For the jobs that check the settings, add the administrator and make backups.
 jobResources:
   requests: {cpu: 50m, memory: 64Mi}
   limits: {memory: 256Mi}
+jobAnnotations: {} # Of their pods
+
+# For all objects and pods, but not the claims.
+commonLabels: {}
+commonAnnotations: {}
 
 # For all pods.
+podLabels: {}
+serviceAccount: # TierKV needs no rights in Kubernetes, so no token is mounted
+  create: false # If true, the job that checks the settings keeps the default account: it runs before this one exists
+  name: "" # If empty, the release's name with create, else the default account
+  annotations: {}
+serviceAccountName: "" # Short for serviceAccount.name
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

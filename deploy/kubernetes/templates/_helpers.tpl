@@ -4,6 +4,27 @@ app.kubernetes.io/name: tierkv
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* The labels and annotations of an object. It takes a list: the context, further labels, further annotations. */}}
+{{- define "tierkv.metadata" -}}
+{{- $top := first . -}}
+labels: {{ merge (dict) (index . 1 | default dict) (include "tierkv.labels" $top | fromYaml)
+  ($top.Values.commonLabels | default dict) | toJson }}
+annotations: {{ merge (dict) (index . 2 | default dict) ($top.Values.commonAnnotations | default dict) | toJson }}
+{{- end }}
+
+{{/* The same for a pod. A job's pod must lack tierkv.labels, by which the Services select. */}}
+{{- define "tierkv.podMetadata" -}}
+{{- $values := (first .).Values -}}
+labels: {{ merge (dict) (index . 1) ($values.podLabels | default dict) ($values.commonLabels | default dict) | toJson }}
+annotations: {{ merge (dict) (index . 2 | default dict) ($values.commonAnnotations | default dict) | toJson }}
+{{- end }}
+
+{{/* The pods' service account. If empty, the namespace's default. */}}
+{{- define "tierkv.account" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{ or $account.name .Values.serviceAccountName (and $account.create .Release.Name) "" }}
+{{- end }}
+
 {{/* A pod's host is POD.DOMAIN. It resolves in all namespaces, so redirects work there. */}}
 {{- define "tierkv.domain" -}}
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
@@ -24,7 +45,7 @@ automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
 {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName"
-  | merge (dict "imagePullSecrets" .Values.image.pullSecrets) }}
+  | merge (dict "imagePullSecrets" .Values.image.pullSecrets "serviceAccountName" (include "tierkv.account" .)) }}
 {{- if $value }}
 {{ $field }}: {{ toJson $value }}
 {{- end }}
@@ -81,6 +102,14 @@ env:
 {{- with .Values.settings }}
 args:
   {{- range $setting, $value := . }}
+  {{- /* As in the server's own YAML file, each item is one prefix. */}}
+  {{- if and (eq (replace "_" "-" $setting) "keep-warm") (kindIs "slice" $value) }}
+    {{- $prefixes := list }}
+    {{- range toStrings $value }}
+      {{- $prefixes = append $prefixes (replace "," "%2C" . | replace " " "%20") }}
+    {{- end }}
+    {{- $value = $prefixes }}
+  {{- end }}
   {{- /* Helm would print a million as 1e+06. */}}
   {{- $text := ternary (toJson $value) (join "," $value) (kindIs "float64" $value) }}
   - {{ printf "--%s=%s" (replace "_" "-" $setting) $text | quote }}

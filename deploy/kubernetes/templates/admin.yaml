@@ -4,12 +4,11 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .Release.Name }}-admin
-  labels: {{- include "tierkv.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- $hook := dict "helm.sh/hook" "post-install,post-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+  {{- include "tierkv.metadata" (list . dict $hook) | nindent 2 }}
 spec:
   template:
+    metadata: {{- include "tierkv.podMetadata" (list . dict .Values.jobAnnotations) | nindent 6 }}
     spec:
       restartPolicy: OnFailure
       {{- include "tierkv.pod" . | nindent 6 }}

@@ -3,13 +3,15 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ .Release.Name }}-backup
-  labels: {{- include "tierkv.labels" . | nindent 4 }}
+  {{- include "tierkv.metadata" (list . dict dict) | nindent 2 }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
+    metadata: {{- include "tierkv.metadata" (list . dict dict) | nindent 6 }}
     spec:
       template:
+        metadata: {{- include "tierkv.podMetadata" (list . dict .Values.jobAnnotations) | nindent 10 }}
         spec:
           restartPolicy: Never # A failed pod stays, with its log
           {{- include "tierkv.pod" . | nindent 10 }}

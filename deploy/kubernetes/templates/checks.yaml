@@ -21,3 +21,13 @@
     {{- fail (printf "settings.%s is not allowed: the chart decides how the pods form their cluster" .) }}
   {{- end }}
 {{- end }}
+{{- range $label, $_ := merge (dict) (.Values.podLabels | default dict) (.Values.commonLabels | default dict) }}
+  {{- if regexMatch "^app.kubernetes.io/(name|instance|component)$" $label }}
+    {{- fail (printf "the label %s is not allowed: the chart selects its pods by it" $label) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.extraVolumes }}
+  {{- if has .name (list "data" "cold" "node" "admin" "backups") }}
+    {{- fail (printf "extraVolumes: the chart has its own volume named %s" .name) }}
+  {{- end }}
+{{- end }}

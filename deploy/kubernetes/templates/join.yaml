@@ -23,6 +23,6 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-join
-  labels: {{- include "tierkv.labels" . | nindent 4 }}
+  {{- include "tierkv.metadata" (list . dict dict) | nindent 2 }}
 data:
   join: {{ join "," $addresses | quote }}

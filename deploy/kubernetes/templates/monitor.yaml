@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ .Release.Name }}
-  labels: {{ merge (dict) .Values.serviceMonitor.labels (include "tierkv.labels" . | fromYaml) | toJson }}
+  {{- include "tierkv.metadata" (list . .Values.serviceMonitor.labels dict) | nindent 2 }}
 spec:
   jobLabel: app.kubernetes.io/name # The rules and the dashboard select job="tierkv"
   selector:

@@ -3,7 +3,7 @@
 {{- with and $count $ }}
 {{- $votes := eq $role "voter" }}
 {{- $name := print .Release.Name (ternary "" "-observer" $votes) }}
-{{- $labels := print (include "tierkv.labels" .) "\napp.kubernetes.io/component: " $role | fromYaml | toJson }}
+{{- $labels := print (include "tierkv.labels" .) "\napp.kubernetes.io/component: " $role | fromYaml }}
 {{- $scheme := include "tierkv.scheme" . | upper }}
 {{- $restores := and $votes .Values.restore.file }}
 ---
@@ -11,27 +11,25 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{ $labels }}
+  {{- include "tierkv.metadata" (list . $labels dict) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ toJson $labels }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{ $labels }}
+  {{- include "tierkv.metadata" (list . $labels dict) | nindent 2 }}
 spec:
   replicas: {{ $count }}
   serviceName: {{ .Release.Name }}-nodes
   podManagementPolicy: Parallel # No pod is ready without a quorum
   selector:
-    matchLabels: {{ $labels }}
+    matchLabels: {{ toJson $labels }}
   template:
-    metadata:
-      labels: {{ $labels }}
-      annotations: {{ toJson .Values.podAnnotations }}
+    metadata: {{- include "tierkv.podMetadata" (list . $labels .Values.podAnnotations) | nindent 6 }}
     spec:
       terminationGracePeriodSeconds: 80 # preStop, drain-timeout, 10 s to leave, and a minute to flush
       affinity:
@@ -45,7 +43,7 @@ spec:
               podAffinityTerm:
                 topologyKey: {{ . }}
                 labelSelector:
-                  matchLabels: {{ $labels }}
+                  matchLabels: {{ toJson $labels }}
             {{- end }}
         {{- end }}
       {{- include "tierkv.pod" . | nindent 6 }}
@@ -58,6 +56,9 @@ spec:
         {{- if $restores }}
         - name: backups
           {{- .Values.restore.volume | default .Values.backup.volume | toYaml | nindent 10 }}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
       containers:
         - name: tierkv
@@ -100,6 +101,9 @@ spec:
             {{- end }}
             {{- if $restores }}
             - {name: backups, mountPath: /backups, readOnly: true}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
             {{- end }}
   volumeClaimTemplates:
     {{- range $volume, $claim := .Values.storage }}

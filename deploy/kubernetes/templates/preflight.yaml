@@ -3,18 +3,21 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .Release.Name }}-preflight
-  labels: {{- include "tierkv.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-install,pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
+  {{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-output-log-policy" "hook-failed"
+    "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+  {{- include "tierkv.metadata" (list . dict $hook) | nindent 2 }}
 spec:
   backoffLimit: 0
   ttlSecondsAfterFinished: 3600 # `helm uninstall` leaves a failed hook
   template:
+    metadata: {{- include "tierkv.podMetadata" (list . dict .Values.jobAnnotations) | nindent 6 }}
     spec:
       restartPolicy: Never
-      {{- include "tierkv.pod" . | nindent 6 }}
+      {{- $values := .Values }}
+      {{- if (.Values.serviceAccount).create }} {{- /* Helm creates the account only after this hook. */}}
+        {{- $values = omit .Values "serviceAccount" "serviceAccountName" }}
+      {{- end }}
+      {{- include "tierkv.pod" (dict "Values" $values "Release" .Release) | nindent 6 }}
       containers:
         - name: preflight
           command: [/usr/bin/tierkvd, --print-config]

@@ -30,9 +30,7 @@ kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ $name }}-ca
-  labels: {{- include "tierkv.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/resource-policy: keep
+  {{- include "tierkv.metadata" (list . dict (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 data:
   tls.crt: {{ b64enc $ca.Cert }}
   tls.key: {{ b64enc $ca.Key }}
@@ -48,10 +46,7 @@ kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ .secret }}
-  labels: {{- include "tierkv.labels" $ | nindent 4 }}
-  annotations:
-    helm.sh/resource-policy: keep
-    checksum/request: {{ quote $request }}
+  {{- include "tierkv.metadata" (list $ dict (dict "helm.sh/resource-policy" "keep" "checksum/request" $request)) | nindent 2 }}
 data:
   {{- if eq $request (dig "metadata" "annotations" "checksum/request" "" $present) }}
   {{- toYaml $present.data | nindent 2 }}

@@ -3,7 +3,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-nodes
-  labels: {{- include "tierkv.labels" . | nindent 4 }}
+  {{- include "tierkv.metadata" (list . dict dict) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -20,8 +20,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $.Release.Name }}{{ if eq $role "observer" }}-observer{{ end }}
-  labels: {{- include "tierkv.labels" $ | nindent 4 }}
-  annotations: {{ toJson $.Values.service.annotations }}
+  {{- include "tierkv.metadata" (list $ $.Values.service.labels $.Values.service.annotations) | nindent 2 }}
 spec:
   type: {{ $.Values.service.type }}
   selector: {{- include "tierkv.labels" $ | nindent 4 }}

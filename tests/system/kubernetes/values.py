@@ -1,6 +1,8 @@
 """Wrong values, and the two ways to run without the chart's own certificates."""
 import json
 
+import yaml  # type: ignore[import]
+
 from harness import expect
 from machine import Machine
 from release import CHART, Release
@@ -9,6 +11,7 @@ REFUSALS = {
     "replicas=1": "3, 5 or 7", "replicas=4": "3, 5 or 7", "replica=5": "'replica' not allowed",
     "observers=26": "/observers", "backup.schedule=@daily": "needs backup.volume",
     "restore.file=a": "needs restore.volume", "tls.nodeSecret=a": "set both",
+    r"podLabels.app\.kubernetes\.io/name=a": "selects its pods", "extraVolumes[0].name=data": "own volume",
     "settings.force_new_cluster=true": "force_new_cluster is not allowed"}
 
 
@@ -19,6 +22,32 @@ def wrong_values_are_refused(machine: Machine) -> None:
         result = machine.attempt("helm", "template", "kv", CHART, "--set", value)
         expect(f"{value}: {result.stderr}", (result.returncode, cause in result.stderr), (1, True))
     machine.say("wrong values are refused")
+
+
+def the_usual_values_reach_their_objects(machine: Machine) -> None:
+    volume, mount = {"name": "audit", "emptyDir": {}}, {"name": "audit", "mountPath": "/audit"}
+    values = machine.write("usual.json", {
+        "commonLabels": {"team": "a"}, "commonAnnotations": {"owner": "b"}, "podLabels": {"net": "c"},
+        "serviceAccount": {"create": True}, "extraVolumes": [volume], "extraVolumeMounts": [mount],
+        "settings": {"keep_warm": ["a,b/", "c/"]}, "serviceMonitor": {"enabled": True},
+        "backup": {"schedule": "@daily", "volume": {"emptyDir": {}}}})
+    text = machine.run("helm", "template", "kv", CHART, "--values", values)
+    objects = {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(text) if each}
+    nodes = objects["StatefulSet", "kv"]
+    pods = [each["spec"]["template"] for each in (
+        nodes, objects["Job", "kv-admin"], objects["CronJob", "kv-backup"]["spec"]["jobTemplate"],
+        objects["Job", "kv-preflight"])]
+    for data in (each["metadata"] for each in (*objects.values(), *pods)):
+        expect(str(data), (data["labels"]["team"], data["annotations"]["owner"]), ("a", "b"))
+    expect("labels of jobs", [pod["metadata"]["labels"] for pod in pods[1:]], 3 * [{"team": "a", "net": "c"}])
+    expect("labels beyond the selector",
+           pods[0]["metadata"]["labels"].keys() - nodes["spec"]["selector"]["matchLabels"], {"team", "net"})
+    expect("accounts", [pod["spec"].get("serviceAccountName") for pod in pods], ["kv", "kv", "kv", None])
+    expect("the account is made", ("ServiceAccount", "kv") in objects, True)
+    node = pods[0]["spec"]["containers"][0]
+    expect("the volume", (pods[0]["spec"]["volumes"][-1], node["volumeMounts"][-1]), (volume, mount))
+    expect("the prefixes", node["args"], ["--keep-warm=a%2Cb/,c/"])
+    machine.say("the usual values reach their objects")
 
 
 def a_mistyped_setting_restarts_no_pod(release: Release) -> None:
@@ -66,5 +95,6 @@ def it_runs_from_a_template_with_given_secrets(machine: Machine) -> None:
 
 def run(machine: Machine) -> None:
     wrong_values_are_refused(machine)
+    the_usual_values_reach_their_objects(machine)
     it_runs_without_tls(machine)
     it_runs_from_a_template_with_given_secrets(machine)
