@@ -1,14 +1,9 @@
 /* See backend.h. When the log's descriptor becomes readable, log_reap reports the writes that are
  * done. */
-#include "cluster/raft/backend.h"
+#include "cluster/raft/backend_private.h"
 
-#include "cluster/log/files.h"
 #include "cluster/raft/driver/driver.h"
-#include "runtime/log.h"
-#include "state/machine/state.h"
 
-#include <assert.h>
-#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,71 +14,11 @@
 /* Throughput does not grow beyond the maximum. */
 #define SEGMENT_BYTES_MIN (256u << 10)
 #define SEGMENT_BYTES_MAX (8u << 20)
-/* Entries that are read at the start share memory of this size. */
-#define BATCH_BYTES (1u << 20)
-#define RETRY_MS    1000
-
-#define CONTENTS_MAGIC   0x4d564b54u /* "TKVM" */
-#define CONTENTS_VERSION 1
-
-/* The contents of a snapshot: the engine holds the state of this index. Little-endian. */
-struct contents {
-    uint32_t magic;
-    uint32_t version;
-    uint64_t cluster_id;
-    uint64_t index;
-};
-_Static_assert(sizeof(struct contents) == BACKEND_SNAPSHOT_BYTES, "as declared");
-
-void backend_snapshot_contents(uint64_t cluster_id, raft_index index,
-                               unsigned char ret_bytes[BACKEND_SNAPSHOT_BYTES])
-{
-    struct contents contents = {.magic = htole32(CONTENTS_MAGIC),
-                                .version = htole32(CONTENTS_VERSION),
-                                .cluster_id = htole64(cluster_id),
-                                .index = htole64(index)};
-    memcpy(ret_bytes, &contents, sizeof(contents));
-}
-
-bool backend_snapshot_check(const void *bytes, size_t n, raft_index index,
-                            const struct state *state, char *error_text, size_t error_text_size)
-{
-    struct contents manifest;
-    if (n < sizeof(manifest)) {
-        goto damaged;
-    }
-    memcpy(&manifest, bytes, sizeof(manifest));
-    if (le32toh(manifest.magic) != CONTENTS_MAGIC) {
-        goto damaged;
-    }
-    if (le32toh(manifest.version) != CONTENTS_VERSION) {
-        snprintf(error_text, error_text_size,
-                 "the log's snapshot has version %u, which is not known",
-                 le32toh(manifest.version));
-        return false;
-    }
-    if (le64toh(manifest.index) != index) {
-        goto damaged;
-    }
-    if (le64toh(manifest.cluster_id) != state_cluster_id(state) &&
-        le64toh(manifest.cluster_id) != state_cluster_id_before(state)) {
-        snprintf(error_text, error_text_size, "the log and the state belong to different clusters");
-        return false;
-    }
-    return true;
-damaged:
-    snprintf(error_text, error_text_size, "the log's snapshot is damaged");
-    return false;
-}
+#define RETRY_MS          1000
 
 static struct backend *backend_of(struct raft_io *io)
 {
     return (struct backend *)io;
-}
-
-static uint64_t cluster_id_of(const struct backend *backend)
-{
-    return backend->state != NULL ? state_cluster_id(backend->state) : backend->cluster_id;
 }
 
 /* Keeps the cause for the driver's message. */
@@ -94,111 +29,6 @@ static int io_status(struct raft_io *io, int error)
     }
     snprintf(io->errmsg, sizeof(io->errmsg), "%s: %s", backend_of(io)->directory, strerror(-error));
     return error == -ENOMEM ? RAFT_NOMEM : error == -ENOSPC ? RAFT_NOSPACE : RAFT_IOERR;
-}
-
-/* ---- Reading the log at the start ---- */
-
-static void loaded_free(struct backend_loaded *loaded)
-{
-    void *batch = NULL;
-    for (size_t i = 0; i < loaded->n; i++) {
-        if (loaded->entries[i].batch != batch) {
-            raft_free(loaded->entries[i].batch);
-        }
-        batch = loaded->entries[i].batch;
-    }
-    raft_free(loaded->entries);
-    raft_configuration_close(&loaded->base.configuration);
-    *loaded = (struct backend_loaded){0};
-}
-
-static int load_origin(void *context, const struct log_origin *origin)
-{
-    struct backend *backend = context;
-    loaded_free(&backend->loaded);
-    backend->last = origin->index;
-    if (origin->index == 0) {
-        return 0;
-    }
-    int rv = segment_bases_decode(origin, &backend->loaded.base);
-    if (rv == 0) {
-        rv = segment_bases_begin(&backend->bases, &backend->loaded.base);
-    }
-    return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
-}
-
-/* Copies the payload behind the one before, or into a new batch. */
-static int payload_copy(struct backend_loaded *loaded, const void *payload, size_t bytes,
-                        struct raft_entry *entry)
-{
-    struct raft_entry *before = loaded->n > 0 ? &loaded->entries[loaded->n - 1] : NULL;
-    if (before != NULL && loaded->batch_left >= bytes) {
-        entry->batch = before->batch;
-        entry->buf.base = (char *)before->buf.base + before->buf.len;
-    } else {
-        loaded->batch_left = bytes > BATCH_BYTES ? bytes : BATCH_BYTES;
-        entry->batch = entry->buf.base = raft_malloc(loaded->batch_left);
-        if (entry->batch == NULL) {
-            return -ENOMEM;
-        }
-    }
-    loaded->batch_left -= bytes;
-    memcpy(entry->buf.base, payload, bytes);
-    entry->buf.len = bytes;
-    return 0;
-}
-
-static int load_entry(void *context, uint64_t index, const struct log_entry *entry)
-{
-    struct backend *backend = context;
-    struct backend_loaded *loaded = &backend->loaded;
-    if (loaded->n == loaded->capacity) {
-        size_t capacity = loaded->capacity == 0 ? 1024 : 2 * loaded->capacity;
-        struct raft_entry *grown = raft_realloc(loaded->entries, capacity * sizeof(*grown));
-        if (grown == NULL) {
-            return -ENOMEM;
-        }
-        loaded->entries = grown;
-        loaded->capacity = capacity;
-    }
-    struct raft_entry *copy = &loaded->entries[loaded->n];
-    *copy = (struct raft_entry){.term = entry->term, .type = (enum raft_entry_type)entry->type};
-    int error = payload_copy(loaded, entry->payload, entry->bytes, copy);
-    if (error == 0 &&
-        segment_bases_add(&backend->bases, index, copy->term, copy->type, &copy->buf) != 0) {
-        error = -ENOMEM;
-    }
-    loaded->n++;
-    backend->last = index;
-    return error;
-}
-
-static int survey(void *context, const struct log_finding *finding)
-{
-    return remainder_add(&((struct backend *)context)->remainder, finding);
-}
-
-static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
-{
-    struct backend *backend = context;
-    segment_bases_describe(&backend->bases, index, cluster_id_of(backend), ret_origin);
-}
-
-/* The term of an entry that the start has read. 0: there is none. */
-static raft_term loaded_term(const struct backend *backend, raft_index index)
-{
-    raft_index first = backend->loaded.base.index + 1;
-    if (index + 1 == first) {
-        return backend->loaded.base.term;
-    }
-    return index >= first && index - first < backend->loaded.n
-               ? backend->loaded.entries[index - first].term
-               : 0;
-}
-
-bool backend_knows(const struct backend *backend, raft_index index, raft_term term)
-{
-    return backend->loaded.base.index > index || loaded_term(backend, index) == term;
 }
 
 /* ---- struct raft_io ---- */
@@ -349,7 +179,7 @@ static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io
                                               .term = snapshot->term,
                                               .configuration = configuration,
                                               .configuration_index = snapshot->configuration_index,
-                                              .cluster_id = cluster_id_of(backend)};
+                                              .cluster_id = backend_cluster_id(backend)};
     segment_bases_settle(&backend->bases, snapshot->index);
     log_trim(backend->log, snapshot->index,
              snapshot->index > trailing ? snapshot->index + 1 - trailing : 1);
@@ -370,8 +200,6 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *get,
 }
 
 /* ---- Reading entries again ---- */
-
-#define READ_ENTRIES_MAX 1024
 
 int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
                  struct raft_entry *entries, unsigned *ret_n, void **ret_base)
@@ -403,25 +231,6 @@ bool backend_is_new(const struct backend *backend)
 {
     /* A crash while the node founds its cluster leaves the first term. */
     return backend->last == 0 && backend->vote == 0 && backend->term <= 1 && !backend->is_cut_alone;
-}
-
-/* How many of the loaded entries there are up to the newest configuration. 0: that is the base's. */
-static size_t loaded_to_configuration(const struct backend_loaded *loaded)
-{
-    size_t n = loaded->n;
-    while (n > 0 && loaded->entries[n - 1].type != RAFT_CHANGE) {
-        n--;
-    }
-    return n;
-}
-
-int backend_configuration(const struct backend *backend,
-                          struct raft_configuration *ret_configuration)
-{
-    const struct backend_loaded *loaded = &backend->loaded;
-    const size_t n = loaded_to_configuration(loaded);
-    return n > 0 ? raft_configuration_decode(&loaded->entries[n - 1].buf, ret_configuration)
-                 : driver_configuration_copy(&loaded->base.configuration, ret_configuration);
 }
 
 static void stored(struct raft_io_append *request, int status)
@@ -464,8 +273,8 @@ static int configuration_append(struct backend *backend,
                                    .type = RAFT_CHANGE,
                                    .payload = entry.buf.base,
                                    .bytes = entry.buf.len};
-        segment_bases_truncate(&backend->bases, index); /* load_entry adds it again */
-        rv = io_status(&backend->io, load_entry(backend, index, &loaded));
+        segment_bases_truncate(&backend->bases, index); /* loaded_entry_take adds it again */
+        rv = io_status(&backend->io, loaded_entry_take(backend, index, &loaded));
     }
     raft_free(entry.buf.base);
     return rv;
@@ -480,7 +289,7 @@ int backend_configure(struct backend *backend, const struct raft_configuration *
                                        .term = backend->term,
                                        .configuration = *configuration,
                                        .configuration_index = backend->applied,
-                                       .cluster_id = cluster_id_of(backend)};
+                                       .cluster_id = backend_cluster_id(backend)};
     const int rv = backend->last < backend->applied ? backend_restart(backend, &state)
                                                     : configuration_append(backend, configuration);
     if (rv != 0) {
@@ -490,21 +299,6 @@ int backend_configure(struct backend *backend, const struct raft_configuration *
     backend->lost = (struct log_position){0};
     log_lost_set(backend->log, backend->lost);
     return backend_vote_store(backend, backend->term, backend->vote);
-}
-
-/* Forgets the loaded entries. Later ones follow `base`. */
-static int loaded_begin(struct backend *backend, const struct segment_base *base)
-{
-    struct raft_configuration configuration;
-    int rv = driver_configuration_copy(&base->configuration, &configuration);
-    if (rv != 0) {
-        return rv;
-    }
-    loaded_free(&backend->loaded);
-    backend->loaded.base = *base;
-    backend->loaded.base.configuration = configuration;
-    backend->last = base->index;
-    return segment_bases_begin(&backend->bases, base);
 }
 
 int backend_restart(struct backend *backend, const struct segment_base *base)
@@ -523,178 +317,18 @@ int backend_restart(struct backend *backend, const struct segment_base *base)
     return io_status(&backend->io, log_restart(backend->log, &described));
 }
 
-/* ---- A log that misses entries ---- */
-
-#define SKIPPED "the log lacks entries that the state has: it begins after them"
-
-/* The newest configuration, also behind a gap. The caller closes it. */
-static int configuration_newest(const struct backend *backend,
-                                struct raft_configuration *ret_configuration, raft_index *ret_index)
-{
-    if (backend->remainder.newest_index != 0) {
-        *ret_index = backend->remainder.newest_index;
-        return driver_configuration_copy(&backend->remainder.newest, ret_configuration);
-    }
-    const size_t n = loaded_to_configuration(&backend->loaded);
-    *ret_index = n > 0 ? backend->loaded.base.index + n : backend->loaded.base.configuration_index;
-    return backend_configuration(backend, ret_configuration);
-}
-
-/* The only voter votes for itself at each start, and asks nobody else. */
-static int only_voter_check(const struct backend *backend, bool *ret_is_only)
-{
-    struct raft_configuration newest;
-    raft_index index;
-    if (configuration_newest(backend, &newest, &index) != 0) {
-        return -ENOMEM;
-    }
-    *ret_is_only = true;
-    for (unsigned i = 0; i < newest.n; i++) {
-        *ret_is_only &=
-            newest.servers[i].role != RAFT_VOTER || newest.servers[i].id == backend->vote;
-    }
-    raft_configuration_close(&newest);
-    return 0;
-}
-
-/* The log's entry at an index that the state has may be one that a leader was about to replace. That cannot be if the
- * entry is settled, if the log ends in the present term, or if nobody else can lead. */
-static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
-{
-    const struct segment_base *base = &backend->remainder.base;
-    const struct log_damage *damage = log_damage(backend->log);
-    /* A receipt may lag, so a missing last file may have had entries that a peer counts on. The only voter applies
-     * nothing that it has not stored. */
-    if (is_only_voter
-            ? backend->applied != BACKEND_ANY_STATE && backend->applied > damage->last.index
-            : damage->error == -ENOENT && base->index == damage->last.index &&
-                  base->index > damage->settled) {
-        return false;
-    }
-    return base->configuration.n > 0 && base->index <= backend->applied &&
-           (base->index <= damage->settled ||
-            (backend->applied != BACKEND_ANY_STATE &&
-             (is_only_voter || damage->last.term == backend->term)));
-}
-
-static int remainder_load(struct backend *backend)
-{
-    struct segment_base *base = &backend->remainder.base;
-    if (cluster_id_of(backend) == 0 || base->cluster_id == 0) {
-        base->cluster_id = cluster_id_of(backend);
-    }
-    log_resume(backend->log, base->index);
-    int error = loaded_begin(backend, base) == 0 ? 0 : -ENOMEM;
-    while (error == 0 && backend->last < log_last(backend->log)) {
-        struct log_entry entries[READ_ENTRIES_MAX];
-        size_t n = 0;
-        void *memory = NULL;
-        error = log_read(backend->log, backend->last + 1, BATCH_BYTES, READ_ENTRIES_MAX, entries,
-                         &n, &memory);
-        for (size_t i = 0; i < n && error == 0; i++) {
-            error = load_entry(backend, backend->last + 1, &entries[i]);
-        }
-        free(memory);
-    }
-    return error;
-}
-
-/* A server gets its row in the state before it enters the configuration. So if the state and the loaded entries name only
- * this node, the applied entries between them have added nobody. Sets that configuration, which the caller closes. */
-static bool configuration_infer(const struct backend *backend, struct segment_base *base)
-{
-    struct raft_configuration loaded;
-    size_t n = 0;
-    const struct command_member *members =
-        backend->state != NULL ? state_members(backend->state, &n) : NULL;
-    if (n != 1 || members[0].raft_id != backend->vote ||
-        backend_configuration(backend, &loaded) != 0) {
-        return false;
-    }
-    if (loaded.n != 1 || loaded.servers[0].id != backend->vote) {
-        raft_configuration_close(&loaded);
-        return false;
-    }
-    base->configuration = loaded;
-    base->configuration_index = base->index;
-    return true;
-}
-
-/* Without a receipt, a damaged last write looks unfinished. If the state has it, a sole member begins its log behind it.
- * Another one may have confirmed it: see gaps_store. Its state guards its vote. */
-static int applied_end_check(struct backend *backend)
-{
-    struct segment_base base = {
-        .index = backend->applied, .term = backend->term, .cluster_id = cluster_id_of(backend)};
-    if (backend->state == NULL || backend->last >= base.index ||
-        log_damage(backend->log)->error != 0 ||
-        log_files_last_index(backend->directory) != base.index) {
-        return 0;
-    }
-    if (!configuration_infer(backend, &base)) {
-        return backend_vote_store(backend, backend->term + 1, 0);
-    }
-    log_warning(SKIPPED, LOG_TEXT("cause", "its last write is damaged"),
-                LOG_U64("index", base.index));
-    const int rv = backend_restart(backend, &base);
-    raft_configuration_close(&base.configuration);
-    return rv;
-}
-
-/* Neither the state nor the log has an entry to go on from. */
-static bool has_nothing_left(const struct backend *backend)
-{
-    return backend->is_cut_alone && backend->applied == 0 && backend->last == 0;
-}
-
-/* Follows the table in backend.h, in memory. 0 or a negative errno number. */
-static int gaps_decide(struct backend *backend)
-{
-    const struct log_damage *damage = log_damage(backend->log);
-    bool is_only_voter;
-    const int error = only_voter_check(backend, &is_only_voter);
-    if (error != 0) {
-        return error;
-    }
-    if (backend->remainder.newest_index == 0 && backend->remainder.base.index != 0) {
-        (void)configuration_infer(backend, &backend->remainder.base);
-    }
-    if (state_covers_gaps(backend, is_only_voter)) {
-        return remainder_load(backend);
-    }
-    backend->is_cut_alone = is_only_voter;
-    /* backend_configure needs no entry: it can begin the log at the state. */
-    const bool can_give_up = is_only_voter && backend->remainder.newest_index != 0 &&
-                             damage->settled <= backend->applied &&
-                             (damage->error == -EBADMSG || damage->error == -ENOENT);
-    return (damage->can_cut || can_give_up) && !has_nothing_left(backend) ? 0 : damage->error;
-}
-
-/* A leader never sends entries again that this node has confirmed to it. The new term makes it forget that. */
-static int gaps_store(struct backend *backend)
-{
-    const struct log_damage *damage = log_damage(backend->log);
-    const struct log_position last = damage->last;
-    if (damage->error == 0 || backend->is_cut_alone) {
-        return 0;
-    }
-    if (backend->last == last.index && loaded_term(backend, last.index) == last.term) {
-        log_warning(SKIPPED, LOG_TEXT("cause", damage->text),
-                    LOG_U64("index", backend->loaded.base.index));
-        return 0;
-    }
-    log_warning("the log is damaged: until a leader has sent its end again, this node votes only "
-                "for members that have it",
-                LOG_TEXT("cause", damage->text), LOG_U64("last_index", last.index));
-    if (last.term > backend->lost.term ||
-        (last.term == backend->lost.term && last.index > backend->lost.index)) {
-        backend->lost = last;
-        log_lost_set(backend->log, last);
-    }
-    return backend_vote_store(backend, backend->term + 1, 0);
-}
-
 /* ---- Open and close ---- */
+
+static int survey(void *context, const struct log_finding *finding)
+{
+    return remainder_add(&((struct backend *)context)->remainder, finding);
+}
+
+static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+{
+    struct backend *backend = context;
+    segment_bases_describe(&backend->bases, index, backend_cluster_id(backend), ret_origin);
+}
 
 /* Opens the log, and reads entries, term and vote. 0 or a negative errno number. */
 static int files_load(struct backend *backend, struct log_options options, char *error_text,
@@ -704,8 +338,8 @@ static int files_load(struct backend *backend, struct log_options options, char 
     options.applied = backend->applied;
     options.event_fd = backend->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     options.context = backend;
-    options.load_origin = load_origin;
-    options.load_entry = load_entry;
+    options.load_origin = loaded_origin_take;
+    options.load_entry = loaded_entry_take;
     options.survey = survey;
     options.describe = describe;
     if (backend->event_fd < 0 || segment_bases_open(&backend->bases) != 0) {
@@ -734,7 +368,7 @@ static int files_load(struct backend *backend, struct log_options options, char 
     error = log_damage(backend->log)->error != 0 ? gaps_decide(backend) : 0;
     if (error != 0) {
         snprintf(error_text, error_text_size, "%s%s", log_damage(backend->log)->text,
-                 has_nothing_left(backend)
+                 gaps_leave_nothing(backend)
                      ? ". The state has no write yet. Bring the file back, restore a backup, or "
                        "begin anew with an empty data directory"
                      : "");
@@ -802,7 +436,7 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
     if (files_load(backend, options, error_text, error_text_size) != 0) {
         goto fail;
     }
-    if (gaps_store(backend) != 0 || applied_end_check(backend) != 0) {
+    if (gaps_store(backend) != 0 || gaps_applied_end_check(backend) != 0) {
         snprintf(error_text, error_text_size, "%s", backend->io.errmsg);
         goto fail;
     }
@@ -834,7 +468,7 @@ int backend_look(const char *directory, raft_index applied,
     } else if (error == 0 && backend.is_cut_alone) {
         error = log_damage(backend.log)->error;
     }
-    if (error == 0 && configuration_newest(&backend, ret_configuration, ret_index) != 0) {
+    if (error == 0 && gaps_configuration_newest(&backend, ret_configuration, ret_index) != 0) {
         error = -ENOMEM;
     }
     files_close(&backend);

@@ -30,7 +30,7 @@ struct backend_loaded {
     size_t batch_left; /* Free bytes in the last entry's batch */
 };
 
-/* Only backend.c writes it. */
+/* Only the backend writes it. */
 struct backend {
     struct raft_io io; /* First: a raft_io * of a backend is this one */
     struct log *log;

@@ -1,0 +1,176 @@
+/* What a start does if its log misses entries that were stored. backend.h has the table. */
+#include "cluster/raft/backend_private.h"
+
+#include "cluster/log/files.h"
+#include "cluster/raft/driver/driver.h"
+#include "runtime/log.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define SKIPPED "the log lacks entries that the state has: it begins after them"
+
+int gaps_configuration_newest(const struct backend *backend,
+                              struct raft_configuration *ret_configuration, raft_index *ret_index)
+{
+    if (backend->remainder.newest_index != 0) {
+        *ret_index = backend->remainder.newest_index;
+        return driver_configuration_copy(&backend->remainder.newest, ret_configuration);
+    }
+    const size_t n = loaded_to_configuration(&backend->loaded);
+    *ret_index = n > 0 ? backend->loaded.base.index + n : backend->loaded.base.configuration_index;
+    return backend_configuration(backend, ret_configuration);
+}
+
+/* The only voter votes for itself at each start, and asks nobody else. */
+static int only_voter_check(const struct backend *backend, bool *ret_is_only)
+{
+    struct raft_configuration newest;
+    raft_index index;
+    if (gaps_configuration_newest(backend, &newest, &index) != 0) {
+        return -ENOMEM;
+    }
+    *ret_is_only = true;
+    for (unsigned i = 0; i < newest.n; i++) {
+        *ret_is_only &=
+            newest.servers[i].role != RAFT_VOTER || newest.servers[i].id == backend->vote;
+    }
+    raft_configuration_close(&newest);
+    return 0;
+}
+
+/* The log's entry at an index that the state has may be one that a leader was about to replace. That cannot be if the
+ * entry is settled, if the log ends in the present term, or if nobody else can lead. */
+static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
+{
+    const struct segment_base *base = &backend->remainder.base;
+    const struct log_damage *damage = log_damage(backend->log);
+    /* A receipt may lag, so a missing last file may have had entries that a peer counts on. The only voter applies
+     * nothing that it has not stored. */
+    if (is_only_voter
+            ? backend->applied != BACKEND_ANY_STATE && backend->applied > damage->last.index
+            : damage->error == -ENOENT && base->index == damage->last.index &&
+                  base->index > damage->settled) {
+        return false;
+    }
+    return base->configuration.n > 0 && base->index <= backend->applied &&
+           (base->index <= damage->settled ||
+            (backend->applied != BACKEND_ANY_STATE &&
+             (is_only_voter || damage->last.term == backend->term)));
+}
+
+static int remainder_load(struct backend *backend)
+{
+    struct segment_base *base = &backend->remainder.base;
+    if (backend_cluster_id(backend) == 0 || base->cluster_id == 0) {
+        base->cluster_id = backend_cluster_id(backend);
+    }
+    log_resume(backend->log, base->index);
+    int error = loaded_begin(backend, base) == 0 ? 0 : -ENOMEM;
+    while (error == 0 && backend->last < log_last(backend->log)) {
+        struct log_entry entries[READ_ENTRIES_MAX];
+        size_t n = 0;
+        void *memory = NULL;
+        error = log_read(backend->log, backend->last + 1, BATCH_BYTES, READ_ENTRIES_MAX, entries,
+                         &n, &memory);
+        for (size_t i = 0; i < n && error == 0; i++) {
+            error = loaded_entry_take(backend, backend->last + 1, &entries[i]);
+        }
+        free(memory);
+    }
+    return error;
+}
+
+/* A server gets its row in the state before it enters the configuration. So if the state and the loaded entries name only
+ * this node, the applied entries between them have added nobody. Sets that configuration, which the caller closes. */
+static bool configuration_infer(const struct backend *backend, struct segment_base *base)
+{
+    struct raft_configuration loaded;
+    size_t n = 0;
+    const struct command_member *members =
+        backend->state != NULL ? state_members(backend->state, &n) : NULL;
+    if (n != 1 || members[0].raft_id != backend->vote ||
+        backend_configuration(backend, &loaded) != 0) {
+        return false;
+    }
+    if (loaded.n != 1 || loaded.servers[0].id != backend->vote) {
+        raft_configuration_close(&loaded);
+        return false;
+    }
+    base->configuration = loaded;
+    base->configuration_index = base->index;
+    return true;
+}
+
+/* Without a receipt, a damaged last write looks unfinished. If the state has it, a sole member begins its log behind it.
+ * Another one may have confirmed it: see gaps_store. Its state guards its vote. */
+int gaps_applied_end_check(struct backend *backend)
+{
+    struct segment_base base = {.index = backend->applied,
+                                .term = backend->term,
+                                .cluster_id = backend_cluster_id(backend)};
+    if (backend->state == NULL || backend->last >= base.index ||
+        log_damage(backend->log)->error != 0 ||
+        log_files_last_index(backend->directory) != base.index) {
+        return 0;
+    }
+    if (!configuration_infer(backend, &base)) {
+        return backend_vote_store(backend, backend->term + 1, 0);
+    }
+    log_warning(SKIPPED, LOG_TEXT("cause", "its last write is damaged"),
+                LOG_U64("index", base.index));
+    const int rv = backend_restart(backend, &base);
+    raft_configuration_close(&base.configuration);
+    return rv;
+}
+
+bool gaps_leave_nothing(const struct backend *backend)
+{
+    return backend->is_cut_alone && backend->applied == 0 && backend->last == 0;
+}
+
+int gaps_decide(struct backend *backend)
+{
+    const struct log_damage *damage = log_damage(backend->log);
+    bool is_only_voter;
+    const int error = only_voter_check(backend, &is_only_voter);
+    if (error != 0) {
+        return error;
+    }
+    if (backend->remainder.newest_index == 0 && backend->remainder.base.index != 0) {
+        (void)configuration_infer(backend, &backend->remainder.base);
+    }
+    if (state_covers_gaps(backend, is_only_voter)) {
+        return remainder_load(backend);
+    }
+    backend->is_cut_alone = is_only_voter;
+    /* backend_configure needs no entry: it can begin the log at the state. */
+    const bool can_give_up = is_only_voter && backend->remainder.newest_index != 0 &&
+                             damage->settled <= backend->applied &&
+                             (damage->error == -EBADMSG || damage->error == -ENOENT);
+    return (damage->can_cut || can_give_up) && !gaps_leave_nothing(backend) ? 0 : damage->error;
+}
+
+/* A leader never sends entries again that this node has confirmed to it. The new term makes it forget that. */
+int gaps_store(struct backend *backend)
+{
+    const struct log_damage *damage = log_damage(backend->log);
+    const struct log_position last = damage->last;
+    if (damage->error == 0 || backend->is_cut_alone) {
+        return 0;
+    }
+    if (backend->last == last.index && loaded_term(backend, last.index) == last.term) {
+        log_warning(SKIPPED, LOG_TEXT("cause", damage->text),
+                    LOG_U64("index", backend->loaded.base.index));
+        return 0;
+    }
+    log_warning("the log is damaged: until a leader has sent its end again, this node votes only "
+                "for members that have it",
+                LOG_TEXT("cause", damage->text), LOG_U64("last_index", last.index));
+    if (last.term > backend->lost.term ||
+        (last.term == backend->lost.term && last.index > backend->lost.index)) {
+        backend->lost = last;
+        log_lost_set(backend->log, last);
+    }
+    return backend_vote_store(backend, backend->term + 1, 0);
+}
