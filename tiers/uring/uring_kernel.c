@@ -16,6 +16,8 @@
  */
 #include "uring/uring_private.h"
 
+#include "base/ring_probe.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <liburing.h>
@@ -56,19 +58,6 @@ static const char *open_hint(int error)
     }
 }
 
-static bool operations_supported(struct io_uring *ring)
-{
-    struct io_uring_probe *probe = io_uring_get_probe_ring(ring);
-    if (probe == NULL) {
-        return false;
-    }
-    bool supported = io_uring_opcode_supported(probe, IORING_OP_READ) &&
-                     io_uring_opcode_supported(probe, IORING_OP_WRITE) &&
-                     io_uring_opcode_supported(probe, IORING_OP_FSYNC);
-    io_uring_free_probe(probe);
-    return supported;
-}
-
 /* Starts an operation that does nothing. Returns 0 or -errno. */
 static int operation_try(struct io_uring *ring)
 {
@@ -105,7 +94,7 @@ static int ring_set_up(struct kernel_ring *kernel, char *error_text, size_t erro
     if (error != 0) {
         snprintf(error_text, error_text_size, "io_uring does not work: %s (%s)", strerror(error),
                  open_hint(error));
-    } else if (!operations_supported(&kernel->ring)) {
+    } else if (!ring_probe(&kernel->ring)) {
         error = ENOSYS;
         snprintf(error_text, error_text_size,
                  "io_uring is not available: the kernel is too old (5.6 is needed)");

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/ring_probe.h"
 #include "base/worker.h"
 #include "runtime/metrics.h"
 
@@ -112,7 +113,7 @@ struct log_writer *log_writer_new(int event_fd)
     writer->event_fd = event_fd;
     writer->job.run = write_all;
     if (io_uring_queue_init(2, &writer->ring, 0) == 0) {
-        if (io_uring_register_eventfd(&writer->ring, event_fd) == 0) {
+        if (ring_probe(&writer->ring) && io_uring_register_eventfd(&writer->ring, event_fd) == 0) {
             return writer;
         }
         io_uring_queue_exit(&writer->ring);
