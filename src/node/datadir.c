@@ -407,14 +407,37 @@ static int apart_check(const struct opening *opening)
                : 0;
 }
 
+/* A mount point usually belongs to root, so a missing disk looks like a missing right. A directory in use has its lock file. */
+static int directory_take(const struct opening *opening, const char *directory, int *ret_fd)
+{
+    char path[PATH_MAX];
+    const bool is_cold = directory == opening->datadir.cold_directory;
+    if (directory_make(opening, directory) == 0 && (!is_cold || apart_check(opening) == 0) &&
+        lock_take(opening, directory, ret_fd) == 0) {
+        return 0;
+    }
+    const int cause = errno;
+    snprintf(path, sizeof(path), "%s/lock", directory);
+    if (access(path, F_OK) == 0 || errno != ENOENT || cause == ENOSPC) {
+        return -1;
+    }
+    if (is_cold && file_exists(opening->current_path, NULL, 0) > 0) {
+        return fail(
+            opening,
+            "%s lacks the cold values of %s, and cannot be written (%s): is its disk mounted?",
+            directory, opening->datadir.directory, strerror(cause));
+    }
+    const size_t n = strlen(opening->own.error_text);
+    snprintf(opening->own.error_text + n, opening->own.error_text_size - n,
+             ". Is its disk mounted?");
+    return -1;
+}
+
 static int directories_lock(struct opening *opening)
 {
     struct datadir *datadir = &opening->datadir;
-    return directory_make(opening, datadir->directory) == 0 &&
-                   lock_take(opening, datadir->directory, &datadir->lock_fd) == 0 &&
-                   directory_make(opening, datadir->cold_directory) == 0 &&
-                   apart_check(opening) == 0 &&
-                   lock_take(opening, datadir->cold_directory, &datadir->cold_lock_fd) == 0 &&
+    return directory_take(opening, datadir->directory, &datadir->lock_fd) == 0 &&
+                   directory_take(opening, datadir->cold_directory, &datadir->cold_lock_fd) == 0 &&
                    pairing_read(&opening->pairing) == 0 &&
                    pairing_roles_check(&opening->pairing) == 0
                ? directory_make(opening, datadir->state_directory)

@@ -283,6 +283,7 @@ static void paths_that_cannot_be_used_are_named_with_the_cause(void **unused)
     assert_refused("", "No such file or directory");
     snprintf(data, sizeof(data), "/proc/tierkv");
     assert_refused("", "cannot create the directory /proc/tierkv");
+    assert_refused("", "Is its disk mounted?");
     snprintf(data, sizeof(data), "%s/data", temp_folder);
     whole_file_write_text(data, "");
     assert_refused("", "is not a directory");
