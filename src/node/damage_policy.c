@@ -11,6 +11,7 @@
 #define SERVE   ACTION_SERVE
 #define ISOLATE ACTION_ISOLATE
 #define CHECK   ACTION_CHECK
+#define LOG     ACTION_CHECK_LOG
 #define REBUILD ACTION_REBUILD
 #define REINDEX ACTION_REINDEX
 #define LOSSY   ACTION_REINDEX_LOSSY
@@ -24,17 +25,17 @@ static const enum damage_action table[FINDINGS_N][SOURCES_N][CHOICES_MAX] = {
     [FINDING_NOTE]           = {{CHECK},         {PREVIEW, CHECK},          {PREVIEW, CHECK}, {CHECK}},
     [FINDING_READ_ERROR]     = {{CHECK},         {CHECK},                   {CHECK},          {CHECK}},
     [FINDING_STUCK_PAGE]     = {{REBUILD},       {REINDEX, CHECK},          {CHECK},          {REJOIN, REBUILD}},
-    [FINDING_BAD_SECTOR]     = {{REBUILD},       {LOSSY},                   {REFUSE},         {REJOIN, REBUILD}},
-    [FINDING_NO_INDEX]       = {{REBUILD},       {PREVIEW, SERVE},          {REFUSE},         {REJOIN, REBUILD}},
-    [FINDING_DAMAGED_BLOCKS] = {{REBUILD},       {PREVIEW, SALVAGE, SERVE}, {REFUSE},         {REJOIN, REBUILD}},
-    [FINDING_DAMAGED_STATE]  = {{REBUILD},       {REINDEX},                 {REFUSE},         {REJOIN, REBUILD}},
-    [FINDING_NO_SEGMENTS]    = {{REBUILD},       {REFUSE},                  {REFUSE},         {REJOIN, REBUILD}},
-    [FINDING_ORDER]          = {{REBUILD},       {PREVIEW, CHECK},          {REFUSE},         {REJOIN, REBUILD}},
+    [FINDING_BAD_SECTOR]     = {{REBUILD},       {LOSSY},                   {LOG},            {REJOIN, REBUILD}},
+    [FINDING_NO_INDEX]       = {{REBUILD},       {PREVIEW, SERVE},          {LOG},            {REJOIN, REBUILD}},
+    [FINDING_DAMAGED_BLOCKS] = {{REBUILD},       {PREVIEW, SALVAGE, SERVE}, {LOG},            {REJOIN, REBUILD}},
+    [FINDING_DAMAGED_STATE]  = {{REBUILD},       {REINDEX},                 {LOG},            {REJOIN, REBUILD}},
+    [FINDING_NO_SEGMENTS]    = {{REBUILD},       {REFUSE},                  {LOG},            {REJOIN, REBUILD}},
+    [FINDING_ORDER]          = {{REBUILD},       {PREVIEW, CHECK},          {LOG},            {REJOIN, REBUILD}},
     /* To rejoin, the node asks the leader: its log may be on the lost disk. */
     [FINDING_LOST_DISK]      = {{REJOIN},        {REJOIN},                  {REJOIN},         {REJOIN}},
     [FINDING_WRONG_DATA]     = {{ISOLATE},       {ISOLATE},                 {ISOLATE},        {ISOLATE}},
     [FINDING_MISMATCH]       = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},
-    [FINDING_BAD_LOG]        = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},
+    [FINDING_BAD_LOG]        = {{LOG},           {LOG},                     {LOG},            {LOG}},
     [FINDING_OTHER]          = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},
 };
 /* clang-format on */
@@ -49,6 +50,8 @@ static bool is_allowed(enum damage_action action, const struct damage_facts *fac
     case REINDEX:
     case LOSSY:
         return facts->salvage != SALVAGE_PREVIEW;
+    case LOG:
+        return facts->is_log_in_doubt;
     case REJOIN:
         return facts->may_rejoin;
     default:

@@ -47,12 +47,13 @@ enum damage_sources {
 enum damage_salvage { SALVAGE_OFF, SALVAGE_PREVIEW, SALVAGE_ON, SALVAGE_SETTINGS_N };
 
 enum damage_action {
-    ACTION_REFUSE,        /* Exit with status 1, and change nothing */
-    ACTION_SERVE,         /* Open the state as it is */
-    ACTION_ISOLATE,       /* The same, but answer only probes */
-    ACTION_CHECK,         /* Read the whole index, again each second while that fails */
-    ACTION_REBUILD,       /* Get the whole state from another member */
-    ACTION_REINDEX,       /* Write LMDB's pages anew, unless a read error would cost a key */
+    ACTION_REFUSE,    /* Exit with status 1, and change nothing */
+    ACTION_SERVE,     /* Open the state as it is */
+    ACTION_ISOLATE,   /* The same, but answer only probes */
+    ACTION_CHECK,     /* Read the whole index, again each second while that fails */
+    ACTION_CHECK_LOG, /* Read its bad blocks each second, until one returns or their proof grows */
+    ACTION_REBUILD,   /* Get the whole state from another member */
+    ACTION_REINDEX,   /* Write LMDB's pages anew, unless a read error would cost a key */
     ACTION_REINDEX_LOSSY, /* Write them anew without the pages that cannot be read */
     ACTION_PREVIEW,       /* Log what a salvage would lose, and exit */
     ACTION_SALVAGE,       /* Give up the damaged keys */
@@ -65,6 +66,7 @@ struct damage_facts {
     enum damage_sources sources;
     enum damage_salvage salvage; /* The settings */
     bool may_rejoin;
+    bool is_log_in_doubt; /* Blocks of it cannot be read, and time can prove more about them */
     unsigned tried; /* A bit for each action that is not to be repeated before the node serves */
 };
 

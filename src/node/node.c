@@ -210,6 +210,7 @@ struct replica_options node_replica_options(struct node *node)
         .directory = node->datadir.log_path,
         .former_directory = node->datadir.former_log_path,
         .identity_path = node->datadir.identity_path,
+        .bad_blocks = &node->bad_blocks,
         .name = config->node_id,
         .raft_address = node->addresses.raft_told,
         .raft_listen = node->addresses.raft.listen,

@@ -3,6 +3,7 @@
 #ifndef TIERKV_NODE_NODE_H
 #define TIERKV_NODE_NODE_H
 
+#include "cluster/log/bad_blocks.h"
 #include "core/storage/storage.h"
 #include "node/addresses.h"
 #include "node/damage_note.h"
@@ -49,6 +50,7 @@ struct node {
     struct joining joining;
     struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
     struct damage_note damage;  /* Engine and replica report to it */
+    struct log_bad_blocks bad_blocks;
     struct storage storage;
     struct replica *replica;
     uint64_t rebuilds;

@@ -37,12 +37,14 @@ static struct damage_facts facts_with(const struct triage *triage, enum damage_f
                                       enum damage_sources sources)
 {
     const struct config *config = &triage->node->config;
+    const struct log_bad_blocks *bad = &triage->node->bad_blocks;
     return (struct damage_facts){.finding = finding,
                                  .sources = sources,
                                  .salvage = strcmp(config->salvage, "off") == 0  ? SALVAGE_OFF
                                             : strcmp(config->salvage, "on") == 0 ? SALVAGE_ON
                                                                                  : SALVAGE_PREVIEW,
                                  .may_rejoin = config->rejoin,
+                                 .is_log_in_doubt = bad->n > 0 && bad->proof < LOG_PROOF_DEAD,
                                  .tried = triage->tried};
 }
 
@@ -55,7 +57,7 @@ static enum damage_action action_for(const struct triage *triage, enum damage_fi
     const enum damage_action first = damage_policy_decide(&facts);
     while (++facts.sources < SOURCES_N) {
         if (damage_policy_decide(&facts) != first) {
-            facts.sources = sources_of(triage, ignored, sizeof(ignored));
+            facts = facts_with(triage, finding, sources_of(triage, ignored, sizeof(ignored)));
             return damage_policy_decide(&facts);
         }
     }
@@ -94,6 +96,41 @@ static enum damage_finding index_check(struct triage *triage, char *ret_reason, 
         damage_note_remove(&triage->node->damage);
     }
     return damage_finding_of(found, now_ms - triage->check.unreadable_since_ms);
+}
+
+/* Reads the bad blocks of the log again. Returns whether a start would now make something else of them. */
+static bool log_check(struct triage *triage)
+{
+    struct node *node = triage->node;
+    struct log_bad_blocks *bad = &node->bad_blocks;
+    const uint64_t now_ms = clock_now_ms();
+    if (now_ms < triage->log.due_ms) {
+        return false;
+    }
+    triage->log.due_ms = now_ms + CHECK_PAUSE_MS;
+    if (!log_bad_blocks_fail(bad, node->datadir.log_path)) {
+        log_info("a block of the log can be read again");
+        *bad = (struct log_bad_blocks){0};
+        return true;
+    }
+    if (!triage->log.is_awaited || !log_reads_elsewhere(node->datadir.log_path)) {
+        triage->log.failing_since_ms = now_ms;
+        return false;
+    }
+    const enum damage_finding as_page =
+        damage_finding_of(TIERS_FOUND_UNREADABLE_PAGE, now_ms - triage->log.failing_since_ms);
+    /* Nobody refills the log of a forced cluster. */
+    const bool is_stuck = as_page == FINDING_STUCK_PAGE && !node->config.force_new_cluster;
+    const enum log_proof proof = as_page == FINDING_BAD_SECTOR ? LOG_PROOF_DEAD
+                                 : is_stuck                    ? LOG_PROOF_STUCK
+                                                               : LOG_PROOF_NONE;
+    if (proof <= bad->proof) {
+        return false;
+    }
+    log_warning("blocks of the log stay unreadable: they count as damaged",
+                LOG_U64("blocks", bad->n));
+    bad->proof = proof;
+    return true;
 }
 
 /* ---- Actions ---- */
@@ -221,6 +258,19 @@ static enum triage_result check_begin(struct node *node)
     return TRIAGE_OPEN;
 }
 
+static enum triage_result log_check_begin(struct triage *triage)
+{
+    struct node *node = triage->node;
+    log_error("this node waits until it can read its log", LOG_TEXT("reason", node->damage.reason));
+    triage->log.is_awaited = true;
+    triage->log.due_ms = clock_now_ms() + CHECK_PAUSE_MS;
+    if (node->bad_blocks.proof == LOG_PROOF_NONE) {
+        triage->log.failing_since_ms = clock_now_ms();
+    }
+    node_enter(node, NODE_CHECKING);
+    return TRIAGE_OPEN;
+}
+
 /* A rebuild opens the old state for values that its sender has lost. That must not make a new index, or crash the process.
  * Damage that only a check has found may have crashed the last one. */
 static bool may_open(const struct node *node)
@@ -332,6 +382,7 @@ enum triage_result triage_open(struct triage *triage, const struct replica_optio
         return TRIAGE_FAILED;
     }
     const enum damage_action action = action_for(triage, finding_at_rest(node));
+    triage->log.is_awaited = false;
     switch (action) {
     case ACTION_SERVE:
         return serve(triage, watches);
@@ -339,6 +390,8 @@ enum triage_result triage_open(struct triage *triage, const struct replica_optio
         return isolate(triage, watches);
     case ACTION_CHECK:
         return check_begin(node);
+    case ACTION_CHECK_LOG:
+        return log_check_begin(triage);
     case ACTION_REBUILD:
         return rebuild_begin(triage);
     case ACTION_REINDEX:
@@ -373,6 +426,32 @@ static bool check_turn(struct triage *triage)
     }
     damage_note_set(note, finding, by_check, reason);
     return !waits;
+}
+
+static bool log_check_turn(struct triage *triage)
+{
+    struct damage_note *note = &triage->node->damage;
+    const bool has_changed = log_check(triage);
+    if (has_changed && note->finding == FINDING_BAD_LOG) {
+        damage_note_set(note, FINDING_NOTHING, "", "");
+    }
+    return has_changed;
+}
+
+/* Members that have cut the same entries elect nobody. Their files stay until there is a leader, and may be read again. */
+static bool log_has_recovered(struct triage *triage)
+{
+    struct node *node = triage->node;
+    struct replica_status status;
+    if (node->bad_blocks.n == 0) {
+        return false;
+    }
+    replica_status(node->replica, &status);
+    if (status.leader_id == 0 && node->bad_blocks.proof != LOG_PROOF_NONE) {
+        return log_check(triage);
+    }
+    node->bad_blocks = (struct log_bad_blocks){0};
+    return false;
 }
 
 /* A process that has not served asks until a leader answers. A later removal holds until the next start, as for any node. */
@@ -411,12 +490,12 @@ bool triage_turn(struct triage *triage)
     const struct node *node = triage->node;
     switch (node->state) {
     case NODE_CHECKING:
-        return check_turn(triage);
+        return triage->log.is_awaited ? log_check_turn(triage) : check_turn(triage);
     case NODE_REBUILDING:
         return is_removed(triage) || has_recovered(triage);
     case NODE_SERVING:
         if (node->damage.finding == FINDING_NOTHING) {
-            return false;
+            return log_has_recovered(triage);
         }
         damage_note_keep(&node->damage); /* The process may not outlast its closing */
         return true;
@@ -431,8 +510,9 @@ void triage_describe(void *context, char *ret_text, size_t size)
     const struct triage *triage = context;
     const size_t n = (size_t)snprintf(
         ret_text, size, "%s",
-        triage->rebuild != NULL ? "rebuilding: "
-                                : "checking: this node serves again once it has read its index: ");
+        triage->rebuild != NULL  ? "rebuilding: "
+        : triage->log.is_awaited ? "checking: this node cannot read a part of its log: "
+                                 : "checking: this node serves again once it has read its index: ");
     assert(n < size);
     if (triage->rebuild != NULL) {
         rebuild_describe(triage->rebuild, ret_text + n, size - n);

@@ -20,6 +20,10 @@ struct triage {
         uint64_t due_ms, pause_ms;
         uint64_t offset, unreadable_since_ms; /* Of the page that fails. Since 0: none does */
     } check;
+    struct {
+        bool is_awaited; /* The node is checking its log, not its index */
+        uint64_t due_ms, failing_since_ms;
+    } log;
 };
 
 enum triage_result {

@@ -1,4 +1,4 @@
-/* An index that cannot be read for a while costs nothing. A page that stays unreadable is healed. */
+/* An index or a log that cannot be read for a while costs nothing. A page that stays unreadable is healed. */
 #include "lib/broken/disk.h"
 #include "lib/damage.h"
 #include "lib/expect.h"
@@ -93,11 +93,11 @@ static void nothing_was_replaced(struct cluster *cluster, size_t node)
 }
 
 /* The page of one value, in a stopped node. A second name keeps a new file from getting its inode. */
-static struct broken_disk bad_sector(const struct cluster *cluster, size_t node, uint64_t age_ms)
+static struct broken_disk bad_sector_in(const struct cluster *cluster, const char *path,
+                                        uint64_t age_ms)
 {
     struct stat status;
     size_t size;
-    const char *path = first_state(cluster, node, "warm/data.mdb");
     assert_int_equal(stat(path, &status), 0);
     assert_int_equal(link(path, textf("%s/index", cluster_folder(cluster))), 0);
     char *image = whole_file_read(path, &size);
@@ -106,6 +106,11 @@ static struct broken_disk bad_sector(const struct cluster *cluster, size_t node,
     const uint64_t from = (uint64_t)(at - image) / PAGE_BYTES * PAGE_BYTES;
     free(image);
     return (struct broken_disk){from, from + PAGE_BYTES, status.st_ino, age_ms};
+}
+
+static struct broken_disk bad_sector(const struct cluster *cluster, size_t node, uint64_t age_ms)
+{
+    return bad_sector_in(cluster, first_state(cluster, node, "warm/data.mdb"), age_ms);
 }
 
 static void all_members_outlast_a_disk_that_reads_nothing_for_an_hour(void **state)
@@ -184,6 +189,32 @@ static void a_sole_member_gives_a_page_up_only_as_a_bad_sector(void **state)
     finish(state);
 }
 
+static void a_leader_refills_a_log_unless_its_block_returns_first(void **state)
+{
+    struct cluster *cluster = filled(state, 2);
+    cluster_kill(cluster);
+    struct broken_disk disk =
+        bad_sector_in(cluster, textf("%s/log/0000000000000001.log", cluster_directory(cluster, 1)),
+                      DAMAGE_STUCK_MS - 1);
+    disk_set(cluster, disk);
+    cluster_node_start(cluster, 1);
+    eventually(NODE(cluster, 1), "GET /readyz", 503, "~cannot read a part of its log");
+    assert_int_equal(cluster_logged(cluster, 1, "the log is damaged"), 0);
+    disk.age_ms++;
+    disk_set(cluster, disk);
+    eventually(NODE(cluster, 1), "GET /status", 200, "");
+    disk_set(cluster, (struct broken_disk){0});
+    cluster_wait_logged(cluster, 1, "can be read again", 1);
+
+    cluster_node_kill(cluster, 1);
+    disk_set(cluster, disk);
+    cluster_node_start(cluster, 1);
+    cluster_node_start(cluster, 0);
+    nothing_was_replaced(cluster, 1);
+    assert_int_equal(cluster_logged(cluster, 1, "the log is damaged:"), 2);
+    finish(state);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +224,8 @@ int main(void)
         cmocka_unit_test_teardown(a_member_rebuilds_unless_its_page_returns_first,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_sole_member_gives_a_page_up_only_as_a_bad_sector,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_leader_refills_a_log_unless_its_block_returns_first,
                                   cluster_teardown),
     };
     cluster_use_program(BROKEN_PATH);

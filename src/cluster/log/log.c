@@ -338,6 +338,10 @@ static int write_finish(struct log *log, struct log_write *write)
         begun->term_before = write->term_before;
         log->settled_stored = write->settled;
         segments_trim(log);
+        if (log->unreadable != 0) {
+            log_disk_remove(log->disk, log->unreadable);
+            log->unreadable = 0;
+        }
     }
     struct log_segment *segment = &log->segments[log->n_segments - 1];
     int error = log_mark(segment, write->first, write->offset + write->groups);

@@ -22,6 +22,7 @@
 #define LOG_ORIGIN_BYTES_MAX 65536
 
 struct log;
+struct log_bad_blocks;
 
 struct log_entry {
     uint64_t term;
@@ -56,6 +57,7 @@ struct log_damage {
     struct log_position last; /* Of all entries that were stored */
     uint64_t settled;         /* As the files say */
     bool can_cut;             /* The log can go on from the entries that were loaded */
+    bool is_end_unknown;      /* Bad sectors may hide entries after `last`, even if `error` is 0 */
     char text[512];           /* Names the file and the cause */
 };
 
@@ -66,6 +68,8 @@ struct log_options {
     /* The state contains all entries up to here. A log that begins later is damaged. */
     uint64_t applied;
     bool only_reads; /* The owner wants the loaded entries, and then closes the log */
+    struct log_bad_blocks
+        *bad_blocks; /* Only log_open uses it. NULL: no read error ever counts as damage */
     void *context;
     /* Called by log_open, once, before the entries: what lies before the first. Not called for a
      * log without entries. */

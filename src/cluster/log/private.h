@@ -11,6 +11,7 @@
 #define TIERKV_CLUSTER_LOG_PRIVATE_H
 
 #include "base/worker.h"
+#include "cluster/log/bad_blocks.h"
 #include "cluster/log/disk.h"
 #include "cluster/log/format.h"
 #include "cluster/log/log.h"
@@ -101,6 +102,8 @@ struct log {
     uint64_t vote_serial;
     struct log_position lost;
     struct log_damage damage;
+    uint64_t
+        unreadable; /* A last file without an origin, which the next segment replaces; 0: none */
     struct log_scrub scrub;
 
     struct log_place cursor; /* Where the last log_read ended */
@@ -121,6 +124,10 @@ void log_receipt_give(struct log *log, uint64_t last_term);
 /* Begins a new segment with the next write, or at once if the log is idle. Does nothing while one is being
  * begun, or none is ready: a full disk must not hold up writes that fit into the present one. */
 void log_roll(struct log *log);
+
+/* purge.c */
+/* Uses none of the present segments again, since one has a bad sector. */
+void log_reuse_end(struct log *log);
 
 /* read.c */
 /* Reads what a segment has there, as log_disk_read does. *ret_bytes is valid until the next call. */

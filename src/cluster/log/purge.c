@@ -67,6 +67,13 @@ uint64_t log_purge(struct log *log, uint64_t serial)
     return old_leave(log, segment);
 }
 
+void log_reuse_end(struct log *log)
+{
+    if (log->purge.serial <= log->purge.done) { /* A purge removes all files below that number */
+        log_disk_reuse_from(log->disk, log->next);
+    }
+}
+
 uint64_t log_leave(struct log *log, uint64_t index)
 {
     size_t i = 0;

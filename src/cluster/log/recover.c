@@ -13,7 +13,7 @@
  * sector that a crash has left out holds whatever the file had before.
  *
  * The start loads the entries before the first gap, and reports the later ones to the owner. Blocks that cannot be read
- * make a gap too, but prove no damage.
+ * make a gap too, but are damage only once the owner has proof (bad_blocks.h).
  *
  * Writing goes on in a new segment. So nothing durable is overwritten, and a start that a crash
  * interrupts does no harm. */
@@ -33,9 +33,12 @@
 #define SETTLED_SEGMENTS_MAX 8
 /* With more in one file, the disk fails as a whole. */
 #define BAD_BLOCKS_MAX 64
+/* So it does if nothing of a file can be read, unless that has shrunk below this size. */
+#define FULL_FILE_BYTES_MIN (64u << 10)
 
 struct recovery {
     struct log *log;
+    struct log_bad_blocks *bad_blocks; /* Of all files; or NULL */
     char *error_text;
     size_t error_text_size;
     struct log_segment *segment; /* The one being read */
@@ -45,6 +48,7 @@ struct recovery {
     size_t bad[BAD_BLOCKS_MAX],
         n_bad;           /* Offsets of its blocks that cannot be read. The buffer has zeros */
     uint64_t unreadable; /* The last file whose origin cannot be read; 0: none */
+    uint64_t doubtful;   /* The last of those that may have entries */
     uint64_t remnant;    /* The last one with a single write, but no origin; 0: none */
     uint64_t originless; /* The file of the receipt, if its origin is lost; 0: none */
     uint64_t missing;    /* The same, if it does not exist */
@@ -66,6 +70,23 @@ __attribute__((format(printf, 3, 4))) static int refuse(struct recovery *recover
              recovery->log->options.directory, (unsigned long long)recovery->segment->number,
              reason);
     return error;
+}
+
+static bool has_proof(const struct recovery *recovery, enum log_proof proof)
+{
+    return recovery->bad_blocks != NULL && recovery->bad_blocks->proof >= proof;
+}
+
+/* Nothing proves an entry after `at`. But a block that cannot be read may hold one, since a receipt may lag. */
+static int end_doubt(struct recovery *recovery, size_t at)
+{
+    struct log_damage *damage = &recovery->log->damage;
+    refuse(recovery, -EIO, "%s, after byte %zu", strerror(EIO), at);
+    if (damage->error == 0) {
+        snprintf(damage->text, sizeof(damage->text), "%s", recovery->error_text);
+    }
+    damage->is_end_unknown = true;
+    return has_proof(recovery, LOG_PROOF_DEAD) ? 0 : -EIO;
 }
 
 /* ---- Which segments there are ---- */
@@ -147,8 +168,16 @@ static int blocks_read(struct recovery *recovery, size_t bytes)
         }
         recovery->bad[recovery->n_bad++] = at;
         memset(recovery->buffer + at, 0, wanted);
+        log_reuse_end(recovery->log);
+        if (recovery->bad_blocks != NULL) {
+            log_bad_blocks_note(recovery->bad_blocks,
+                                (struct log_block){recovery->segment->number, at});
+        }
     }
-    return recovery->n_bad * LOG_BLOCK_BYTES < bytes ? 0 : -EIO;
+    return recovery->n_bad * LOG_BLOCK_BYTES <
+                   number_most(recovery->segment->bytes, FULL_FILE_BYTES_MIN)
+               ? 0
+               : -EIO;
 }
 
 static int segment_read(struct recovery *recovery, size_t bytes_max)
@@ -189,6 +218,9 @@ static int originless_place(struct recovery *recovery)
     }
     if (has_bad_block(recovery, 0, has_group ? SIZE_MAX : 1)) {
         recovery->unreadable = number;
+        if (has_group || recovery->n_bad > 1) {
+            recovery->doubtful = number;
+        }
     } else if (has_group) {
         recovery->remnant = number; /* It goes if no entry is missing */
     } else if (!log->options.only_reads) {
@@ -231,8 +263,11 @@ static int origins_read(struct recovery *recovery, const uint64_t *numbers, size
     const uint64_t newest = log->n_segments > 0 ? log->segments[log->n_segments - 1].number : 0;
     recovery->segment = &recovery->found;
     if (recovery->unreadable > newest) {
-        recovery->found.number = recovery->unreadable;
-        return refuse(recovery, -EIO, "%s", strerror(EIO));
+        recovery->found.number = log->unreadable = recovery->unreadable;
+        if (!has_proof(recovery, LOG_PROOF_STUCK) ||
+            (recovery->doubtful > newest && end_doubt(recovery, 0) != 0)) {
+            return refuse(recovery, -EIO, "%s", strerror(EIO));
+        }
     }
     if (recovery->receipt.segment > newest) {
         recovery->missing = recovery->originless = recovery->receipt.segment;
@@ -276,6 +311,9 @@ static int gap_note(struct recovery *recovery, size_t at, int cause)
     } else {
         refuse(recovery, cause, "damaged at byte %zu: entry %llu was stored, and is missing", at,
                index);
+    }
+    if (cause == -EIO && has_proof(recovery, LOG_PROOF_STUCK)) {
+        cause = -EBADMSG;
     }
     if (damage->error == 0 || (damage->error == -EBADMSG && cause != -EBADMSG)) {
         damage->error = cause;
@@ -387,12 +425,11 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
     return has_receipt ? receipt_take(recovery, at) : group_take(recovery, &group, at);
 }
 
-/* Nothing proves an entry after `at`. But a block that cannot be read may hold one. */
 static int end_check(struct recovery *recovery, size_t at)
 {
     const bool is_torn = has_remains(recovery, at);
     if (has_bad_block(recovery, at, is_torn ? SIZE_MAX : log_round_up(at, LOG_BLOCK_BYTES) + 1)) {
-        return refuse(recovery, -EIO, "%s, after byte %zu", strerror(EIO), at);
+        return end_doubt(recovery, at);
     }
     if (is_torn && !recovery->log->options.only_reads) {
         log_info("the log ends before a write that a crash has cut off",
@@ -581,7 +618,10 @@ int log_recover(struct log *log, char *error_text, size_t error_text_size)
 {
     char text[PATH_MAX] = "out of memory";
     unsigned char receipt[LOG_BLOCK_BYTES];
-    struct recovery recovery = {.log = log, .error_text = text, .error_text_size = sizeof(text)};
+    struct recovery recovery = {.log = log,
+                                .bad_blocks = log->options.bad_blocks,
+                                .error_text = text,
+                                .error_text_size = sizeof(text)};
     if (log_disk_receipt_read(log->disk, receipt) == 0) {
         (void)log_receipt_decode(receipt, &recovery.receipt);
     }
@@ -599,7 +639,7 @@ int log_recover(struct log *log, char *error_text, size_t error_text_size)
     }
     if (error != 0) {
         snprintf(error_text, error_text_size, "%s", text);
-    } else if (log->damage.error == 0 && !log->options.only_reads) {
+    } else if (log->damage.error == 0 && !log->damage.is_end_unknown && !log->options.only_reads) {
         files_tidy(&recovery);
     }
     free(recovery.buffer);

@@ -365,7 +365,7 @@ static int files_load(struct backend *backend, struct log_options options, char 
     backend->term = term;
     backend->vote = vote;
     backend->lost = log_lost(backend->log);
-    error = log_damage(backend->log)->error != 0 ? gaps_decide(backend) : 0;
+    error = gaps_decide(backend);
     if (error != 0) {
         snprintf(error_text, error_text_size, "%s%s", log_damage(backend->log)->text,
                  gaps_leave_nothing(backend)
@@ -423,7 +423,16 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
                  const struct state *state, raft_index applied, uint64_t cache_bytes,
                  char *error_text, size_t error_text_size)
 {
-    const struct log_options options = {.segment_bytes = segment_size(cache_bytes)};
+    return backend_open_around(NULL, backend, loop, directory, state, applied, cache_bytes,
+                               error_text, error_text_size);
+}
+
+int backend_open_around(struct log_bad_blocks *bad_blocks, struct backend *backend, uv_loop_t *loop,
+                        const char *directory, const struct state *state, raft_index applied,
+                        uint64_t cache_bytes, char *error_text, size_t error_text_size)
+{
+    const struct log_options options = {.segment_bytes = segment_size(cache_bytes),
+                                        .bad_blocks = bad_blocks};
     *backend = (struct backend){.directory = directory, .state = state, .applied = applied};
     backend->io = (struct raft_io){.version = 2,
                                    .load = io_load,
@@ -453,14 +462,15 @@ fail:
     return -1;
 }
 
-int backend_look(const char *directory, raft_index applied,
+int backend_look(struct log_bad_blocks *bad_blocks, const char *directory, raft_index applied,
                  struct raft_configuration *ret_configuration, raft_index *ret_index)
 {
     if (access(directory, F_OK) != 0) {
         return RAFT_IOERR;
     }
     struct backend backend = {.directory = directory, .applied = applied};
-    const struct log_options options = {.segment_bytes = SEGMENT_BYTES_MIN, .only_reads = true};
+    const struct log_options options = {
+        .segment_bytes = SEGMENT_BYTES_MIN, .only_reads = true, .bad_blocks = bad_blocks};
     int error = files_load(&backend, options, backend.io.errmsg, sizeof(backend.io.errmsg));
     if (applied == BACKEND_ANY_STATE && backend.term != 0 &&
         backend.remainder.base.configuration.n > 0) {

@@ -6,7 +6,9 @@
  *   the state has them, and the log can begin behind them    it begins there
  *   a read has failed; with other voters, a file is missing  backend_open fails
  *   this node is the only voter                              io.load fails, unless backend_configure comes first
- *   otherwise                                                the log ends before them, and `lost` is set */
+ *   otherwise                                                the log ends before them, and `lost` is set
+ *
+ * A proven bad sector (log/bad_blocks.h) is no failed read. If it may hide the log's end, the last two rows apply. */
 #ifndef TIERKV_CLUSTER_RAFT_BACKEND_H
 #define TIERKV_CLUSTER_RAFT_BACKEND_H
 
@@ -61,13 +63,17 @@ struct backend {
 int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory,
                  const struct state *state, raft_index applied, uint64_t cache_bytes,
                  char *error_text, size_t error_text_size);
+/* The same with log_options.bad_blocks. */
+int backend_open_around(struct log_bad_blocks *bad_blocks, struct backend *backend, uv_loop_t *loop,
+                        const char *directory, const struct state *state, raft_index applied,
+                        uint64_t cache_bytes, char *error_text, size_t error_text_size);
 /* Waits for the write under way, and cancels the others. The loop must run once more. */
 void backend_close(struct backend *backend);
 
 /* Reads a log that is not open, as a start with a state at `applied` would. Any thread. Returns its newest
- * configuration, which the caller closes, and the index of that. It changes nothing.
+ * configuration, which the caller closes, and the index of that. It changes no file.
  * 0; RAFT_CORRUPT: a start would refuse the log; RAFT_IOERR: it cannot be read now, or a file is missing. */
-int backend_look(const char *directory, raft_index applied,
+int backend_look(struct log_bad_blocks *bad_blocks, const char *directory, raft_index applied,
                  struct raft_configuration *ret_configuration, raft_index *ret_index);
 
 /* Waits until all appends have ended. If the disk has no room, they fail, and so do later ones. */

@@ -23,15 +23,17 @@ int gaps_configuration_newest(const struct backend *backend,
 }
 
 /* The only voter votes for itself at each start, and asks nobody else. */
-static int only_voter_check(const struct backend *backend, bool *ret_is_only)
+static int voters_count(const struct backend *backend, unsigned *ret_n, bool *ret_is_only)
 {
     struct raft_configuration newest;
     raft_index index;
     if (gaps_configuration_newest(backend, &newest, &index) != 0) {
         return -ENOMEM;
     }
+    *ret_n = 0;
     *ret_is_only = true;
     for (unsigned i = 0; i < newest.n; i++) {
+        *ret_n += newest.servers[i].role == RAFT_VOTER;
         *ret_is_only &=
             newest.servers[i].role != RAFT_VOTER || newest.servers[i].id == backend->vote;
     }
@@ -132,10 +134,22 @@ bool gaps_leave_nothing(const struct backend *backend)
 int gaps_decide(struct backend *backend)
 {
     const struct log_damage *damage = log_damage(backend->log);
+    if (damage->error == 0 && !damage->is_end_unknown) {
+        return 0;
+    }
+    unsigned n_voters;
     bool is_only_voter;
-    const int error = only_voter_check(backend, &is_only_voter);
+    const int error = voters_count(backend, &n_voters, &is_only_voter);
     if (error != 0) {
         return error;
+    }
+    backend->is_cut_alone = is_only_voter && damage->is_end_unknown;
+    /* No hidden entry is beyond the present term. Of two voters, the other one has all that is committed. */
+    if (damage->is_end_unknown && !is_only_voter && n_voters != 2) {
+        backend->lost = (struct log_position){UINT64_MAX, backend->term};
+    }
+    if (damage->error == 0) {
+        return 0;
     }
     if (backend->remainder.newest_index == 0 && backend->remainder.base.index != 0) {
         (void)configuration_infer(backend, &backend->remainder.base);
@@ -156,10 +170,11 @@ int gaps_store(struct backend *backend)
 {
     const struct log_damage *damage = log_damage(backend->log);
     const struct log_position last = damage->last;
-    if (damage->error == 0 || backend->is_cut_alone) {
+    if ((damage->error == 0 && !damage->is_end_unknown) || backend->is_cut_alone) {
         return 0;
     }
-    if (backend->last == last.index && loaded_term(backend, last.index) == last.term) {
+    if (!damage->is_end_unknown && backend->last == last.index &&
+        loaded_term(backend, last.index) == last.term) {
         log_warning(SKIPPED, LOG_TEXT("cause", damage->text),
                     LOG_U64("index", backend->loaded.base.index));
         return 0;
@@ -170,7 +185,7 @@ int gaps_store(struct backend *backend)
     if (last.term > backend->lost.term ||
         (last.term == backend->lost.term && last.index > backend->lost.index)) {
         backend->lost = last;
-        log_lost_set(backend->log, last);
     }
+    log_lost_set(backend->log, backend->lost);
     return backend_vote_store(backend, backend->term + 1, 0);
 }

@@ -221,8 +221,9 @@ static bool refuse(char reason[REASON_BYTES], const char *text)
 static bool raft_open(struct bare_voter *voter, char reason[REASON_BYTES])
 {
     const struct replica_options *options = voter->options;
-    if (backend_open(&voter->backend, &voter->loop, options->directory, NULL, BACKEND_ANY_STATE,
-                     options->log_cache_bytes, reason, REASON_BYTES) != 0) {
+    if (backend_open_around(options->bad_blocks, &voter->backend, &voter->loop, options->directory,
+                            NULL, BACKEND_ANY_STATE, options->log_cache_bytes, reason,
+                            REASON_BYTES) != 0) {
         return false;
     }
     voter->open = OPEN_BACKEND;

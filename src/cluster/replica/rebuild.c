@@ -63,8 +63,8 @@ static int sources_read(struct rebuild *rebuild, const struct replica_options *o
         (options->force_new_cluster && identity->recovery != IDENTITY_RECOVERY_DONE)) {
         return 0;
     }
-    if (backend_look(options->directory, BACKEND_ANY_STATE, &members, &rebuild->sources_index) !=
-        0) {
+    if (backend_look(options->bad_blocks, options->directory, BACKEND_ANY_STATE, &members,
+                     &rebuild->sources_index) != 0) {
         snprintf(error_text, error_text_size,
                  "Its log in %s is missing or damaged, or cannot be read", options->directory);
         return -1;
@@ -138,7 +138,8 @@ static bool log_continues(struct rebuild *rebuild, raft_index index)
         return true;
     }
     bare_voter_stop(rebuild->voter);
-    const bool continues = backend_look(rebuild->options.directory, index, &members, &ignored) == 0;
+    const bool continues = backend_look(rebuild->options.bad_blocks, rebuild->options.directory,
+                                        index, &members, &ignored) == 0;
     if (continues) {
         raft_configuration_close(&members);
     }

@@ -213,9 +213,9 @@ static int configure_alone(struct replica *replica, raft_index applied)
 static int driver_open(struct replica *replica, raft_index applied, char *error_text,
                        size_t error_text_size)
 {
-    if (backend_open(&replica->backend, &replica->loop.uv, replica->options.directory,
-                     replica->state, applied, replica->options.log_cache_bytes, error_text,
-                     error_text_size) != 0) {
+    if (backend_open_around(replica->options.bad_blocks, &replica->backend, &replica->loop.uv,
+                            replica->options.directory, replica->state, applied,
+                            replica->options.log_cache_bytes, error_text, error_text_size) != 0) {
         return -1;
     }
     replica->stage = REPLICA_STAGE_BACKEND;

@@ -7,12 +7,21 @@ static void each_input(void (*judge)(const struct damage_facts *facts, enum dama
 {
     for (unsigned i = 0; i < (FINDINGS_N * SOURCES_N * SALVAGE_SETTINGS_N * 2u) << ACTIONS_N; i++) {
         const unsigned rest = i >> ACTIONS_N;
-        const struct damage_facts facts = {.tried = i % (1u << ACTIONS_N),
-                                           .may_rejoin = rest % 2,
-                                           .salvage = rest / 2 % SALVAGE_SETTINGS_N,
-                                           .sources = rest / 2 / SALVAGE_SETTINGS_N % SOURCES_N,
-                                           .finding = rest / 2 / SALVAGE_SETTINGS_N / SOURCES_N};
-        judge(&facts, damage_policy_decide(&facts));
+        struct damage_facts facts = {.tried = i % (1u << ACTIONS_N),
+                                     .may_rejoin = rest % 2,
+                                     .salvage = rest / 2 % SALVAGE_SETTINGS_N,
+                                     .sources = rest / 2 / SALVAGE_SETTINGS_N % SOURCES_N,
+                                     .finding = rest / 2 / SALVAGE_SETTINGS_N / SOURCES_N};
+        const enum damage_action action = damage_policy_decide(&facts);
+        judge(&facts, action);
+        /* A log in doubt only delays a refusal that it may have caused. */
+        const bool waits =
+            action == ACTION_REFUSE && (facts.tried & 1u << ACTION_CHECK_LOG) == 0 &&
+            (facts.finding == FINDING_BAD_LOG ||
+             (facts.sources == SOURCES_UNKNOWN && facts.finding >= FINDING_BAD_SECTOR &&
+              facts.finding <= FINDING_ORDER));
+        facts.is_log_in_doubt = true;
+        assert_int_equal(damage_policy_decide(&facts), waits ? ACTION_CHECK_LOG : action);
     }
 }
 

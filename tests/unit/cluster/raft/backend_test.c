@@ -3,6 +3,7 @@
 #include "lib/test.h"
 
 #include "base/file.h"
+#include "cluster/log/bad_blocks.h"
 #include "cluster/log/disk.h"
 #include "cluster/log/files.h"
 #include "cluster/raft/backend.h"
@@ -19,6 +20,7 @@
 #define LAST   8
 #define FIRST  "0000000000000001.log"
 #define SECOND "0000000000000002.log"
+#define THIRD  "0000000000000003.log" /* Only prepared */
 
 enum harm { HARM_MAGIC, HARM_SIZE, HARM_PAYLOAD, HARM_ZEROS, HARM_BAD_SECTOR, HARM_N };
 
@@ -97,7 +99,7 @@ static int look(raft_index applied)
 {
     struct raft_configuration configuration;
     raft_index index;
-    const int rv = backend_look(temp_folder, applied, &configuration, &index);
+    const int rv = backend_look(NULL, temp_folder, applied, &configuration, &index);
     if (rv != 0) {
         return -rv;
     }
@@ -236,6 +238,88 @@ static void a_read_error_or_a_missing_file_cuts_nothing(void **state)
     harm_undo();
 }
 
+/* Starts with the least proof that suffices, and returns it. A proof about other blocks is worth nothing. */
+static enum log_proof proof_needed(raft_index applied)
+{
+    static struct log_bad_blocks bad;
+    bad = (struct log_bad_blocks){.proof = LOG_PROOF_DEAD};
+    while (backend_open_around(&bad, &backend, &loop, temp_folder, NULL, applied, 0, text,
+                               sizeof(text)) != 0) {
+        assert_true(bad.n == 1 && bad.proof++ < LOG_PROOF_DEAD);
+        assert_true(log_bad_blocks_fail(&bad, temp_folder) && log_reads_elsewhere(temp_folder));
+    }
+    return bad.proof;
+}
+
+static void a_proven_bad_sector_counts_as_damage(void **state)
+{
+    log_make(RAFT_VOTER);
+    for (raft_index index = 1; index <= LAST; index++) {
+        entry_harm(index, HARM_BAD_SECTOR);
+        assert_int_equal(proof_needed(index - 1), LOG_PROOF_STUCK);
+        assert_true(backend.last == index - 1 && backend.lost.index == LAST);
+        stop();
+        harm_undo();
+    }
+}
+
+static void a_bad_sector_in_a_prepared_file_costs_only_that_file(void **state)
+{
+    struct stat status;
+    log_make(RAFT_STANDBY);
+    harm(THIRD, 0, HARM_BAD_SECTOR);
+    assert_int_equal(proof_needed(HALF), LOG_PROOF_STUCK);
+    assert_true(backend.last == LAST && !backend.is_cut_alone && backend.term == 1);
+    configure(1, RAFT_VOTER);
+    WAIT_UNTIL((log_reap(backend.log, true), log_leave(backend.log, LAST + 1) != 0));
+    stop();
+    assert_true(fstat(harmed.fd, &status) == 0 && status.st_nlink == 0);
+    harm_undo();
+}
+
+/* Leaves the log open. The last entry has no receipt, as after a power cut. */
+static void end_hide(void)
+{
+    assert_int_equal(truncate(path_of("vote"), (off_t)LOG_DISK_COPIES * LOG_BLOCK_BYTES), 0);
+    entry_harm(LAST, HARM_BAD_SECTOR);
+    assert_int_equal(proof_needed(HALF), LOG_PROOF_DEAD);
+    harm_undo();
+}
+
+static void a_member_whose_end_is_hidden_elects_only_logs_of_a_later_term(void **state)
+{
+    log_make(RAFT_VOTER);
+    end_hide();
+    stop();
+    assert_true(starts(HALF));
+    assert_true(backend.lost.index == UINT64_MAX && backend.lost.term == 1 && backend.term == 2);
+    stop();
+}
+
+static void the_only_voter_drops_nothing_for_a_bad_sector(void **state)
+{
+    log_make(RAFT_STANDBY);
+    entry_harm(LAST, HARM_BAD_SECTOR);
+    assert_true(proof_needed(HALF) == LOG_PROOF_STUCK && backend.is_cut_alone);
+    stop();
+    harm_undo();
+    end_hide();
+    assert_true(backend.is_cut_alone);
+    stop();
+    assert_true(starts(HALF) && backend.last == LAST);
+    configure(1, RAFT_VOTER); /* The only write of a new file */
+    struct log_place place;
+    assert_int_equal(log_locate(backend.log, LAST + 1, &place), 0);
+    stop();
+    assert_int_equal(truncate(path_of("vote"), (off_t)LOG_DISK_COPIES * LOG_BLOCK_BYTES), 0);
+    char name[32];
+    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)place.segment);
+    harm(name, 0, HARM_BAD_SECTOR);
+    assert_true(proof_needed(HALF) == LOG_PROOF_DEAD && backend.is_cut_alone);
+    stop();
+    harm_undo();
+}
+
 static void damage_does_not_make_a_log_look_older(void **state)
 {
     log_make(RAFT_VOTER);
@@ -320,6 +404,10 @@ int main(void)
         IN_FOLDER(the_only_voter_gives_up_entries_only_on_order),
         IN_FOLDER(entries_that_may_not_be_committed_are_not_skipped),
         IN_FOLDER(a_read_error_or_a_missing_file_cuts_nothing),
+        IN_FOLDER(a_proven_bad_sector_counts_as_damage),
+        IN_FOLDER(a_bad_sector_in_a_prepared_file_costs_only_that_file),
+        IN_FOLDER(a_member_whose_end_is_hidden_elects_only_logs_of_a_later_term),
+        IN_FOLDER(the_only_voter_drops_nothing_for_a_bad_sector),
         IN_FOLDER(damage_does_not_make_a_log_look_older),
         IN_FOLDER(the_only_voter_goes_on_without_its_last_file),
         IN_FOLDER(the_only_voter_goes_on_with_nothing_but_an_empty_file),

@@ -1,0 +1,58 @@
+/* See bad_blocks.h. */
+#include "cluster/log/bad_blocks.h"
+
+#include "base/file.h"
+#include "cluster/log/disk.h"
+#include "cluster/log/files.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+
+void log_bad_blocks_note(struct log_bad_blocks *bad, struct log_block block)
+{
+    for (size_t i = 0; i < bad->n; i++) {
+        if (bad->blocks[i].segment == block.segment && bad->blocks[i].offset == block.offset) {
+            return;
+        }
+    }
+    bad->proof = LOG_PROOF_NONE;
+    if (bad->n < LOG_BAD_BLOCKS_MAX) {
+        bad->blocks[bad->n++] = block;
+    }
+}
+
+/* Takes the result of an open, and closes it. 0 or an errno number. */
+static int block_try(int fd, uint64_t offset)
+{
+    _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
+    return fd >= 0 && file_close(fd, file_read(fd, block, sizeof(block), offset) < 0 ? -1 : 0) == 0
+               ? 0
+               : errno;
+}
+
+bool log_bad_blocks_fail(const struct log_bad_blocks *bad, const char *directory)
+{
+    for (size_t i = 0; i < bad->n; i++) {
+        char path[PATH_MAX];
+        snprintf(path, sizeof(path), "%s/" LOG_DISK_SEGMENT_NAME, directory,
+                 (unsigned long long)bad->blocks[i].segment);
+        if (block_try(file_open(AT_FDCWD, path, O_RDONLY, 0), bad->blocks[i].offset) != EIO) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool log_reads_elsewhere(const char *directory)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/" LOG_RECORD_NAME, directory);
+    for (uint64_t copy = 0; copy < LOG_DISK_COPIES; copy++) {
+        if (block_try(file_open_direct(AT_FDCWD, path, O_RDONLY, LOG_BLOCK_BYTES),
+                      copy * LOG_BLOCK_BYTES) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
