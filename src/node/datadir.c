@@ -14,7 +14,6 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/named_files.h"
-#include "cluster/log/files.h"
 #include "cluster/replica/replica.h"
 #include "node/pairing.h"
 #include "runtime/log.h"
@@ -474,20 +473,6 @@ static struct opening opening_of(const struct datadir *datadir, char *error_text
                             .own = {.id = datadir->owner_id,
                                     .error_text = error_text,
                                     .error_text_size = error_text_size}};
-}
-
-int datadir_identity_check(const struct datadir *datadir, char *error_text, size_t error_text_size)
-{
-    const struct opening opening = opening_of(datadir, error_text, error_text_size);
-    if (exists(&opening, datadir->identity_path) != 0 ||
-        (named_files_count(datadir->log_path, LOG_FILE_NAMES) <= 0 &&
-         named_files_count(datadir->former_log_path, LOG_FORMER_FILE_NAMES) <= 0)) {
-        return 0;
-    }
-    return fail(&opening,
-                "%s is missing, but the node has a log: put that file back. If it is lost, empty "
-                "both directories, and join again or restore a backup",
-                datadir->identity_path);
 }
 
 bool datadir_has_segments(const struct datadir *datadir)

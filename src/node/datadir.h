@@ -56,8 +56,6 @@ struct datadir {
  */
 int datadir_open(const char *directory, const char *cold_directory, struct datadir *ret_datadir,
                  char *error_text, size_t error_text_size);
-/* An identity is made before the log, and removed after it. Returns -1 with the reason if there is a log without one, or 0. */
-int datadir_identity_check(const struct datadir *datadir, char *error_text, size_t error_text_size);
 /* Whether the live state has cold segments, or the disk cannot tell. */
 bool datadir_has_segments(const struct datadir *datadir);
 /* Notes the start in both directories, and marks those of releases 0.1 to 0.3 as the node's. Call it

@@ -290,9 +290,13 @@ static int directory_open(struct node *node)
         return node_fail("data directory not opened", error_text);
     }
     node->datadir_opened = true;
-    /* Whoever has lost the identity of a last member can still force a new cluster. */
-    if (!config->force_new_cluster &&
-        datadir_identity_check(&node->datadir, error_text, sizeof(error_text)) != 0) {
+    const struct replica_options options = node_replica_options(node);
+    if (rebuild_lacks_identity(&options) != 0) {
+        snprintf(
+            error_text, sizeof(error_text),
+            "%s is missing, and the log does not name this node as the only voter: check node-id, "
+            "or put that file back. If it is lost, --rejoin gets all data from the other nodes",
+            options.identity_path);
         return node_fail("data directory not opened", error_text);
     }
     return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0

@@ -3,9 +3,11 @@
 
 #include "base/disk.h"
 #include "base/file.h"
+#include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica.h"
 #include "node/datadir.h"
 #include "node/neighbour.h"
+#include "node/owner.h"
 #include "runtime/log.h"
 
 #include <fts.h>
@@ -14,6 +16,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
 /* Half an election timeout apart: the others may still have to replace this node as their leader. */
@@ -201,11 +204,32 @@ static bool is_kept_for_operator(const struct config *config)
     return may_have(config, "node.differs") && may_have(config, "node.wrong");
 }
 
+/* Whether this member has lost only its identity. Its cold directory names its cluster, unless it had only just joined. */
+static bool lacks_identity(const struct config *config, struct owner *ret_cold)
+{
+    char identity[PATH_MAX], log[PATH_MAX], inside[PATH_MAX];
+    snprintf(identity, sizeof(identity), "%s/node", config->data_dir);
+    snprintf(log, sizeof(log), "%s/log", config->data_dir);
+    snprintf(inside, sizeof(inside), "%s/cold", config->data_dir);
+    const struct replica_options options = {.directory = log,
+                                            .identity_path = identity,
+                                            .name = config->node_id,
+                                            .force_new_cluster = config->force_new_cluster};
+    struct owner data;
+    return rebuild_lacks_identity(&options) > 0 && owner_read(config->data_dir, &data) == 0 &&
+           owner_read(*config->cold_dir != '\0' ? config->cold_dir : inside, ret_cold) == 0 &&
+           data.id != 0 && ret_cold->id == data.id &&
+           (ret_cold->cluster_id == 0 || strcmp(ret_cold->name, config->node_id) == 0);
+}
+
 const char *rejoin_loss(const struct config *config)
 {
-    return config->rejoin && !is_kept_for_operator(config)
-               ? datadir_loss(config->data_dir, config->cold_dir)
-               : NULL;
+    if (!config->rejoin || is_kept_for_operator(config)) {
+        return NULL;
+    }
+    struct owner cold;
+    return lacks_identity(config, &cold) ? "the file `node` of data_dir is lost"
+                                         : datadir_loss(config->data_dir, config->cold_dir);
 }
 
 int rejoin_run(const struct config *config, struct node_client *node_client, const char *loss,
@@ -220,6 +244,10 @@ int rejoin_run(const struct config *config, struct node_client *node_client, con
         return -1;
     }
     struct datadir_member member = {.name = config->node_id, .cluster_id = stored.cluster_id};
+    struct owner cold;
+    if (lacks_identity(config, &cold)) {
+        member.cluster_id = cold.cluster_id;
+    }
     const int result = place_give_up(config, node_client, &member, reason, sizeof(reason));
     if (result == DATA_IS_BACK) {
         return 0;

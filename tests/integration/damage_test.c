@@ -178,7 +178,7 @@ static void a_single_node_gives_up_a_damaged_entry_only_on_order(void **state)
 
 static void a_missing_file_is_not_made_anew_and_may_return(void **state)
 {
-    static const char *const names[] = {"node", "state/CURRENT", "state/1/warm/data.mdb"};
+    static const char *const names[] = {"state/CURRENT", "state/1/warm/data.mdb"};
     struct cluster *cluster = *state = cluster_start(1, NULL);
     char path[PATH_BYTES], away[PATH_BYTES], segment[PATH_BYTES];
     keys_put(cluster);
@@ -202,9 +202,34 @@ static void a_missing_file_is_not_made_anew_and_may_return(void **state)
     *state = NULL;
 }
 
+/* The node's row is first only in the log, and then in the state. */
+static void a_single_node_writes_a_lost_identity_again(void **state)
+{
+    struct cluster *cluster = *state = cluster_start(1, NULL);
+    char path[PATH_BYTES];
+    size_t bytes, bytes_after;
+    keys_put(cluster);
+    snprintf(path, sizeof(path), "%s/node", cluster_directory(cluster, 0));
+    char *before = whole_file_read(path, &bytes);
+    for (int is_flushed = 0; is_flushed < 2; is_flushed++) {
+        (is_flushed ? cluster_node_stop : cluster_node_kill)(cluster, 0);
+        assert_int_equal(unlink(path), 0);
+        cluster_node_run(cluster, 0);
+        keys_expect(cluster);
+        char *after = whole_file_read(path, &bytes_after);
+        assert_int_equal(bytes_after, bytes);
+        assert_memory_equal(after, before, bytes);
+        free(after);
+    }
+    free(before);
+    cluster_stop(cluster);
+    *state = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_single_node_writes_a_lost_identity_again, cluster_teardown),
         cmocka_unit_test_teardown(a_missing_file_is_not_made_anew_and_may_return, cluster_teardown),
         cmocka_unit_test_teardown(a_node_with_damaged_files_refuses_to_start_and_names_them,
                                   cluster_teardown),

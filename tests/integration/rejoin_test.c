@@ -92,6 +92,20 @@ static void a_founder_that_loses_either_disk_or_both_takes_its_place_again(void 
     cluster_stop(cluster);
 }
 
+static void a_member_without_its_identity_starts_only_to_rejoin(void **state)
+{
+    start(3, NULL, ANY_LEADER);
+    cluster_node_kill(cluster, 2);
+    assert_int_equal(unlink(path_of(2, "/node")), 0);
+    cluster_node_start(cluster, 2);
+    assert_int_equal(cluster_node_wait_exit(cluster, 2, WAIT_MS_MAX), 1);
+    assert_int_equal(cluster_logged(cluster, 2, "/node is missing"), 1);
+    assert_int_equal(access(path_of(2, "/node"), F_OK), -1);
+    cluster_node_flag(cluster, 2, "--rejoin");
+    expect_return(2);
+    cluster_stop(cluster);
+}
+
 static void without_a_quorum_of_the_others_nothing_is_deleted(void **state)
 {
     char cold[512];
@@ -236,6 +250,8 @@ static void a_node_that_is_elected_while_it_stops_still_leaves(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_member_without_its_identity_starts_only_to_rejoin,
+                                  cluster_teardown),
         cmocka_unit_test_teardown(a_founder_that_loses_either_disk_or_both_takes_its_place_again,
                                   cluster_teardown),
         cmocka_unit_test_teardown(without_a_quorum_of_the_others_nothing_is_deleted,

@@ -1,12 +1,16 @@
 /* See rebuild.h. The log's newest configuration names the members, since the state cannot be asked. */
 #include "cluster/replica/rebuild.h"
 
+#include "base/named_files.h"
+#include "cluster/log/files.h"
 #include "cluster/peer/identity.h"
 #include "cluster/raft/backend.h"
 #include "cluster/replica/bare_voter.h"
 #include "cluster/replica/members/claims.h"
+#include "cluster/replica/members/own_member.h"
 #include "cluster/replica/transfer/download.h"
 #include "runtime/log.h"
+#include "security/tls/tls.h"
 #include "state/machine/state.h"
 #include "tiers/repair.h"
 
@@ -21,7 +25,7 @@
 #define BEGIN_PAUSE_MS     100
 #define BEGIN_PAUSE_MS_MAX 10000
 
-struct source {
+struct rebuild_source {
     raft_id id;
     char address[PREAMBLE_ADDRESS_BYTES];
     char refusal[REASON_BYTES]; /* Of the last attempt; empty: there was none */
@@ -32,10 +36,10 @@ struct rebuild {
     struct replica_options options;
     struct identity identity;
     struct bare_voter *voter; /* NULL: it could not start */
-    struct source sources[STATE_MEMBERS_MAX];
+    struct rebuild_source sources[STATE_MEMBERS_MAX];
     size_t n_sources;
-    raft_index sources_index;   /* Of the configuration that names them */
-    const struct source *asked; /* It sends its state now; NULL: nobody does */
+    raft_index sources_index;           /* Of the configuration that names them */
+    const struct rebuild_source *asked; /* It sends its state now; NULL: nobody does */
     bool succeeded;
 };
 
@@ -74,7 +78,7 @@ static int sources_read(struct rebuild *rebuild, const struct replica_options *o
         /* A spare has only asked to join. */
         if (server->id != rebuild->identity.raft_id && server->role != RAFT_SPARE &&
             !claims_is_placeholder(server->address)) {
-            struct source *source = &rebuild->sources[rebuild->n_sources++];
+            struct rebuild_source *source = &rebuild->sources[rebuild->n_sources++];
             source->id = server->id;
             snprintf(source->address, sizeof(source->address), "%s", server->address);
         }
@@ -108,6 +112,32 @@ int rebuild_sources(const struct replica_options *options, char *error_text, siz
     const int n = sources_read(rebuild, options, error_text, error_text_size);
     free(rebuild);
     return n;
+}
+
+int rebuild_lacks_identity(const struct replica_options *options)
+{
+    if (!is_absent(options->identity_path)) {
+        return 0;
+    }
+    if (named_files_count(options->directory, LOG_FILE_NAMES) <= 0) {
+        return options->former_directory != NULL &&
+                       named_files_count(options->former_directory, LOG_FORMER_FILE_NAMES) > 0
+                   ? -1
+                   : 0;
+    }
+    char certified[TLS_NAME_BYTES];
+    const char *name = *options->name != '\0'                   ? options->name
+                       : tls_node_name(options->tls, certified) ? certified
+                                                                : IDENTITY_NAME_DEFAULT;
+    struct raft_configuration members;
+    raft_index ignored;
+    if (backend_look(NULL, options->directory, BACKEND_ANY_STATE, &members, &ignored) != 0) {
+        return -1;
+    }
+    const bool is_only = own_member_is_only_voter(&members, identity_raft_id(name));
+    raft_configuration_close(&members);
+    /* The last survivor becomes the only voter. */
+    return is_only || options->force_new_cluster ? 0 : 1;
 }
 
 static void erasure_skip(void *context, const struct state_erasure *erasure)
@@ -178,7 +208,7 @@ static bool manifest_fits(struct rebuild *rebuild)
                          download->manifest.index);
 }
 
-static bool source_ask(struct rebuild *rebuild, struct source *source)
+static bool source_ask(struct rebuild *rebuild, struct rebuild_source *source)
 {
     struct download *download = &rebuild->download;
     download->preamble = (struct preamble){.kind = PREAMBLE_STATE,
@@ -263,13 +293,13 @@ bool rebuild_waits(struct rebuild *rebuild)
 void rebuild_describe(struct rebuild *rebuild, char *ret_text, size_t size)
 {
     thread_lock(&rebuild->download.thread);
-    const struct source *asked = rebuild->asked;
+    const struct rebuild_source *asked = rebuild->asked;
     size_t n = (size_t)snprintf(ret_text, size, "this node's state is damaged, and it %s%s",
                                 asked != NULL ? "receives a new one from "
                                               : "waits for a member to send a new one",
                                 asked != NULL ? asked->address : "");
     for (size_t i = 0; asked == NULL && i < rebuild->n_sources && n < size; i++) {
-        const struct source *source = &rebuild->sources[i];
+        const struct rebuild_source *source = &rebuild->sources[i];
         if (*source->refusal != '\0') {
             n += (size_t)snprintf(ret_text + n, size - n, ". From %s: %s", source->address,
                                   source->refusal);

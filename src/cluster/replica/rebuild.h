@@ -16,6 +16,9 @@ struct rebuild;
  * -1: that is unknown, and error_text says why. No replica or rebuild may run. */
 int rebuild_sources(const struct replica_options *options, char *error_text,
                     size_t error_text_size);
+/* Whether the identity is missing beside a log, so that no replica may start. The only voter can do without it.
+ * 1: the log names other voters. -1: it cannot tell. Otherwise 0. No replica or rebuild may run. */
+int rebuild_lacks_identity(const struct replica_options *options);
 /* After replica_start has failed: whether a new state would help. The engine is open. */
 bool rebuild_is_needed(const struct replica_options *options);
 

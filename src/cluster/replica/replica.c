@@ -220,6 +220,7 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
     }
     replica->stage = REPLICA_STAGE_BACKEND;
     if (log_continue_state(replica, error_text, error_text_size) != 0 ||
+        (!is_restored(replica) && own_member_recall(replica, error_text, error_text_size) != 0) ||
         (!replica->has_wrong_data && recovery_open(replica, error_text, error_text_size) != 0)) {
         return -1;
     }

@@ -9,6 +9,7 @@
 
 #include "runtime/log.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -21,6 +22,60 @@ void own_member_open(struct replica *replica)
     snprintf(join->raft_address, sizeof(join->raft_address), "%s", replica->options.raft_address);
     memcpy(join->etcd_address, replica->options.etcd_address, sizeof(join->etcd_address));
     snprintf(join->version, sizeof(join->version), "%s", replica->options.version);
+}
+
+bool own_member_is_only_voter(const struct raft_configuration *configuration, raft_id id)
+{
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].role == RAFT_VOTER && configuration->servers[i].id != id) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Of this node's newest row, in the state or in the loaded entries. 0: there is none. */
+static uint64_t stored_incarnation(const struct replica *replica)
+{
+    const struct backend_loaded *loaded = &replica->backend.loaded;
+    const raft_id id = replica->identity.raft_id;
+    for (size_t n = loaded->n; n > 0 && loaded->base.index + n > replica->backend.applied; n--) {
+        const struct raft_entry *entry = &loaded->entries[n - 1];
+        struct command_member row;
+        if (entry->type == RAFT_COMMAND &&
+            state_entry_member(replica->state, entry->buf.base, entry->buf.len, id, &row)) {
+            return row.incarnation;
+        }
+    }
+    const struct command_member *applied = state_member_find(replica->state, id);
+    return applied != NULL ? applied->incarnation : 0;
+}
+
+/* Beside other voters nothing proves that log and vote are this member's, and not a copy of another one's. */
+int own_member_recall(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    struct identity *own = &replica->identity;
+    const char *path = replica->options.identity_path;
+    const uint64_t incarnation = own->cluster_id == 0 ? stored_incarnation(replica) : 0;
+    struct raft_configuration members;
+    if (incarnation == 0 || incarnation == own->incarnation ||
+        backend_configuration(&replica->backend, &members) != 0) {
+        return 0;
+    }
+    const bool is_only = members.n > 0 && (replica->options.force_new_cluster ||
+                                           own_member_is_only_voter(&members, own->raft_id));
+    raft_configuration_close(&members);
+    if (!is_only) {
+        return 0;
+    }
+    log_warning("the node's identity was lost: it is written again from its data",
+                LOG_TEXT("file", path));
+    replica->own_member.row.join.incarnation = own->incarnation = incarnation;
+    if (identity_change(path, own, state_cluster_id(replica->state), own->recovery) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", path, strerror(errno));
+        return -1;
+    }
+    return 0;
 }
 
 /* Whether this entry of the log sets this node's row. *ret_row is the last one that it sets. */

@@ -18,6 +18,11 @@ struct own_member {
 
 /* Fills in the row. */
 void own_member_open(struct replica *replica);
+/* Whether no other server than this one has a vote. */
+bool own_member_is_only_voter(const struct raft_configuration *configuration, raft_id id);
+/* If the only voter has lost its identity, the new one gets the incarnation of the node's row, and the cluster's id.
+ * Before the driver loads the log, and not for a restored state. 0, or -1: error_text says why. */
+int own_member_recall(struct replica *replica, char *error_text, size_t error_text_size);
 /* Refuses to start while another node runs with a copy of this directory. 0, or -1: error_text says
  * why. Called before anything is written, and again with the log open. */
 int own_member_check_copy(struct replica *replica, char *error_text, size_t error_text_size);
