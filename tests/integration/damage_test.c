@@ -117,6 +117,7 @@ static void damage_in_applied_entries_costs_nothing(void **state)
         bit_flip(path, 4096 + 60);
         if (runs) {
             cluster_wait_logged(cluster, 0, "a file of the log is damaged", 1);
+            eventually(NODE(cluster, 0), "GET /metrics", 200, "~tierkv_raft_log_damages_total 1");
         }
         stop(cluster);
         cluster_node_run(cluster, 0);

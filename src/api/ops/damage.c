@@ -102,6 +102,8 @@ json_t *damage_json(const struct report *report, const struct replica_status *st
     json_object_set_new(object, "history_files", json_integer(status->history_damaged_files));
     json_object_set_new(object, "repaired_values", json_integer(stats->repaired_values));
     json_object_set_new(object, "history_damages", json_integer(status->history_damages));
+    json_object_set_new(object, "log_files", json_integer(status->log_damaged_files));
+    json_object_set_new(object, "log_damages", json_integer(status->log_damages));
     json_object_set_new(object, "rebuilds", json_integer(status->rebuilds));
     return object;
 }
@@ -124,6 +126,12 @@ void damage_render(struct text *text, const struct tiers *tiers,
     metrics_render_one(text, "tierkv_repair_sent_values_total", "counter",
                        "Values sent to members whose own copy is damaged",
                        (double)status->copies_sent);
+    metrics_render_one(text, "tierkv_raft_log_damaged_files", "gauge",
+                       "Files of the Raft log that are damaged or cannot be read",
+                       (double)status->log_damaged_files);
+    metrics_render_one(text, "tierkv_raft_log_damages_total", "counter",
+                       "Times that a file of the Raft log was found damaged or unreadable",
+                       (double)status->log_damages);
     metrics_render_one(text, "tierkv_history_damaged_files", "gauge",
                        "Files of the history whose damage is not healed",
                        (double)status->history_damaged_files);

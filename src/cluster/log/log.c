@@ -539,6 +539,8 @@ int log_open(const struct log_options *options, struct log **ret_log, char *erro
     }
     log->encoded = log->last;
     log->purge.done = log_disk_purged(log->disk);
+    log->scrub.faults.total =
+        log->damage.error != 0 || log->damage.is_end_unknown || log->unreadable != 0;
     if (!options->only_reads) {
         (void)next_ready(log, options->segment_bytes);
     }

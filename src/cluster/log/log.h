@@ -142,8 +142,14 @@ struct log_scrub_options {
     bool is_suspected;                          /* A reader has failed: the next pass comes soon */
 };
 /* Checks the files on a thread, and logs what it finds. Call it again and again; it never waits. It works towards a log
- * without damaged segments, and returns what log_leave does. A failed read gives nothing up. */
+ * without damaged segments, and returns what log_leave does. Failed reads count as damage only if they last. */
 uint64_t log_scrub(struct log *log, const struct log_scrub_options *options, uint64_t now_ms);
+struct log_faults {
+    uint64_t files; /* That the scrubber has found damaged or unreadable, and that still are */
+    uint64_t total; /* Its findings and those of log_open */
+};
+/* As of the last log_scrub. */
+struct log_faults log_faults(const struct log *log);
 /* Readers get no entry up to `index` any more, although the files stay. */
 void log_hide(struct log *log, uint64_t index);
 

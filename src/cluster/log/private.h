@@ -10,6 +10,7 @@
 #ifndef TIERKV_CLUSTER_LOG_PRIVATE_H
 #define TIERKV_CLUSTER_LOG_PRIVATE_H
 
+#include "base/read_failures.h"
 #include "base/worker.h"
 #include "cluster/log/bad_blocks.h"
 #include "cluster/log/disk.h"
@@ -32,6 +33,8 @@ struct log_segment {
     uint64_t bytes;       /* Of the file */
     struct log_mark *marks;
     size_t n_marks, marks_capacity;
+    bool is_faulty; /* The scrubber has failed on it, and not read it whole since */
+    struct read_failures failures;
 };
 
 /* Entries that go to the disk together. */
@@ -59,12 +62,14 @@ struct log_scrub {
     struct worker_job job; /* First */
     struct worker *worker; /* NULL: no pass is under way */
     const char *directory;
-    bool is_reading;        /* Meanwhile `place` belongs to the worker */
+    bool is_reading;        /* Meanwhile the next two belong to the worker */
     struct log_place place; /* Of the piece */
+    bool is_bad_sector;     /* The piece has failed on a disk that works */
     uint64_t index, offset; /* Where the piece begins */
     uint64_t last;          /* Of the pass */
     uint64_t pass_ms, piece_at_ms;
     uint64_t damaged; /* An entry of the newest damaged segment; 0: none */
+    struct log_faults faults;
 };
 
 struct log {

@@ -34,6 +34,7 @@ static int piece_read(struct worker_job *job)
                                 entries, &n);
     }
     log_reader_close(reader);
+    scrub->is_bad_sector = error == -EIO && log_reads_elsewhere(scrub->directory);
     return error;
 }
 
@@ -59,21 +60,40 @@ static void piece_begin(struct log *log)
         return;
     }
     scrub->offset = scrub->place.offset;
+    scrub->is_bad_sector = false;
     scrub->is_reading = true;
     worker_begin(scrub->worker, &scrub->job);
 }
 
-static void piece_failed(struct log *log, int error)
+/* Sets where the piece lies now. NULL: its first entry was given up or replaced meanwhile. */
+static struct log_segment *piece_segment(struct log *log, struct log_place *ret_place)
+{
+    const struct log_scrub *scrub = &log->scrub;
+    if (scrub->index < first_marked(log) || log_locate(log, scrub->index, ret_place) != 0 ||
+        ret_place->segment != scrub->place.segment) {
+        return NULL;
+    }
+    struct log_segment *segment = log->segments;
+    while (segment->number != ret_place->segment) {
+        segment++;
+    }
+    return segment;
+}
+
+static void piece_failed(struct log *log, struct log_segment *segment, int error, uint64_t now_ms)
 {
     struct log_scrub *scrub = &log->scrub;
-    struct log_place place;
     char name[32];
-    if (scrub->index < first_marked(log) || log_locate(log, scrub->index, &place) != 0 ||
-        place.segment != scrub->place.segment) {
-        return; /* The entry was given up or replaced meanwhile */
+    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)segment->number);
+    if (error != -ENOMEM && error != -EMFILE && error != -ENFILE && !segment->is_faulty) {
+        segment->is_faulty = true;
+        scrub->faults.total++;
     }
-    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)place.segment);
-    if (error != -EBADMSG) {
+    if (scrub->is_bad_sector) {
+        log_reuse_end(log);
+    }
+    if (!read_failures_note(&segment->failures, scrub->is_bad_sector, now_ms) &&
+        error != -EBADMSG) {
         log_warning("a file of the log cannot be read", LOG_TEXT("file", name),
                     LOG_TEXT("cause", strerror(-error)));
     } else if (scrub->index > scrub->damaged) {
@@ -81,7 +101,6 @@ static void piece_failed(struct log *log, int error)
                     LOG_TEXT("file", name), LOG_U64("index", scrub->index));
         scrub->damaged = scrub->index;
     }
-    scrub->index = place.last + 1;
 }
 
 static void piece_reap(struct log *log, const struct log_scrub_options *options, uint64_t now_ms)
@@ -98,10 +117,20 @@ static void piece_reap(struct log *log, const struct log_scrub_options *options,
     const uint64_t rate = options->bytes_per_second_max;
     scrub->piece_at_ms = now_ms + (rate != 0 ? bytes * 1000 / rate : 0);
     scrub->is_reading = false;
-    if (error == 0) {
-        scrub->index = scrub->place.first;
-    } else {
-        piece_failed(log, error);
+    struct log_place place;
+    struct log_segment *segment = piece_segment(log, &place);
+    if (segment == NULL) {
+        return;
+    }
+    if (error != 0) {
+        piece_failed(log, segment, error, now_ms);
+        scrub->index = place.last + 1;
+        return;
+    }
+    scrub->index = scrub->place.first;
+    if (scrub->index > number_least(place.last, scrub->last)) {
+        segment->is_faulty = false;
+        segment->failures = (struct read_failures){0};
     }
 }
 
@@ -109,7 +138,7 @@ static void pass_begin_if_due(struct log *log, const struct log_scrub_options *o
                               uint64_t now_ms)
 {
     struct log_scrub *scrub = &log->scrub;
-    const uint64_t pause_ms = options->is_suspected
+    const uint64_t pause_ms = options->is_suspected || scrub->faults.files > 0
                                   ? number_least(options->interval_ms, SUSPICION_MS)
                                   : options->interval_ms;
     if (scrub->pass_ms == 0) {
@@ -138,10 +167,19 @@ uint64_t log_scrub(struct log *log, const struct log_scrub_options *options, uin
     if (scrub->worker != NULL && !scrub->is_reading && now_ms >= scrub->piece_at_ms) {
         piece_begin(log);
     }
+    scrub->faults.files = 0;
+    for (size_t i = 0; i < log->n_segments; i++) {
+        scrub->faults.files += log->segments[i].is_faulty;
+    }
     if (log->n_segments == 0 || scrub->damaged < log->segments[0].first ||
         scrub->damaged > log->last) {
         scrub->damaged = 0;
         return 0;
     }
     return log_leave(log, scrub->damaged);
+}
+
+struct log_faults log_faults(const struct log *log)
+{
+    return log->scrub.faults;
 }

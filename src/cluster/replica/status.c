@@ -87,6 +87,9 @@ static void damage_fill(const struct replica *replica, struct replica_status *st
 {
     repair_status(replica->repair, status);
     status->rebuilds = replica->options.rebuilds;
+    const struct log_faults faults = log_faults(replica->backend.log);
+    status->log_damaged_files = faults.files;
+    status->log_damages = faults.total;
     if (replica->history_feed.history != NULL) {
         struct history_status history;
         history_status(replica->history_feed.history, &history);

@@ -84,9 +84,12 @@
       "versions "                                                                                  \
       "are gone. The warning ends by itself as the history moves on, after up to twice "           \
       "history-age.")                                                                              \
+    X(LOG_CORRUPT, "disk_corrupt", false,                                                          \
+      "Check the disk of data-dir. The node removes a file that stays damaged, once its state "    \
+      "has the entries.")                                                                          \
     X(CHECKING, "checking", true,                                                                  \
       "Wait, and check the disk of data-dir. The node returns by itself once it can read its "     \
-      "index.")                                                                                    \
+      "index and its log.")                                                                        \
     X(REBUILDING, "rebuilding", true,                                                              \
       "Wait: it fetches the whole state from a member. It votes meanwhile, but is not counted "    \
       "here. Keep the others running. Check its disks, which need room for a second state.")       \
@@ -429,6 +432,12 @@ static void damage_judge(struct judge *judge, const json_t *damage)
     } else if (n_segments > 0 && n_lost == 0) { /* A lost value keeps its segment */
         note(judge, FINDING_REPAIRING, "it is replacing %" PRIu64 " damaged cold segment%s",
              n_segments, plural(n_segments));
+    }
+    const uint64_t n_log_files = row_number(damage, "log_files");
+    if (n_log_files > 0) {
+        note(judge, FINDING_LOG_CORRUPT,
+             "its Raft log has %" PRIu64 " damaged or unreadable file%s", n_log_files,
+             plural(n_log_files));
     }
     if (n_files > 0) {
         note(judge,

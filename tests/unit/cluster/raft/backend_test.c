@@ -3,6 +3,7 @@
 #include "lib/test.h"
 
 #include "base/file.h"
+#include "base/read_failures.h"
 #include "cluster/log/bad_blocks.h"
 #include "cluster/log/disk.h"
 #include "cluster/log/files.h"
@@ -30,7 +31,7 @@ static char text[1024];
 static struct {
     int fd;
     off_t at;
-    ino_t unreadable;
+    _Atomic ino_t unreadable;
     unsigned char before[LOG_BLOCK_BYTES];
 } harmed;
 
@@ -395,6 +396,26 @@ static void the_scrubber_gives_up_nothing_for_a_read_error(void **state)
     harm_undo();
 }
 
+static void the_scrubber_reports_a_read_error_until_it_passes_or_lasts(void **state)
+{
+    const struct log_scrub_options options = {.interval_ms = 1};
+    uint64_t now_ms = 0;
+    log_make(RAFT_VOTER);
+    assert_true(starts(LAST));
+    entry_harm(1, HARM_BAD_SECTOR);
+    const ino_t inode = harmed.unreadable;
+    WAIT_UNTIL(log_scrub(backend.log, &options, ++now_ms) == 0 &&
+               log_faults(backend.log).files == 1);
+    harmed.unreadable = 0;
+    WAIT_UNTIL(log_scrub(backend.log, &options, ++now_ms) == 0 &&
+               log_faults(backend.log).files == 0);
+    harmed.unreadable = inode;
+    WAIT_UNTIL(log_scrub(backend.log, &options, now_ms += READ_FAILURES_LASTING_MS) == HALF);
+    assert_int_equal(log_faults(backend.log).total, 2);
+    stop();
+    harm_undo();
+}
+
 int main(void)
 {
     static const struct file_faults faults = {.before = read_refuse};
@@ -413,6 +434,7 @@ int main(void)
         IN_FOLDER(the_only_voter_goes_on_with_nothing_but_an_empty_file),
         IN_FOLDER(the_scrubber_gives_up_a_damaged_segment),
         IN_FOLDER(the_scrubber_gives_up_nothing_for_a_read_error),
+        IN_FOLDER(the_scrubber_reports_a_read_error_until_it_passes_or_lasts),
     };
     file_faults_set(&faults);
     uv_loop_init(&loop);

@@ -63,6 +63,7 @@ static const struct story {
     {"b", "warning 1 b:disk_corrupt", .status = "{\"damage\":{\"index\":true}}"},
     {"b", "warning 1 b:disk_corrupt",
      .status = "{\"damage\":{\"values\":1,\"lost_values\":1,\"segments\":1}}"},
+    {"b", "warning 1 b:disk_corrupt", .status = "{\"damage\":{\"log_files\":1}}"},
     {"b", "warning 1 b:history_damaged", .status = "{\"damage\":{\"history_files\":1}}"},
     {"b", "warning 0 b:rebuilding", .error = TIERKV_UNAVAILABLE, .reason = "rebuilding"},
     {"a", "critical 0 :no_leader a:rebuilding", .status = "{\"role\":\"\"}",
