@@ -179,7 +179,7 @@ size_t dns_response_end(struct dns_response *response, const struct dns_query *q
         response->size += EDNS_BYTES;
         dns_put(response, "", 1); /* The root */
         dns_put_u16(response, ns_t_opt);
-        dns_put_u16(response, DNS_UDP_BYTES_MAX);
+        dns_put_u16(response, DNS_QUERY_BYTES_MAX);
         dns_put_u32(response, (uint32_t)rcode >> 4 << 24 | (query->dnssec_ok ? EDNS_DNSSEC_OK : 0));
         dns_put_u16(response, 0);
         response->counts[ns_s_ar]++;

@@ -15,8 +15,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Fits into a packet on every usual network. UDP responses are never longer. */
-#define DNS_UDP_BYTES_MAX     1232
+/* Fits into a packet on every usual network. */
+#define DNS_QUERY_BYTES_MAX 1232
+/* Of a response, if the client takes so much. HAProxy does, and never asks again by TCP. */
+#define DNS_UDP_BYTES_MAX     8192
 #define DNS_MESSAGE_BYTES_MAX 65535
 
 struct dns_query {

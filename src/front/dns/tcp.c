@@ -19,7 +19,6 @@
 #define PAUSE_MS          1000 /* Without descriptors */
 #define LISTEN_BACKLOG    128
 #define LENGTH_BYTES      2 /* Before each message */
-#define QUERY_BYTES_MAX   DNS_UDP_BYTES_MAX
 
 struct reply {
     size_t length, sent; /* With the length in front */
@@ -34,7 +33,7 @@ struct dns_connection {
     bool is_local;
     struct reply *reply; /* To the query in progress */
     size_t n_read;
-    uint8_t read[LENGTH_BYTES + QUERY_BYTES_MAX];
+    uint8_t read[LENGTH_BYTES + DNS_QUERY_BYTES_MAX];
 };
 
 /* -------------------------------------------------------------------------------- connections */
@@ -129,7 +128,7 @@ static uint32_t connection_advance(struct dns_connection *connection)
         if (connection->n_read < LENGTH_BYTES) {
             return EPOLLIN;
         }
-        if (length > QUERY_BYTES_MAX) {
+        if (length > DNS_QUERY_BYTES_MAX) {
             return UINT32_MAX;
         }
         if (connection->n_read < LENGTH_BYTES + length) {

@@ -10,7 +10,6 @@
 #include <sys/socket.h>
 
 #define QUERIES_AT_ONCE 32 /* Then others get their turn */
-#define QUERY_BYTES_MAX DNS_UDP_BYTES_MAX
 
 /* The address that was asked becomes the sender's. The interface is left to the routes. */
 static void sender_set(struct msghdr *message)
@@ -51,7 +50,7 @@ static bool is_local(const struct msghdr *message)
 /* False: there was none. A response that the socket does not take at once is lost, as any datagram may be. */
 static bool datagram_answer(const struct dns_udp_socket *socket)
 {
-    uint8_t query[QUERY_BYTES_MAX], response[DNS_UDP_BYTES_MAX];
+    uint8_t query[DNS_QUERY_BYTES_MAX], response[DNS_UDP_BYTES_MAX];
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
     struct sockaddr_storage client;
     struct iovec part = {.iov_base = query, .iov_len = sizeof(query)};

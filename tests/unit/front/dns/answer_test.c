@@ -192,7 +192,7 @@ static size_t count(const char *text, const char *part)
 
 static void a_packet_has_as_many_instances_as_fit_with_their_addresses(void **state)
 {
-    static const uint16_t sizes[] = {0, 512, 900, 1232, 4096};
+    static const uint16_t sizes[] = {0, 512, 900, 1232, 2048};
     size_t before = 0;
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         const char *text = ask_sized("big.service.consul", ns_t_srv, sizes[i], true);
@@ -207,6 +207,16 @@ static void a_packet_has_as_many_instances_as_fit_with_their_addresses(void **st
     assert_null(strstr(text, "truncated"));
     assert_int_equal(count(text, " SRV "), TABLE_BIG);
     assert_int_equal(count(text, "additional: "), TABLE_BIG);
+}
+
+static void a_packet_is_as_large_as_haproxy_takes_it(void **state)
+{
+    const char *text = ask_sized("big.service.consul", ns_t_srv, 8192, true);
+    assert_null(strstr(text, "truncated"));
+    assert_int_equal(count(text, " SRV "), TABLE_BIG);
+    assert_int_equal(count(text, "additional: "), TABLE_BIG);
+    assert_in_range(count(ask_sized("full.service.consul", ns_t_srv, 65535, true), " SRV "), 100,
+                    200);
 }
 
 static void by_tcp_all_instances_are_named_or_the_response_is_marked(void **state)
@@ -316,6 +326,7 @@ int main(void)
         cmocka_unit_test(the_flags_of_dnssec_are_repeated),
         cmocka_unit_test(a_second_record_of_edns_is_refused),
         cmocka_unit_test(a_packet_has_as_many_instances_as_fit_with_their_addresses),
+        cmocka_unit_test(a_packet_is_as_large_as_haproxy_takes_it),
         cmocka_unit_test(instances_come_in_random_order),
         cmocka_unit_test(damaged_queries_get_an_error_or_nothing),
         cmocka_unit_test(a_later_version_of_edns_is_refused),
