@@ -37,10 +37,23 @@ static bool is_charged(const struct command_op *op)
     return command_op_puts(op) && (op->type != COMMAND_OP_UNLOCK || op->value_len > 0);
 }
 
+/* The key of etcd's mutex ends with its lease. Vault writes its name there once it has the lock. */
+static bool is_of_mutex(const struct command_op *op)
+{
+    char end[sizeof("/") + 16];
+    if (op->lease == 0) {
+        return false;
+    }
+    const size_t n = (size_t)snprintf(end, sizeof(end), "/%" PRIx64, op->lease);
+    return op->key_len >= n && memcmp((const char *)op->key + op->key_len - n, end, n) == 0;
+}
+
 static enum quota_flow flow_of(const struct command_op *op, bool is_guarded)
 {
-    return command_op_acquires(op, is_guarded) && op->value_len <= LOCK_BYTES_MAX ? QUOTA_LOCKS
-                                                                                  : QUOTA_DOCUMENTS;
+    return op->value_len <= LOCK_BYTES_MAX &&
+                   (command_op_acquires(op, is_guarded) || is_of_mutex(op))
+               ? QUOTA_LOCKS
+               : QUOTA_DOCUMENTS;
 }
 
 /* Without `adds`, NULL if the account has none. */

@@ -255,6 +255,21 @@ static void elections_of_etcd_count_as_locks(void **state)
     assert_true(passes("b? b~13") && passes("c~0"));
 }
 
+static void the_holder_of_a_mutex_may_write_its_name(void **state)
+{
+    struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = "b/1f", .key_len = 4, .value = "me", .value_len = 2};
+    struct write write;
+    OPEN(.rate = 100);
+    assert_true(passes("a=4000"));
+    for (op.lease = 0xf; op.lease <= 0x1f; op.lease += 0x10) {
+        command_encode(COMMAND_TXN, &op, 1, 0, write.bytes);
+        assert_int_equal(
+            command_decode(write.bytes, command_size(COMMAND_TXN, &op, 1), &write.view), 0);
+        assert_int_equal(write_judge(&write).kind, op.lease == 0x1f ? VERDICT_FITS : VERDICT_OVER);
+    }
+}
+
 /* One writer tries in every millisecond, and the other once a second. */
 static void a_writer_that_loops_starves_no_other_size(void **state)
 {
@@ -300,6 +315,7 @@ int main(void)
         TEST(a_debt_stops_a_release_only_if_it_grows),
         TEST(locks_have_a_bucket_of_their_own),
         TEST(elections_of_etcd_count_as_locks),
+        TEST(the_holder_of_a_mutex_may_write_its_name),
         TEST(a_writer_that_loops_starves_no_other_size),
         TEST(a_refused_write_uses_up_nothing),
     };
