@@ -287,7 +287,11 @@ static bool told_collect(struct search *search, uint64_t *number)
 
 static bool tells_previous(const struct history_changes *changes, const struct told *told)
 {
-    return told->first->existed && (changes->with_previous || changes->detail != HISTORY_EXISTENCE);
+    const struct tiers_meta *meta = tiers_record_meta(told->last->record);
+    const bool is_new =
+        !told->last->record->tombstone && meta->create_revision == meta->mod_revision;
+    return told->first->existed &&
+           (changes->detail != HISTORY_EXISTENCE || (changes->with_previous && !is_new));
 }
 
 /* The record whose value the version before gets. NULL: it gets none. */

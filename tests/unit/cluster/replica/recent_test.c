@@ -209,6 +209,22 @@ static void an_answer_has_all_changes_up_to_its_end(void **state)
     assert_true(n_answered > 2000 && n_refused > 200);
 }
 
+static void a_key_that_is_made_again_has_no_previous_version(void **state)
+{
+    put(1, 10);
+    begin();
+    change_make(1, 0);
+    change_make(1, 20);
+    tiers_apply_end(tiers);
+    put(1, 30);
+    put(1, 0);
+    assert_true(find(1, 2, (struct history_changes){.after = revision - 3, .with_previous = true}));
+    assert_int_equal(found.n, 3);
+    assert_null(found.changes[0].previous);
+    assert_non_null(found.changes[1].previous);
+    assert_non_null(found.changes[2].previous);
+}
+
 static void a_quiet_range_is_known_for_longer_than_a_busy_one(void **state)
 {
     for (unsigned i = 0; i < 1000; i++) {
@@ -295,6 +311,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_answer_has_all_changes_up_to_its_end),
+        TEST(a_key_that_is_made_again_has_no_previous_version),
         TEST(a_quiet_range_is_known_for_longer_than_a_busy_one),
         TEST(large_values_push_out_no_small_ones),
         TEST(a_version_that_was_not_in_memory_has_only_its_metadata),
