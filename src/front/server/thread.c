@@ -4,6 +4,7 @@
 #include "front/server/thread.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "core/monitor/top.h"
 #include "front/grpc/front.h"
 #include "front/http/connection.h"
@@ -188,11 +189,23 @@ static bool connection_adopt(const struct connection *client, int fd)
     return true;
 }
 
+/* Lets the kernel end a connection whose client's machine has been silent for so long, also if there is nothing to
+ * send. A failure leaves only the other limits. */
+static void silence_limit(int fd, unsigned ms)
+{
+    enum { PROBES = 4, PAUSE_S_MAX = 3600 };
+    const int pause_s = (int)number_least(ms / 1000 / PROBES + 1, PAUSE_S_MAX);
+
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &pause_s, sizeof(pause_s));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &pause_s, sizeof(pause_s));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+}
+
 /* `any`: the connection may be gRPC's. */
 static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
 {
     struct connection *connection = connection_new(loop, socket);
-    unsigned int stalled_ms_max = loop->server->options.idle_timeout_ms;
 
     if (connection == NULL) {
         return;
@@ -200,10 +213,7 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     metrics_add(METRIC_CONNECTIONS_ACCEPTED, 1);
     connection->takes_grpc = any;
     connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
-    /* By this option the kernel notices that a peer is gone. A kernel without the option does
-     * not. */
-    (void)setsockopt(h2o_socket_get_fd(socket), IPPROTO_TCP, TCP_USER_TIMEOUT, &stalled_ms_max,
-                     sizeof(stalled_ms_max));
+    silence_limit(h2o_socket_get_fd(socket), loop->server->options.idle_timeout_ms);
     if (loop->handshakes.room != NULL) {
         handshake_begin(connection);
     } else {
