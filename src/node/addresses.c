@@ -2,11 +2,42 @@
 #include "node/addresses.h"
 
 #include "runtime/address.h"
+#include "runtime/log.h"
+#include "runtime/networks.h"
+#include "runtime/source.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
+
+/* Tells what a name stands for. Debian's /etc/hosts gives the machine's own name the address 127.0.1.1. */
+static void bound_tell(const char *host, const char *listen, const struct listeners *listeners)
+{
+    char bound[LISTENERS_MAX * SOURCE_TEXT_BYTES + 1] = "";
+    size_t n = 0;
+    bool is_reachable = false;
+    for (size_t i = 0; i < listeners->n; i++) {
+        struct sockaddr_storage name = {0};
+        (void)getsockname(listeners->fds[i], (struct sockaddr *)&name, &(socklen_t){sizeof(name)});
+        const struct source source = source_of_address((struct sockaddr *)&name);
+        is_reachable = is_reachable || !source_is_loopback(&source);
+        n += source_text(&source, bound + n);
+        bound[n++] = i + 1 < listeners->n ? ',' : '\0';
+    }
+    if (networks_is_loopback(host) || strcmp(host, bound) == 0) {
+        return;
+    }
+    if (is_reachable) {
+        log_info("listening", LOG_TEXT("listen", listen), LOG_TEXT("bound", bound));
+    } else {
+        log_warning("other machines cannot connect: the name resolves to a loopback address",
+                    LOG_TEXT("listen", listen), LOG_TEXT("bound", bound),
+                    LOG_TEXT("remedy", "correct /etc/hosts, or listen on 0.0.0.0 and give the name "
+                                       "in http-address and raft-address"));
+    }
+}
 
 int listen_reserve(const char *listen, char *ret_address, size_t address_size,
                    struct listeners *ret_reserved, char *error_text, size_t error_text_size)
@@ -23,6 +54,7 @@ int listen_reserve(const char *listen, char *ret_address, size_t address_size,
     }
     const int host_len = (int)(strrchr(listen, ':') - listen);
     snprintf(ret_address, address_size, "%.*s:%u", host_len, listen, listeners.port);
+    bound_tell(address.host, ret_address, &listeners);
     if (!chosen) {
         listeners_close(&listeners);
     }

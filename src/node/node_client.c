@@ -7,6 +7,8 @@
 #include "client/library/call.h"
 #include "client/library/join.h"
 #include "runtime/log.h"
+#include "runtime/resolver.h"
+#include "runtime/source.h"
 #include "security/tls/tls.h"
 
 #include <errno.h>
@@ -93,6 +95,29 @@ static char *authorities_read(const char *of_clients, const char *of_peers)
 
 /* ---- Clients ---- */
 
+/* See exchange_resolver. */
+static char *addresses_find(const char *text, uint64_t ms, const atomic_bool *cancelled)
+{
+    struct address address;
+    struct addrinfo *found;
+    if (*text == '[' || !address_parse(text, &address)) {
+        return strdup("");
+    }
+    if (resolver_wait(&address, ms, cancelled, &found) != 0) {
+        return NULL;
+    }
+    char line[2048];
+    size_t n = (size_t)snprintf(line, sizeof(line), "%s:%u", address.host, address.port);
+    for (const struct addrinfo *at = found; at != NULL && n + SOURCE_TEXT_BYTES < sizeof(line);
+         at = at->ai_next) {
+        const struct source source = source_of_address(at->ai_addr);
+        line[n++] = at == found ? ':' : ',';
+        n += source_text(&source, line + n);
+    }
+    free(found);
+    return strndup(line, n);
+}
+
 int node_client_open(const struct node_client *node_client, const char *endpoints,
                      uint32_t timeout_ms, struct tierkv_client **ret_client)
 {
@@ -123,6 +148,9 @@ int node_client_open(const struct node_client *node_client, const char *endpoint
         token_read(node_client, token); /* node_client_explain() tells why there is none */
     }
     const int error = client_open_trusting(&options, &security, &trust, ret_client);
+    if (error == 0) {
+        exchange_resolver_set((*ret_client)->exchange, addresses_find);
+    }
     explicit_bzero(token, sizeof(token));
     free(authorities);
     return error;

@@ -2,14 +2,15 @@
 #include "node/protection.h"
 
 #include "base/file.h"
-#include "runtime/address.h"
 #include "runtime/log.h"
+#include "runtime/resolver.h"
 #include "runtime/source.h"
 #include "security/audit.h"
 #include "security/tls/tls.h"
 
 #include <errno.h>
 #include <netdb.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -49,10 +50,10 @@ static void sides_read(const struct config *config, struct tls_side_options ret_
 /* A name that does not resolve is refused later, with a better message. */
 static bool is_beyond_loopback(const char *listen)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *found;
     struct address address;
-    if (!address_parse(listen, &address) || getaddrinfo(address.host, NULL, &hints, &found) != 0) {
+    if (!address_parse(listen, &address) ||
+        resolver_wait(&address, RESOLVER_FOREVER, NULL, &found) != 0) {
         return false;
     }
     bool beyond = false;
@@ -60,7 +61,7 @@ static bool is_beyond_loopback(const char *listen)
         const struct source source = source_of_address(at->ai_addr);
         beyond = beyond || !source_is_loopback(&source);
     }
-    freeaddrinfo(found);
+    free(found);
     return beyond;
 }
 

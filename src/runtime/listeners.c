@@ -2,13 +2,14 @@
  * try any of them, so that a server must listen on all. */
 #include "runtime/listeners.h"
 
-#include "runtime/address.h"
+#include "runtime/resolver.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -167,14 +168,13 @@ static void explain(const char *listen, const struct addrinfo *failed, uint16_t 
 int listeners_bind(const char *listen, bool shared, struct listeners *ret_listeners,
                    char *error_text, size_t error_text_size)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
     struct addrinfo *all;
     struct address address;
     if (!address_parse(listen, &address)) {
         snprintf(error_text, error_text_size, "%s is not HOST:PORT", listen);
         return -1;
     }
-    int error = getaddrinfo(address.host, NULL, &hints, &all);
+    int error = resolver_wait(&address, RESOLVER_FOREVER, NULL, &all);
     if (error != 0) {
         snprintf(error_text, error_text_size, "cannot listen on %s: %s", listen,
                  gai_strerror(error));
@@ -193,7 +193,7 @@ int listeners_bind(const char *listen, bool shared, struct listeners *ret_listen
     } else {
         explain(listen, failed, address.port, error, error_text, error_text_size);
     }
-    freeaddrinfo(all);
+    free(all);
     return error == 0 ? 0 : -1;
 }
 

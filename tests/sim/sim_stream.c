@@ -81,7 +81,7 @@ int getaddrinfo(const char *restrict host, const char *restrict port,
         *ret_found = found;
         return 0;
     }
-    return EAI_NONAME;
+    return EAI_FAIL; /* After EAI_NONAME the resolver would start a thread */
 }
 
 void freeaddrinfo(struct addrinfo *found)

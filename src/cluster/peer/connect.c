@@ -1,14 +1,13 @@
-/* See connect.h. The object frees itself after libuv's last callback, which may come long after the
- * end of the attempt: a resolver cannot be interrupted. */
+/* See connect.h. The object frees itself after libuv's last callback. */
 #include "cluster/peer/connect.h"
 
+#include "base/clock.h"
 #include "cluster/peer/stream.h"
-#include "runtime/address.h"
+#include "runtime/resolver.h"
 
-#include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 
+/* For the name, and again for the connection. */
 #define CONNECT_MS_MAX 2000
 
 struct connect {
@@ -17,9 +16,9 @@ struct connect {
     void *owner;
     uv_tcp_t *stream; /* NULL: the attempt has ended */
     uv_timer_t timer;
-    uv_getaddrinfo_t resolve;
+    struct address address;
+    uint64_t asked_ns;
     uv_connect_t request;
-    bool resolving;
     bool refused; /* By one of the addresses */
     unsigned first;
     struct addrinfo *addresses;       /* NULL: not resolved yet */
@@ -33,9 +32,7 @@ static void release(struct connect *connect)
     if (--connect->uses > 0) {
         return;
     }
-    if (connect->addresses != NULL) {
-        uv_freeaddrinfo(connect->addresses);
-    }
+    free(connect->addresses);
     free(connect);
 }
 
@@ -52,9 +49,6 @@ static void finish(struct connect *connect, bool connected, bool late)
         return;
     }
     connect->stream = NULL;
-    if (connect->resolving) {
-        uv_cancel((uv_req_t *)&connect->resolve);
-    }
     uv_close((uv_handle_t *)&connect->timer, on_timer_closed);
     if (!connected) {
         stream_close(stream);
@@ -120,29 +114,28 @@ static void on_connected(uv_connect_t *request, int status)
     release(connect);
 }
 
-static void on_resolved(uv_getaddrinfo_t *resolve, int status, struct addrinfo *addresses)
+static int addresses_try(struct connect *connect)
 {
-    struct connect *connect = resolve->data;
-    connect->resolving = false;
-    connect->addresses = addresses;
-    if (connect->stream != NULL && status == 0) {
-        connect->uses++;
-        connect->first_try = addresses;
-        for (unsigned i = connect->first; i > 0; i--) {
-            connect->first_try = address_after(connect, connect->first_try);
-        }
-        status = address_try(connect, connect->first_try);
-        if (status != 0) {
-            status = other_addresses_try(connect, status);
-        }
-        if (status != 0) {
-            connect->uses--;
-        }
+    connect->first_try = connect->addresses;
+    for (unsigned i = connect->first; i > 0; i--) {
+        connect->first_try = address_after(connect, connect->first_try);
     }
-    if (status != 0) {
+    return other_addresses_try(connect, address_try(connect, connect->first_try));
+}
+
+static void on_name_due(uv_timer_t *timer)
+{
+    struct connect *connect = timer->data;
+    const int error = resolver_poll(&connect->address, connect->asked_ns, &connect->addresses);
+    if (error == EAI_INPROGRESS &&
+        (clock_now_ns() - connect->asked_ns) / 1000000 < CONNECT_MS_MAX) {
+        uv_timer_start(timer, on_name_due, RESOLVER_POLL_MS, 0);
+    } else if (error == 0 && addresses_try(connect) == 0) {
+        connect->uses++;
+        uv_timer_start(timer, on_time_out, CONNECT_MS_MAX, 0);
+    } else {
         finish(connect, false, false);
     }
-    release(connect);
 }
 
 struct connect *connect_begin(uv_loop_t *loop, const char *address, unsigned first,
@@ -160,21 +153,13 @@ struct connect *connect_begin(uv_loop_t *loop, const char *address, unsigned fir
     connect->loop = loop;
     connect->first = first;
     uv_timer_init(loop, &connect->timer);
-    connect->timer.data = connect->resolve.data = connect->request.data = connect;
+    connect->timer.data = connect->request.data = connect;
     connect->uses = 1; /* The timer */
-    char port[8];
-    snprintf(port, sizeof(port), "%u", parsed.port);
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_protocol = IPPROTO_TCP};
-    if (uv_getaddrinfo(loop, &connect->resolve, on_resolved, parsed.host, port, &hints) != 0) {
-        stream_close(connect->stream);
-        uv_close((uv_handle_t *)&connect->timer, on_timer_closed);
-        return NULL;
-    }
-    connect->uses++;
-    connect->resolving = true;
+    connect->address = parsed;
+    connect->asked_ns = clock_now_ns();
     connect->done = done;
     connect->owner = owner;
-    uv_timer_start(&connect->timer, on_time_out, CONNECT_MS_MAX, 0);
+    uv_timer_start(&connect->timer, on_name_due, 0, 0);
     return connect;
 }
 

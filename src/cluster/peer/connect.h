@@ -1,5 +1,5 @@
 /* One attempt to connect to a peer: resolves the name, and connects to the first of its addresses
- * that answers. All this has a time limit. Raft loop only. */
+ * that answers. Both have a time limit. A look-up that takes longer serves a later attempt. Raft loop only. */
 #ifndef TIERKV_CLUSTER_PEER_CONNECT_H
 #define TIERKV_CLUSTER_PEER_CONNECT_H
 

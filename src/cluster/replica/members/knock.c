@@ -1,11 +1,11 @@
 /* See knock.h. */
 #include "cluster/replica/members/knock.h"
 
-#include "runtime/address.h"
+#include "runtime/resolver.h"
 
 #include <netdb.h>
 #include <poll.h>
-#include <string.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -53,11 +53,10 @@ static enum knock_result socket_knock(const struct addrinfo *address, bool liste
 static enum knock_result host_knock(const char *raft_address, bool listens_first, const void *bytes,
                                     size_t n, int wait_ms)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *found;
     struct address address;
     if (!address_parse(raft_address, &address) ||
-        getaddrinfo(address.host, strrchr(raft_address, ':') + 1, &hints, &found) != 0) {
+        resolver_wait(&address, RESOLVER_FOREVER, NULL, &found) != 0) {
         return KNOCK_NO_NODE;
     }
     enum knock_result result = KNOCK_NO_NODE;
@@ -65,7 +64,7 @@ static enum knock_result host_knock(const char *raft_address, bool listens_first
          at = at->ai_next) {
         result = socket_knock(at, listens_first, bytes, n, wait_ms);
     }
-    freeaddrinfo(found);
+    free(found);
     return result;
 }
 

@@ -7,7 +7,7 @@
 #include "base/number.h"
 #include "cluster/replica/transfer/last_copies.h"
 #include "cluster/replica/transfer/transfer.h"
-#include "runtime/address.h"
+#include "runtime/resolver.h"
 #include "security/tls/tls.h"
 
 #include "tiers/checkpoint.h"
@@ -56,11 +56,8 @@ static bool socket_connect(struct download *download)
     if (!address_parse(download->address, &address)) {
         return download_fail(download, "the address %s cannot be read", download->address);
     }
-    char port[8];
-    snprintf(port, sizeof(port), "%u", address.port);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_protocol = IPPROTO_TCP};
     struct addrinfo *found = NULL;
-    if (getaddrinfo(address.host, port, &hints, &found) != 0) {
+    if (resolver_wait(&address, RESOLVER_FOREVER, &download->thread.stopping, &found) != 0) {
         return download_fail(download, "the address %s cannot be resolved", download->address);
     }
     int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP);
@@ -70,7 +67,7 @@ static bool socket_connect(struct download *download)
         atomic_store(&download->waits_since_ms, clock_now_ms());
         ok = socket_publish(download, fd) && connect(fd, found->ai_addr, found->ai_addrlen) == 0;
     }
-    freeaddrinfo(found);
+    free(found);
     return ok || download_fail(download, "%s: %s", download->address, strerror(errno));
 }
 
