@@ -21,6 +21,8 @@
 #define RENEWALS_MS     (12 * 3600 * 1000ull)
 #define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + 1 + TIME_BYTES + MAC_BYTES)
 _Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
+/* Of one connection, within the lifetime of a sliding login. */
+#define USES_NOTED 256
 
 /* Base64url needs no escapes in a URL or a shell. */
 static void text_write(const char *prefix, const unsigned char *bytes, size_t n, char *ret_text)
@@ -56,6 +58,8 @@ static bool login_sign(const char *key, const unsigned char *bytes, size_t n,
 struct lifetime {
     uint64_t until_ms;
     uint64_t last_ms; /* No renewal lasts longer; 0: the login is the first */
+    bool slides;
+    uint64_t id; /* Of one that was read: see struct login_term */
 };
 
 static bool login_write(const struct grants_user *user, struct lifetime lifetime,
@@ -65,8 +69,10 @@ static bool login_write(const struct grants_user *user, struct lifetime lifetime
     size_t n = TIME_BYTES + strlen(user->item.name);
     little_endian_put(login, lifetime.until_ms, TIME_BYTES);
     memcpy(login + TIME_BYTES, user->item.name, n - TIME_BYTES);
-    if (lifetime.last_ms != 0) {
+    if (lifetime.last_ms != 0 || lifetime.slides) {
         login[n++] = '\0';
+    }
+    if (lifetime.last_ms != 0) {
         little_endian_put(login + n, lifetime.last_ms, TIME_BYTES);
         n += TIME_BYTES;
     }
@@ -81,6 +87,12 @@ bool token_make_login(const struct grants_user *user, uint64_t until_ms,
                       char ret_login[static TOKEN_TEXT_BYTES])
 {
     return login_write(user, (struct lifetime){.until_ms = until_ms}, ret_login);
+}
+
+bool token_make_sliding_login(const struct grants_user *user, uint64_t until_ms,
+                              char ret_login[static TOKEN_TEXT_BYTES])
+{
+    return login_write(user, (struct lifetime){.until_ms = until_ms, .slides = true}, ret_login);
 }
 
 /* Does the same work whether the user exists or not. */
@@ -102,6 +114,8 @@ static const struct grants_user *login_read(const struct grants *grants, const c
         login_sign(key, login, n, mac) && CRYPTO_memcmp(mac, login + n, MAC_BYTES) == 0;
     ret_lifetime->until_ms = little_endian_get(login, TIME_BYTES);
     ret_lifetime->last_ms = little_endian_get((unsigned char *)name + strlen(name) + 1, TIME_BYTES);
+    ret_lifetime->slides = n == TIME_BYTES + strlen(name) + 1;
+    ret_lifetime->id = ret_lifetime->slides ? little_endian_get(login + n, sizeof(uint64_t)) : 0;
     return is_signed && key[0] != '\0' ? user : NULL;
 }
 
@@ -136,18 +150,18 @@ uint64_t token_renew_login(const struct grants *grants, const char *text, size_t
     return login_write(user, lifetime, ret_login) ? lifetime.until_ms : 0;
 }
 
-uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
-                        struct client_identity *identity)
+struct login_term token_read(const struct grants *grants, const char *text, size_t n,
+                             struct client_identity *identity)
 {
     *identity = (struct client_identity){.kind = IDENTITY_WRONG, .trusted = identity->trusted};
     if (token_is_login(text, n)) {
         struct lifetime lifetime = {0};
         const struct grants_user *user =
             login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &lifetime);
-        if (user != NULL && now_ms < lifetime.until_ms) {
+        if (user != NULL) {
             identity_set(identity, IDENTITY_PASSWORD, user, user->password_id);
         }
-        return lifetime.until_ms;
+        return (struct login_term){lifetime.until_ms, user != NULL ? lifetime.id : 0};
     }
     unsigned char digest[GRANTS_DIGEST_BYTES];
     token_digest(text, n, digest);
@@ -155,5 +169,17 @@ uint64_t token_identify(const struct grants *grants, const char *text, size_t n,
     if (place != NULL) {
         identity_set(identity, IDENTITY_TOKEN, place->user, grants_token_id(place->token));
     }
-    return UINT64_MAX;
+    return (struct login_term){.until_ms = UINT64_MAX};
+}
+
+uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
+                        struct client_identity *identity)
+{
+    const struct login_term term = token_read(grants, text, n, identity);
+    const uint64_t until_ms = login_term_use(term, now_ms);
+    if (until_ms != UINT64_MAX && now_ms >= until_ms) {
+        *identity = (struct client_identity){.kind = IDENTITY_WRONG, .trusted = identity->trusted};
+        return until_ms;
+    }
+    return term.id != 0 ? now_ms + (until_ms - now_ms) / USES_NOTED : until_ms;
 }

@@ -314,6 +314,7 @@ static void a_token_may_stand_in_each_place_of_etcd(void **state)
 
 static void after_its_login_a_watch_goes_on_but_no_new_one_begins(void **state)
 {
+    enum { LOGIN_TTL_MS = 5000 };
     struct grpc_client *client = grpc_client_open(address);
     char login[256];
 
@@ -327,10 +328,14 @@ static void after_its_login_a_watch_goes_on_but_no_new_one_begins(void **state)
     for (size_t i = 0; i < 2; i++) {
         expect_watch(&streams[i], (struct watch_wish){.key = "a/1"}, "0: created");
     }
-    for (int i = 0; i < 1000 && etcd_ask(address, login, RPC "Maintenance/Status", "{}").code == 0;
-         i++) {
-        test_sleep_ms(100);
+    for (const uint64_t end_ms = clock_now_ms() + LOGIN_TTL_MS; clock_now_ms() <= end_ms;
+         test_sleep_ms(100)) {
+        code_expect(0, login, RPC "Maintenance/Status", "{}");
     }
+    for (size_t i = 0; i < 2; i++) { /* Its use has extended the login */
+        expect_watch(&streams[i], (struct watch_wish){.key = "a/3"}, "1: created");
+    }
+    test_sleep_ms(LOGIN_TTL_MS + 1); /* So would any question whether it has ended */
     code_expect(16, login, RPC "Maintenance/Status", "{}");
     root_do("/v3/kv/put", "{'key': <a/1>, 'value': <late>}");
     for (size_t i = 0; i < 2; i++) {

@@ -32,7 +32,8 @@ static void login_checked(struct request *request, const struct password_answer 
     if (answer->result != LOGIN_DONE) {
         password_refuse(req, loop, answer);
     } else { /* The password may have changed meanwhile */
-        login_answer(req, loop, password_login(loop, &answer->identity, login) ? login : NULL,
+        login_answer(req, loop,
+                     password_login(loop, &answer->identity, false, login) ? login : NULL,
                      loop->server->options.login_ttl_ms);
     }
 }

@@ -47,7 +47,8 @@ static void password_checked(struct request *request, const struct password_answ
     struct kv_call *call = &request->runner->call;
     char login[PASSWORD_LOGIN_BYTES];
 
-    if (answer->result == LOGIN_DONE && password_login(request->loop, &answer->identity, login)) {
+    if (answer->result == LOGIN_DONE &&
+        password_login(request->loop, &answer->identity, true, login)) {
         call->status = ETCD_OK;
         (void)bytes_keep(call, login, strlen(login), &auth_of(call)->token);
     } else {

@@ -147,7 +147,7 @@ static void stream_open(struct stream *stream, struct grpc_call *call)
     stream->began_ms = clock_now_ms();
     watches_open(&stream->watches, call->loop, &call->caller, &form);
     stream->watches.client = call->client;
-    stream->watches.login_until_ms = call->login_until_ms;
+    stream->watches.login = call->login;
     waiting_client_begin(call->loop, &stream->client, &type, UINT64_MAX);
 }
 

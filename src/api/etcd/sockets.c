@@ -18,7 +18,7 @@
 /* Who has asked for a stream. */
 struct opener {
     struct caller caller;
-    uint64_t login_until_ms;
+    struct login_term login;
     char client[AUDIENCE_CLIENT_ROOM];
 };
 
@@ -175,11 +175,11 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
 static struct opener opener_of(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t token = etcd_token_of(req);
-    struct opener opener = {.caller = *caller_of(req), .login_until_ms = UINT64_MAX};
+    struct opener opener = {.caller = *caller_of(req), .login.until_ms = UINT64_MAX};
 
     if (token.len > 0) {
-        opener.login_until_ms = token_identify(loop_grants(loop), token.base, token.len, 0,
-                                               &(struct client_identity){0});
+        opener.login =
+            token_read(loop_grants(loop), token.base, token.len, &(struct client_identity){0});
     }
     snprintf(opener.client, sizeof(opener.client), "%s", spectator_client(req));
     return opener;
@@ -196,7 +196,7 @@ static void stream_opened(void *own, struct websocket *socket, struct loop *loop
     stream->socket = socket;
     watches_open(&stream->watches, loop, &stream->opener.caller, &watches);
     stream->watches.client = stream->opener.client;
-    stream->watches.login_until_ms = stream->opener.login_until_ms;
+    stream->watches.login = stream->opener.login;
     renewals_open(&stream->renewals, loop, &stream->opener.caller, &renewals);
     waiting_client_begin(loop, &stream->client, &client, UINT64_MAX);
 }

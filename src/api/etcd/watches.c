@@ -155,9 +155,10 @@ static bool watches_identity_has_ended(const struct watches *watches)
 {
     const struct grants *grants = loop_grants(watches->loop);
     const struct client_identity *identity = &watches->caller->identity;
+    const uint64_t now_ms = clock_wall_ms();
 
     return identity_is_checked(grants, identity) &&
-           (!identity_holds(grants, identity) || clock_wall_ms() >= watches->login_until_ms);
+           (!identity_holds(grants, identity) || now_ms >= login_term_use(watches->login, now_ms));
 }
 
 /* ---- Progress ---- */
@@ -531,6 +532,7 @@ static struct watch *watch_new(struct watches *watches, const struct etcd_watch_
         watch->subscriber.text = create->fragment || watches->form->copies ? SUBSCRIBER_OWN_TEXT
                                                                            : SUBSCRIBER_SHARED_TEXT;
         watch->subscriber.caller = watches->caller;
+        watch->subscriber.crosses_gaps = true;
         watch->subscriber.rights = RIGHT_WATCH;
         watch->progress_notify = create->progress_notify;
         watch->fragment = create->fragment;
@@ -677,7 +679,7 @@ void watches_open(struct watches *watches, struct loop *loop, const struct calle
     *watches = (struct watches){.form = form,
                                 .loop = loop,
                                 .caller = caller,
-                                .login_until_ms = UINT64_MAX,
+                                .login.until_ms = UINT64_MAX,
                                 .client = "",
                                 .n_buckets = 1};
     watches->buckets = &watches->bucket;

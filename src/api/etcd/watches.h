@@ -18,6 +18,7 @@
 #include "api/etcd/watch_events.h"
 #include "front/loop/subscriber.h"
 #include "front/loop/waiting_client.h"
+#include "security/login_term.h"
 
 struct etcd_watch_create {
     struct kv_bytes key, range_end;
@@ -57,8 +58,8 @@ struct watches {
     const struct watches_form *form;
     struct loop *loop;
     const struct caller *caller;
-    /* Unix time. From then on open watches go on, but a new one ends the stream. UINT64_MAX at first */
-    uint64_t login_until_ms;
+    /* After its end open watches go on, but a new one ends the stream. Endless at first */
+    struct login_term login;
     const char *client; /* Its name in the list of watchers; borrowed. Empty at first */
 
     /* For watches.c */

@@ -31,6 +31,6 @@ uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop)
     }
     const h2o_iovec_t token = credentials_bearer_read(req->headers.entries[at].value);
     const uint64_t end_ms =
-        token_identify(grants, token.base, token.len, clock_wall_ms(), &identity);
+        login_term_use(token_read(grants, token.base, token.len, &identity), clock_wall_ms());
     return end_ms != UINT64_MAX ? end_ms : 0;
 }

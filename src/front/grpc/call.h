@@ -11,6 +11,7 @@
 #include "core/watch/audience.h"
 #include "front/loop/caller.h"
 #include "runtime/blob.h"
+#include "security/login_term.h"
 
 /* The codes that this server uses. */
 enum grpc_code {
@@ -36,8 +37,8 @@ struct grpc_call {
     bool needs_leader;
     /* By the field `token`, else by `authorization`, else by the certificate of the connection */
     struct caller caller;
-    /* Of a call that is not unary: when the caller's login ends, in Unix time. UINT64_MAX: it has none */
-    uint64_t login_until_ms;
+    /* Of a call that is not unary: the caller's. Endless if it has none */
+    struct login_term login;
     size_t message_bytes_max; /* Also after decompression. `admit` may lower it */
     /* Of a call that is not unary: the field tierkv-client, else user-agent */
     char client[AUDIENCE_CLIENT_ROOM];

@@ -409,7 +409,7 @@ struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
     stream->call.method = head->method;
     stream->call.loop = session->front->loop;
     stream->call.own = stream->own;
-    stream->call.login_until_ms = UINT64_MAX;
+    stream->call.login.until_ms = UINT64_MAX;
     h2o_linklist_insert(&session->streams, &stream->all);
     session->n_streams++;
     return stream;
@@ -426,8 +426,8 @@ void grpc_stream_identify(struct grpc_stream *stream, enum grpc_credential crede
     stream->credential = credential;
     caller_identify(stream->session->connection, token, &call->caller);
     if (!call->method->unary) {
-        call->login_until_ms = token_identify(loop_grants(call->loop), token.base, token.len, 0,
-                                              &(struct client_identity){0});
+        call->login = token_read(loop_grants(call->loop), token.base, token.len,
+                                 &(struct client_identity){0});
     }
 }
 

@@ -211,7 +211,7 @@ static void reading_done(struct asking *asking, int status, const struct history
     } else if (status != 0) {
         hub_read_failed(reading, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
     } else if (changes->oldest > reading->after + 1) {
-        hub_read_failed(reading, HUB_COMPACTED, changes->oldest);
+        quiet_watch_read(watching, reading, changes->oldest);
     } else if (!told_make(&told, changes, UINT64_MAX)) {
         hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
     } else {

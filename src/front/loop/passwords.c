@@ -109,12 +109,16 @@ void password_replies(struct loop *loop)
     }
 }
 
-bool password_login(struct loop *loop, const struct client_identity *identity,
+bool password_login(struct loop *loop, const struct client_identity *identity, bool slides,
                     char ret_login[static PASSWORD_LOGIN_BYTES])
 {
     _Static_assert(PASSWORD_LOGIN_BYTES == TOKEN_TEXT_BYTES, "a login fits");
     const struct grants *grants = loop_grants(loop);
-    return identity->kind == IDENTITY_PASSWORD && identity_holds(grants, identity) &&
-           token_make_login(grants_user(grants, identity->name),
-                            clock_wall_ms() + loop->server->options.login_ttl_ms, ret_login);
+    if (identity->kind != IDENTITY_PASSWORD || !identity_holds(grants, identity)) {
+        return false;
+    }
+    const struct grants_user *user = grants_user(grants, identity->name);
+    const uint64_t until_ms = clock_wall_ms() + loop->server->options.login_ttl_ms;
+    return slides ? token_make_sliding_login(user, until_ms, ret_login)
+                  : token_make_login(user, until_ms, ret_login);
 }

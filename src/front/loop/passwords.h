@@ -24,9 +24,9 @@ void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t
                           password_done done);
 void password_begin_hash(struct request *request, h2o_iovec_t password, password_done done);
 
-/* A login of login_ttl_ms for the identity of a check. False: it no longer holds. */
+/* A login of login_ttl_ms for the identity of a check. `slides`: each use extends it. False: it no longer holds. */
 #define PASSWORD_LOGIN_BYTES 256
-bool password_login(struct loop *loop, const struct client_identity *identity,
+bool password_login(struct loop *loop, const struct client_identity *identity, bool slides,
                     char ret_login[static PASSWORD_LOGIN_BYTES]);
 
 /* For the loop: takes the answers. */

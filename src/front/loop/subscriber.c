@@ -155,6 +155,11 @@ bool watcher_wants_previous(const struct watcher *watcher)
     return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->wants_previous;
 }
 
+bool watcher_crosses_gaps(const struct watcher *watcher)
+{
+    return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->crosses_gaps;
+}
+
 uint64_t watcher_kept(const struct watcher *watcher)
 {
     return watcher->type == &watcher_type ? ((const struct subscriber *)watcher)->kept : 0;

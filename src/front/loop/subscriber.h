@@ -28,8 +28,9 @@ struct subscriber {
     struct watcher watcher; /* First */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set these seven before subscriber_add() */
+    bool wants_previous; /* Set these eight before subscriber_add() */
     bool omits_values;
+    bool crosses_gaps; /* Its position may be older than the history: see kv/gap.h */
     /* What it makes of a page. A large page waits until that has room in the memory budget */
     enum { SUBSCRIBER_NO_TEXT, SUBSCRIBER_SHARED_TEXT, SUBSCRIBER_OWN_TEXT } text;
     /* It gets changes only while the caller has one of these rights on all its keys. The caller is borrowed;

@@ -75,6 +75,11 @@ bool kept_watch_read(struct watching *watching, struct hub_reading *reading);
 /* subscriber.c: 0 for other watchers. */
 uint64_t watcher_kept(const struct watcher *watcher);
 
+/* quiet_watch.c: takes a reading from before `oldest`, where the history begins. */
+void quiet_watch_read(struct watching *watching, struct hub_reading *reading, uint64_t oldest);
+/* subscriber.c: false for other watchers. */
+bool watcher_crosses_gaps(const struct watcher *watcher);
+
 /* history_reads.c: reads changes for the hub. */
 void history_read(struct watching *watching, struct hub_reading *reading);
 /* Whether a key was not made by its event, so that it had a version before. */

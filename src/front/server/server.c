@@ -12,6 +12,7 @@
 #include "front/server/thread.h"
 #include "runtime/listeners.h"
 #include "runtime/log.h"
+#include "security/login_term.h"
 #include "security/logins.h"
 
 #include <errno.h>
@@ -137,6 +138,7 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     pthread_mutex_init(&server->watching_mutex, NULL);
     server->buffers.look = patrol_look;
     http_configure(server);
+    login_term_set_ttl(options->login_ttl_ms);
     server->logins = logins_start();
     server->audience = audience_new();
     if (server->loops == NULL || server->logins == NULL || server->audience == NULL ||

@@ -51,6 +51,30 @@ static void a_login_ends_with_its_time_or_its_password(void **state)
     assert_int_equal(kind_of(login, 0), IDENTITY_WRONG);
 }
 
+static void a_sliding_login_lasts_while_it_is_used(void **state)
+{
+    char used[TOKEN_TEXT_BYTES], left[TOKEN_TEXT_BYTES], fixed[TOKEN_TEXT_BYTES];
+    login_term_set_ttl(1000);
+    CHANGE(GRANTS_USER_ADD, "ann", .password = "first");
+    assert_true(token_make_sliding_login(grants_user(present, "ann"), 1000, used));
+    assert_true(token_make_sliding_login(grants_user(present, "ann"), 1001, left));
+    assert_true(token_make_login(grants_user(present, "ann"), 1000, fixed));
+    assert_int_equal(kind_of(left, 900), IDENTITY_PASSWORD);
+    for (uint64_t ms = 900; ms <= 9000; ms += 900) {
+        assert_int_equal(kind_of(used, ms), IDENTITY_PASSWORD);
+        assert_int_equal(kind_of(fixed, ms), ms < 1000 ? IDENTITY_PASSWORD : IDENTITY_WRONG);
+    }
+    assert_int_equal(kind_of(left, 1900), IDENTITY_WRONG);
+    assert_int_equal(kind_of(left, 1901), IDENTITY_WRONG);
+    for (uint64_t id = 1; id < 100000; id++) { /* Others log in for one request each */
+        login_term_use((struct login_term){10100, id}, 9101);
+    }
+    assert_int_equal(kind_of(used, 9999), IDENTITY_PASSWORD);
+    no_character_can_be_changed(used);
+    CHANGE(GRANTS_USER_UPDATE, "ann", .password = "second");
+    assert_int_equal(kind_of(used, 9999), IDENTITY_WRONG);
+}
+
 static void renewals_end_twelve_hours_after_the_password(void **state)
 {
     const uint64_t hour_ms = 3600000;
@@ -84,6 +108,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_token_is_known_by_its_digest),
         STORY(a_login_ends_with_its_time_or_its_password),
+        STORY(a_sliding_login_lasts_while_it_is_used),
         STORY(renewals_end_twelve_hours_after_the_password),
         STORY(there_is_no_login_without_a_password),
     };

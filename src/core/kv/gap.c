@@ -1,0 +1,140 @@
+/* See gap.h. */
+#include "core/kv/gap.h"
+
+#include "base/number.h"
+
+/* Of the puts that are made again. */
+#define PUTS_MAX       10000
+#define PUTS_BYTES_MAX (16u << 20)
+
+/* ---- Puts ---- */
+
+static enum kv_step puts_taken(struct kv_call *call);
+
+static enum kv_step puts_ask(struct kv_call *call, size_t n_max, bool values)
+{
+    struct kv_gap *gap = call->context;
+
+    gap->search =
+        (struct kv_range){.limit = (int64_t)n_max, .min_mod_revision = (int64_t)gap->after + 1};
+    call->fetch = (struct fetch){.span = gap->span,
+                                 .at = gap->upto,
+                                 .values = values,
+                                 .keep = SIZE_MAX,
+                                 .search = gap->span.single ? NULL : &gap->search,
+                                 .bytes_max = PUTS_BYTES_MAX,
+                                 .avoids_value = !values,
+                                 .then = puts_taken};
+    return fetch_begin(call);
+}
+
+static enum kv_step puts_taken(struct kv_call *call)
+{
+    struct kv_gap *gap = call->context;
+    const struct fetch *fetch = &call->fetch;
+    const size_t n_deletes = gap->changes.n;
+    size_t n_puts = 0;
+
+    if (fetch->is_lost || fetch->is_cut || (gap->lacks_deletes && fetch->rows.n == 0)) {
+        return kv_fail(call, KV_COMPACTED);
+    }
+    for (size_t i = 0; i < fetch->rows.n; i++) {
+        if (fetch->rows.rows[i].mod_revision > gap->after + 1) {
+            return kv_fail(call, KV_COMPACTED);
+        }
+        n_puts += fetch->rows.rows[i].mod_revision > gap->after;
+    }
+    if (n_puts > 0 && !fetch->values) {
+        return puts_ask(call, n_puts, true);
+    }
+    for (size_t i = 0; i < n_puts; i++) {
+        const struct kv_row *put = &fetch->rows.rows[i];
+        struct kv_row *undone = kv_rows_find(gap->changes.rows, n_deletes, put->key);
+        if (undone != NULL) {
+            *undone = *put;
+        } else if (!kv_rows_add(&call->work, &gap->changes, *put)) {
+            return kv_fail_memory(call);
+        }
+    }
+    kv_rows_sort(&gap->changes);
+    return KV_STEP_DONE;
+}
+
+/* ---- Deletes ---- */
+
+static enum kv_step deletes_taken(struct kv_call *call);
+
+static enum kv_step deletes_ask(struct kv_call *call, const struct kv_span *span, uint64_t after)
+{
+    struct replica_operation *operation =
+        replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n, after, 1);
+
+    if (operation != NULL) {
+        operation->changes->deletes_only = operation->changes->is_for_watcher = true;
+    }
+    return kv_submit(call, operation, deletes_taken);
+}
+
+/* The summary cannot tell of a key among many deleted ones, as a lock's is. But one that still exists needs no such
+ * word. A question for no keys then shows that the watcher's revision is of this store, and that no restore has lost it. */
+static enum kv_step deletes_missed(struct kv_call *call)
+{
+    struct kv_gap *gap = call->context;
+
+    if (!gap->span.single || gap->lacks_deletes) {
+        return kv_fail(call, KV_COMPACTED);
+    }
+    gap->lacks_deletes = true;
+    return deletes_ask(call, &(struct kv_span){.to = {"", 1}}, gap->after);
+}
+
+/* An answer has only the first delete of each key. So those of the first revision lead to a second question. */
+static enum kv_step deletes_taken(struct kv_call *call)
+{
+    struct kv_gap *gap = call->context;
+
+    if (call->status != 0) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    const struct history_changes *found = call->reply->changes;
+    const size_t n_before = gap->changes.n;
+    if (found->upto <= found->after) {
+        return deletes_missed(call);
+    }
+    gap->upto = number_least(gap->upto, found->upto);
+    for (size_t i = 0; i < found->n; i++) {
+        const struct history_change *change = &found->changes[i];
+        struct kv_row row = {.key = {change->key, change->key_len},
+                             .mod_revision = change->revision,
+                             .is_gone = true};
+        if (change->revision > gap->upto) {
+            continue;
+        }
+        if (change->revision != gap->after + 1) {
+            return kv_fail(call, KV_COMPACTED);
+        }
+        if (!row_keep(&call->work, &row) || !kv_rows_add(&call->work, &gap->changes, row)) {
+            return kv_fail_memory(call);
+        }
+    }
+    return gap->changes.n > n_before && gap->upto > gap->after + 1
+               ? deletes_ask(call, &gap->span, gap->after + 1)
+               : puts_ask(call, PUTS_MAX, false);
+}
+
+static enum kv_step gap_begin(struct kv_call *call)
+{
+    struct kv_gap *gap = call->context;
+
+    kv_attempt(call, gap_begin);
+    gap->changes = (struct kv_rows){0};
+    gap->lacks_deletes = false;
+    return deletes_ask(call, &gap->span, gap->after);
+}
+
+void kv_gap(struct kv_call *call, struct kv_gap *gap)
+{
+    call->context = gap;
+    call->peeks = true;
+    call->resume = gap_begin;
+}
