@@ -414,7 +414,10 @@ int main(int argc, char **argv)
     signals_open();
     log_start();
     program.triage.node = &node;
-    int result = node_run(&node, argc, argv);
+    int result = addresses_look_up(&node.config);
+    if (result >= 0) {
+        result = result == 0 ? node_run(&node, argc, argv) : 0;
+    }
     access_trace_close(node.trace);
     if (result == 0) {
         log_info("stopped");

@@ -1,13 +1,17 @@
 /* See addresses.h. */
 #include "node/addresses.h"
 
-#include "runtime/address.h"
+#include "base/clock.h"
 #include "runtime/log.h"
 #include "runtime/networks.h"
+#include "runtime/resolver.h"
+#include "runtime/signals.h"
 #include "runtime/source.h"
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -71,6 +75,49 @@ uint64_t descriptors_raise(void)
     const rlim_t soft = limit.rlim_cur;
     limit.rlim_cur = limit.rlim_max;
     return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : soft;
+}
+
+static int name_await(const char *listen, const char *failure, bool *reloads)
+{
+    const uint64_t asked_ns = clock_now_ns();
+    struct address address;
+    struct addrinfo *found = NULL;
+    int error;
+    if (!address_parse(listen, &address)) {
+        return 0;
+    }
+    while ((error = resolver_poll(&address, asked_ns, &found)) == EAI_INPROGRESS) {
+        const enum signals_request request = signals_wait(RESOLVER_POLL_MS);
+        if (request == SIGNALS_STOP) {
+            return 1;
+        }
+        *reloads |= request == SIGNALS_RELOAD;
+    }
+    free(found);
+    if (error != 0) {
+        char reason[400];
+        snprintf(reason, sizeof(reason), "cannot listen on %s: %s", listen, gai_strerror(error));
+        log_error(failure, LOG_TEXT("reason", reason));
+    }
+    return error == 0 ? 0 : -1;
+}
+
+int addresses_look_up(const struct config *config)
+{
+    const char *const ports[][2] = {{config->http_listen, "clients cannot be served"},
+                                    {config->raft_listen, "peers cannot be served"},
+                                    {config->consul_listen, "clients of Consul cannot be served"},
+                                    {config->etcd_listen, "clients of etcd cannot be served"},
+                                    {config->metrics_listen, "metrics cannot be served"}};
+    bool reloads = false;
+    int result = 0;
+    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]) && result == 0; i++) {
+        result = name_await(ports[i][0], ports[i][1], &reloads);
+    }
+    if (reloads) {
+        raise(SIGHUP);
+    }
+    return result;
 }
 
 static bool port_reserve(struct addresses_port *port, const char *wanted, char *error_text,

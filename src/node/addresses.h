@@ -20,6 +20,9 @@ struct addresses {
     char etcd_told[256]; /* Empty: there is no gRPC */
 };
 
+/* Waits for the addresses of the names to listen on, so that no later step of the start waits for them. Returns 0; 1: a
+ * signal asks to stop; or -1 after logging the name that has none. */
+int addresses_look_up(const struct config *config);
 /* Reserves the ports of the settings, and borrows those. Returns NULL, or who cannot be served; the
  * cause is then in `error_text`. */
 const char *addresses_open(struct addresses *addresses, const struct config *config,

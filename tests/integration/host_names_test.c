@@ -36,15 +36,24 @@ static void names_set(const char *options)
                                hosts_address(0), hosts_address(1)));
 }
 
+static bool is_asked(const char *label)
+{
+    char query[512];
+    const ssize_t n = recv(name_server, query, sizeof(query), MSG_DONTWAIT);
+    return n > 0 && memmem(query, (size_t)n, label, strlen(label)) != NULL;
+}
+
 /* The look-up takes longer than the harness waits. */
 static void a_look_up_holds_up_no_stop(void **state)
 {
     names_set("timeout:30 attempts:5");
     struct cluster *cluster = cluster_new(2, NULL);
     cluster_node_flag(cluster, 1, "--join=kv0.test:8091");
+    cluster_node_flag(cluster, 0, "--http-listen=own.test:8091");
+    cluster_node_start(cluster, 0);
+    WAIT_UNTIL(is_asked("own"));
     cluster_node_start(cluster, 1);
-    WAIT_UNTIL(recv(name_server, &(char){0}, 1, MSG_DONTWAIT) > 0);
-    cluster_wait_logged(cluster, 1, "raft_address", 1);
+    WAIT_UNTIL(is_asked("kv0"));
     cluster_stop(cluster);
 }
 
