@@ -139,7 +139,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/transfer"),                .methods = "POST",   .rights = RIGHT_ADMIN,   .write = transfer_endpoint, .parameters = &of_member},
     {ROUTE_AT("/backup"),                  .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_endpoint},
     {ROUTE_AT("/backup/history"),          .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_history_endpoint},
-    {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = RIGHT_ADMIN,   .write = defragment_endpoint},
+    {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = RIGHT_ADMIN,   .write = defragment_endpoint, .report = defragment_report},
     {ROUTE_AT("/import"),                  .methods = "POST",   .rights = RIGHT_ADMIN,   .write = import_endpoint},
 
     {ROUTE_AT("/login"),                   .methods = "POST",   .rights = RIGHTS_PUBLIC, .write = login_endpoint},
@@ -189,11 +189,19 @@ static void method_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
     respond_not_allowed(req, loop, allow);
 }
 
+/* A write that also has a report leaves requests for a named member to that. */
+static bool is_write(const h2o_req_t *req, const struct route *route)
+{
+    return route->write != NULL &&
+           (route->report == NULL ||
+            h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("node=")) == SIZE_MAX);
+}
+
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
     if (!route_takes(route, req->method)) {
         method_refuse(req, loop, path);
-    } else if (route->write != NULL) {
+    } else if (is_write(req, route)) {
         write_dispatch(req, loop, route, path);
     } else if (route->headers != HEADER_ETAGS && !preferences_match_holds(req, 0)) {
         respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",

@@ -225,17 +225,13 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* A follower makes a new backup itself if the client would lose its credentials at a redirect. A leader first asks
+/* A follower makes a new backup itself where it would forward another request. A leader first asks
  * a quorum too, since it may have a successor before its lease ends. */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
     struct request *request;
 
-    loop_view_renew(loop);
-    const bool is_made_here = loop->view.role == REPLICA_LEADER ||
-                              (h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) != -1 &&
-                               forward_wanted(req, loop));
-    if (query->id != 0 || !is_made_here) {
+    if (query->id != 0 || !forward_confirms(req, loop)) {
         respond_redirect(req, loop);
     } else if ((request = request_new(req, loop)) != NULL) {
         struct runner *runner = runner_new(request, sizeof(*runner), caught_up);

@@ -6,6 +6,7 @@
 #include "front/http/request.h"
 #include "front/http/respond.h"
 #include "front/loop/defragment.h"
+#include "tiers/defragment.h"
 
 #include <jansson.h>
 
@@ -22,26 +23,30 @@ static json_t *usage_json(struct disk_usage usage)
                      (json_int_t)usage.warm_bytes, "cold_bytes", (json_int_t)usage.cold_bytes);
 }
 
-static void failure_answer(h2o_req_t *req, struct loop *loop, int status)
+struct failure {
+    int status;
+    const char *code, *message;
+};
+
+static struct failure failure_of(int error)
 {
-    switch (status) {
+    switch (error) {
     case TIERS_BUSY:
-        respond_unavailable(req, loop, "busy",
-                            "a backup or a state transfer needs the files: try again after it. An "
-                            "interrupted backup keeps them for backup-keep",
-                            OUTCOME_NONE);
-        break;
+        return (struct failure){
+            503, "busy",
+            "a backup or a state transfer needs the files: try again after it. An "
+            "interrupted backup keeps them for backup-keep"};
     case TIERS_NO_SPACE:
-        respond_error(req, loop, 507, "no_space",
-                      "a disk has no room to rewrite the data: add space, or delete keys",
-                      OUTCOME_NONE);
-        break;
+        return (struct failure){
+            507, "no_space", "a disk has no room to rewrite the data: add space, or delete keys"};
     case TIERS_CORRUPT:
-        respond_error(req, loop, 500, "corrupt",
-                      "a damaged file could not be rewritten: see the node's log", OUTCOME_NONE);
-        break;
+        return (struct failure){500, "corrupt",
+                                "a damaged file could not be rewritten: see the node's log"};
+    case TIERS_INVALID:
+        return (struct failure){503, "storage",
+                                "the node has no such ticket: begin again after a restart"};
     default:
-        respond_unavailable(req, loop, "storage", tiers_strerror(status), OUTCOME_NONE);
+        return (struct failure){503, "storage", tiers_strerror(error)};
     }
 }
 
@@ -55,7 +60,9 @@ static void done(struct runner *runner)
         return;
     }
     if (runner->call.status != 0) {
-        failure_answer(request_take(runner->request), loop, runner->call.status);
+        const struct failure failure = failure_of(runner->call.status);
+        respond_error(request_take(runner->request), loop, failure.status, failure.code,
+                      failure.message, OUTCOME_NONE);
         return;
     }
     json_t *object = json_pack("{s:s,s:o,s:o,s:I}", "id", loop->server->options.name, "before",
@@ -82,4 +89,29 @@ void defragment_endpoint(const struct write_request *write)
         defragment_begin(&defragment->runner.call, ended);
         runner_run(&defragment->runner);
     }
+}
+
+void defragment_report(struct report *report)
+{
+    static const struct parameter known[] = {{"ticket", PARAMETER_NUMBER, 0, 1, INT64_MAX, NULL}};
+    static const struct parameter_list parameters = {"node and ticket", known, 1};
+    const struct http_server_options *options = &report->loop->server->options;
+    uint64_t ticket = 0;
+
+    if (!report_query_read(report, &parameters, &ticket, sizeof(ticket), NULL)) {
+        return;
+    }
+    const int status = ticket != 0 ? tiers_defragment_status(options->tiers, ticket) : 0;
+    if (status != 0 && status != TIERS_PENDING) {
+        const struct failure failure = failure_of(status);
+        report_error(report, failure.status, failure.code, failure.message);
+        return;
+    }
+    json_t *usage = status == 0 ? usage_json(disk_usage_of(options->tiers)) : NULL;
+    const char *when = ticket != 0 ? "after" : "before";
+    ticket = ticket != 0 ? ticket : tiers_defragment(options->tiers);
+    report_object(
+        report,
+        json_pack("{s:s,s:I,s:o*}", "id", options->name, "ticket", (json_int_t)ticket, when, usage),
+        JSON_COMPACT);
 }

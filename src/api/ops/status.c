@@ -183,11 +183,6 @@ static json_t *status_json(const struct report *report)
     return object;
 }
 
-void status_report(struct report *report)
-{
-    report_object(report, status_json(report), JSON_INDENT(2));
-}
-
 /* ---- Metrics ---- */
 
 static void render_tiers(struct text *text, struct tiers *tiers)
@@ -383,6 +378,20 @@ static void render_all(struct text *text, struct http_server *server)
     metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",
                        "Log lines dropped because nothing read them in time",
                        (double)log_dropped());
+}
+
+void status_report(struct report *report)
+{
+    json_t *object = status_json(report);
+
+    if (h2o_memis(report->query.base, report->query.len, H2O_STRLIT("metrics")) ||
+        h2o_memis(report->query.base, report->query.len, H2O_STRLIT("metrics=true"))) {
+        struct text text = {0};
+        render_all(&text, report->loop->server);
+        json_object_set_new(object, "metrics", json_stringn(text.bytes, text.n));
+        free(text.bytes);
+    }
+    report_object(report, object, JSON_INDENT(2));
 }
 
 void metrics_endpoint(h2o_req_t *req, struct loop *loop)

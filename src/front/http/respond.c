@@ -338,6 +338,10 @@ static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
                    h2o_iovec_init(loop->view.leader, loop->view.leader_len), req->input.path);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_LOCATION, NULL, location.base,
                    location.len);
+    if (loop->server->options.forward) { /* The client may not reach that address */
+        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-forward"), 0, NULL,
+                              H2O_STRLIT("true"));
+    }
     send_error(req, "not_leader", "this node is not the leader", outcome);
 }
 
