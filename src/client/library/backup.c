@@ -8,6 +8,10 @@
 /* The server may have to read much before it goes on with an interrupted backup. */
 #define SILENCE_MS_MAX   600000
 #define CURSOR_BYTES_MAX 200
+/* A cursor begins with its node, and any other node starts the history again. Behind a load balancer that would
+ * never end. So another node's piece is taken only after so many in a row. */
+#define CURSOR_NODE_BYTES 16
+#define STRAYS_MAX        64
 
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup)
 {
@@ -55,7 +59,7 @@ int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
     char target[CURSOR_BYTES_MAX + 64];
     const int n = snprintf(target, sizeof(target), "/backup/history?revision=%" PRIu64, revision);
     const struct call call = {.method = "GET", .target = target, .anywhere = true};
-    int status = 0;
+    int status = 0, n_strays = 0;
     for (size_t cursor_len = 1; status == 0 && cursor_len > 0;) {
         struct exchange_answer answer;
         if ((status = call_run(client, &call, &answer)) != 0) {
@@ -65,9 +69,14 @@ int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
         cursor_len = strspn(body, "0123456789abcdef");
         if (cursor_len > CURSOR_BYTES_MAX || body[cursor_len] != '\n') {
             status = call_fail(client, TIERKV_PROTOCOL, "the answer is no piece of a history");
+        } else if (cursor_len > 0 && target[n] != '\0' &&
+                   strncmp(body, target + n + strlen("&cursor="), CURSOR_NODE_BYTES) != 0 &&
+                   ++n_strays < STRAYS_MAX) {
+            (void)exchange_disconnect(client->exchange);
         } else if (sink(context, body + cursor_len + 1, answer.body_len - cursor_len - 1) != 0) {
             status = call_fail(client, TIERKV_CANCELLED, "the history was not taken");
         } else {
+            n_strays = 0;
             snprintf(target + n, sizeof(target) - (size_t)n, "&cursor=%.*s", (int)cursor_len, body);
         }
         exchange_answer_free(&answer);

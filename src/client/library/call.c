@@ -6,6 +6,9 @@
  * of milliseconds, and the later ones spare a cluster that is down. If all endpoints refuse
  * connections, the call goes on only if a server answered recently.
  *
+ * If the named leader is out of reach, the endpoints forward requests until the next election. They do so for good
+ * once a proxy has answered, or a node with the setting `forward`. A proxy's own answer means "unavailable".
+ *
  * Writes of keys carry an id, so that a retry does no harm. If one try of a write may have been
  * carried out, the call ends as "outcome unknown". There are two exceptions: a later try succeeds,
  * or a server refuses the request for its content. In the second case every server has refused it.
@@ -14,7 +17,7 @@
  * still wait in the socket of a stopped server. That try gets all the remaining time.
  *
  * Waiting does not mend a failure of TLS. So the call ends once TLS has failed with all endpoints, or with the
- * leader that one of them has just named.
+ * leader that one of them has just named and will not forward to.
  *
  * Runs on the caller's thread.
  */
@@ -46,8 +49,14 @@
 #define ONCE_MS_MAX 240000
 /* A call starts again at most so often with new credentials. Their files may be written in several steps. */
 #define ROTATIONS_MAX 8
-/* The limit for tls_probe(). */
-#define PROBE_MS_MAX 2000
+/* A firewall may drop what is sent to the leader. Connecting to it may take this long, plus three times as long as
+ * the redirect took. */
+#define LEADER_CONNECT_MS 250
+/* No proxy has a shorter idle timeout, or a lower limit for bodies. */
+#define PROXY_IDLE_MS_MIN    900
+#define PROXY_BODY_BYTES_MIN 1024
+/* A single endpoint may be a load balancer. It is asked so often for what only one node has. */
+#define SEARCHES_MAX 8
 
 const char *const call_levels[] = {[TIERKV_LEVEL_DEFAULT] = "default",
                                    [TIERKV_LEVEL_CONSISTENT] = "consistent",
@@ -56,7 +65,7 @@ const char *const call_levels[] = {[TIERKV_LEVEL_DEFAULT] = "default",
 enum verdict {
     VERDICT_DONE,     /* The caller gets the answer */
     VERDICT_STOP,     /* A retry would not help */
-    VERDICT_AGAIN,    /* The same node gets the request without its id */
+    VERDICT_AGAIN,    /* The same node gets the request without its id, or to forward it */
     VERDICT_WAIT,     /* The same node gets it after Retry-After */
     VERDICT_FOLLOW,   /* The answer names the leader */
     VERDICT_ELSEWHERE /* Try the next endpoint */
@@ -66,6 +75,8 @@ struct progress {
     uint64_t deadline_ms;
     uint64_t pause_ms;
     uint64_t retry_after_ms; /* Longest Retry-After in this round */
+    uint64_t took_ms;        /* The last try */
+    uint64_t term;           /* Of the last redirect */
     size_t n_failures;       /* Since the last pause */
     unsigned n_redirects;    /* Since the last pause */
     unsigned n_broken;       /* Connections */
@@ -166,6 +177,16 @@ static bool is_of_failover(const char *code)
            strcmp(code, "shutting_down") == 0 || strcmp(code, "stopped") == 0;
 }
 
+static enum verdict judge_gone(const struct tierkv_client *client, const struct call *call,
+                               struct progress *progress)
+{
+    const size_t n = client->endpoints.n == 1 && strcmp(client->code, "backup_repairs") != 0
+                         ? SEARCHES_MAX
+                         : client->endpoints.n;
+    progress->error = TIERKV_GONE;
+    return call->search && ++progress->n_gone < n ? VERDICT_ELSEWHERE : VERDICT_STOP;
+}
+
 static enum verdict judge_status(struct tierkv_client *client, const struct call *call,
                                  const char *endpoint, const struct exchange_answer *answer,
                                  struct progress *progress)
@@ -182,7 +203,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
                      endpoint, answer->redirect);
         }
         progress->error = TIERKV_UNAVAILABLE;
-        return VERDICT_FOLLOW;
+        return call->search && client->forwards ? judge_gone(client, call, progress)
+                                                : VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
     if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_of_failover(client->code)) {
@@ -203,7 +225,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_STOP;
     }
-    if (progress->has_id && call->fragile && !progress->unknown &&
+    if (progress->has_id && (call->fragile || !call->once) && !progress->unknown &&
         (strcmp(client->code, "too_many_ids") == 0 || strcmp(client->code, "old_member") == 0)) {
         progress->has_id = false;
         progress->error = TIERKV_UNAVAILABLE;
@@ -222,16 +244,13 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_CHANGED;
         return VERDICT_STOP;
     case 410:
-        progress->error = TIERKV_GONE;
-        return call->search && ++progress->n_gone < client->endpoints.n ? VERDICT_ELSEWHERE
-                                                                        : VERDICT_STOP;
+        return judge_gone(client, call, progress);
     case 408:
     case 429:
     case 503:
         progress->unknown |= call->write && unknown;
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_ELSEWHERE;
-    case 502: /* From a proxy, which does not know the outcome either */
     case 504:
         progress->unknown |= call->write;
         progress->error = TIERKV_UNAVAILABLE;
@@ -248,6 +267,27 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
                                                                            : TIERKV_PROTOCOL;
         return VERDICT_STOP;
     }
+}
+
+/* A proxy may show any page when a node fails in the middle of a request, also with 200, 404 or 503. Only its
+ * refusals mean that no node got the request. */
+static enum verdict judge_foreign(struct tierkv_client *client, const struct call *call,
+                                  const char *endpoint, const struct exchange_answer *answer,
+                                  struct progress *progress)
+{
+    const long status = answer->status;
+    const bool is_too_large = status == 413 && call->body_len > PROXY_BODY_BYTES_MIN;
+    snprintf(client->error_text, sizeof(client->error_text),
+             "%s answered %ld, but is no TierKV node: %s", endpoint, status,
+             is_too_large ? "raise the proxy's limit for request bodies"
+                          : "check the address, or the proxy there");
+    client->code[0] = '\0';
+    client->status = is_too_large ? status : 0; /* The caller may send smaller parts */
+    progress->unknown |=
+        call->write && !refuses_for_good(status) && status != 401 && status != 403 && status != 429;
+    progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
+    progress->error = is_too_large ? TIERKV_REFUSED : TIERKV_UNAVAILABLE;
+    return is_too_large ? VERDICT_STOP : VERDICT_ELSEWHERE;
 }
 
 static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
@@ -274,6 +314,11 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
     if (answer->failure == EXCHANGE_ANSWERED) {
         client->status = answer->status;
         return judge_status(client, call, endpoint, answer, progress);
+    }
+    client->was_cut |= progress->took_ms >= PROXY_IDLE_MS_MIN &&
+                       (answer->failure == EXCHANGE_FOREIGN || answer->failure == EXCHANGE_BROKEN);
+    if (answer->failure == EXCHANGE_FOREIGN) {
+        return judge_foreign(client, call, endpoint, answer, progress);
     }
     progress->unknown |= call->write && answer->sent;
     /* A failure of TLS tells the user more than a node that is down. */
@@ -341,25 +386,10 @@ static bool pause_between_rounds(struct tierkv_client *client, struct progress *
     return true;
 }
 
-/* A port that requires TLS breaks a plain connection of HTTP/2, and gives its reason only over HTTP/1.1.
- * Replaces the answer if it does. */
-static void tls_probe(struct tierkv_client *client, const char *endpoint, uint64_t left_ms,
-                      struct exchange_answer *answer)
+/* Whether a second try could be carried out again. Only with `once` does every release heed the id. */
+static bool is_unguarded(const struct call *call, const struct progress *progress)
 {
-    const uint64_t timeout_ms = left_ms < PROBE_MS_MAX ? left_ms : PROBE_MS_MAX;
-    struct exchange_answer probed;
-    exchange_run(client->exchange,
-                 &(struct exchange_request){.method = "GET",
-                                            .endpoint = endpoint,
-                                            .target = "/livez",
-                                            .timeout_ms = timeout_ms,
-                                            .connect_timeout_ms = timeout_ms,
-                                            .cautious = true},
-                 &probed);
-    exchange_answer_free(&probed);
-    if (probed.failure == EXCHANGE_ONLY_TLS) {
-        *answer = probed;
-    }
+    return call->fragile && !(call->once && progress->has_id);
 }
 
 /* Sends the request once. */
@@ -369,7 +399,7 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
 {
     bool cautious = progress->n_broken >= BROKEN_MAX;
     /* If there are other nodes to ask, a node that hangs gets only a part of the time. */
-    bool alone = client->endpoints.n == 1 && client->leader[0] == '\0';
+    bool alone = client->endpoints.n == 1 && client->leader[0] == '\0' && !client->forwards;
     uint64_t share_ms = alone || left_ms < 100 ? left_ms : (left_ms + 2) / 3;
     struct exchange_request request = {
         .method = call->method,
@@ -386,9 +416,15 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
                                          : call->wait_ms + (call->write ? left_ms : share_ms),
         .connect_timeout_ms = share_ms,
         .pulse = call->pulse,
+        .forwards = client->forwards,
+        .fragile = call->write && is_unguarded(call, progress),
         .cautious = cautious || call->sink != NULL,
         .sink = call->sink,
         .context = call->context};
+    if (progress->at_leader && progress->redirected && client->may_forward && !client->forwards) {
+        request.connect_timeout_ms =
+            number_least(share_ms, LEADER_CONNECT_MS + 3 * progress->took_ms);
+    }
     if (call->until_ms != 0) {
         const uint64_t now_ms = exchange_now_ms();
         const uint64_t rest_ms = call->until_ms > now_ms ? call->until_ms - now_ms : 1;
@@ -412,10 +448,34 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         }
     }
     exchange_run(client->exchange, &request, ret_answer);
-    if (ret_answer->failure == EXCHANGE_BROKEN && !request.cautious && !endpoint_is_tls(endpoint) &&
-        !client->met && !progress->met) {
-        tls_probe(client, endpoint, share_ms, ret_answer);
+}
+
+/* Begins or ends forwarding after a try. Returns the verdict that holds then. */
+static enum verdict forwarding_choose(struct tierkv_client *client,
+                                      const struct exchange_answer *answer, enum verdict verdict,
+                                      struct progress *progress)
+{
+    if (client->forwards || !client->may_forward) {
+        client->forwards &= verdict != VERDICT_DONE || client->forward_term == 0 ||
+                            answer->term <= client->forward_term;
+        return verdict;
     }
+    client->forward_term = 0;
+    if (verdict == VERDICT_FOLLOW) {
+        progress->term = answer->term;
+        client->forward_term = answer->offers_forward ? 0 : answer->term;
+        /* Redirects go in a circle if they name the load balancer. */
+        client->forwards = answer->offers_forward || progress->n_redirects == REDIRECTS_MAX;
+        return answer->offers_forward ? VERDICT_AGAIN : verdict;
+    }
+    if (progress->at_leader && progress->redirected && answer->failure != EXCHANGE_ANSWERED &&
+        answer->failure != EXCHANGE_CANCELLED && !answer->passed_on) {
+        client->forward_term = progress->term;
+        client->forwards = true;
+        return VERDICT_ELSEWHERE;
+    }
+    client->forwards = answer->failure == EXCHANGE_FOREIGN;
+    return verdict;
 }
 
 /* Prepares the next try. Returns false if the call ends here. */
@@ -436,6 +496,10 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
         progress->redirected = true;
         return ++progress->n_redirects <= REDIRECTS_MAX || pause_between_rounds(client, progress);
     }
+    /* A load balancer may choose a node for each connection. Under overload, new ones would only add to it. */
+    if (client->endpoints.n == 1 && client->status != 429 && strcmp(client->code, "busy") != 0) {
+        (void)exchange_disconnect(client->exchange);
+    }
     if (progress->at_leader) {
         /* The leader is not one of the round's endpoints, so it does not count as one of them. */
         client->leader[0] = '\0';
@@ -448,9 +512,11 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
 static int tries_run(struct tierkv_client *client, const struct call *call,
                      struct exchange_answer *ret_answer)
 {
+    /* Proxies repeat PUT and DELETE by themselves. */
+    const bool has_id = call->once || (call->write && strcmp(call->method, "POST") != 0);
     struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
                                 .pause_ms = PAUSE_MS_MIN,
-                                .has_id = call->once,
+                                .has_id = has_id,
                                 .error = TIERKV_TIMEOUT};
     if (call->until_ms != 0 && call->until_ms < progress.deadline_ms) {
         progress.deadline_ms = call->until_ms;
@@ -458,6 +524,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     client->status = 0;
     client->error_text[0] = '\0';
     client->code[0] = '\0';
+    client->was_cut = false;
     if (!client->repeat) {
         once_make(client->once, sizeof(client->once));
     }
@@ -477,15 +544,19 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
                progress.at_leader ? client->leader : client->endpoints.texts[client->cursor],
                sizeof(endpoint));
         call_attempt(client, call, endpoint, progress.deadline_ms - now, &progress, &answer);
+        progress.took_ms = exchange_now_ms() - now;
         enum verdict verdict = call_judge(client, call, endpoint, &answer, &progress);
+        verdict = forwarding_choose(client, &answer, verdict, &progress);
         if (verdict == VERDICT_DONE) {
             client->met = true;
             *ret_answer = answer;
             return 0;
         }
         exchange_answer_free(&answer);
-        if (verdict == VERDICT_STOP || (call->fragile && !progress.has_id && progress.unknown) ||
-            !move_on(client, endpoint, verdict, answer.redirect, &progress)) {
+        /* After a cut in a queue, the caller asks again for the rest of its wait. */
+        if (verdict == VERDICT_STOP || (is_unguarded(call, &progress) && progress.unknown) ||
+            !move_on(client, endpoint, verdict, answer.redirect, &progress) ||
+            (call->queued_ms != 0 && client->was_cut)) {
             break;
         }
     }

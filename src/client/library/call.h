@@ -25,7 +25,11 @@ struct tierkv_client {
     enum exchange_failure tls_failure; /* The last of that kind */
     size_t cursor;                     /* The next one to try */
     char leader[ENDPOINT_BYTES_MAX];   /* From the last redirect; empty if not known */
-    bool met; /* A server answered recently. If none does now, it may be starting again */
+    bool met;         /* A server answered recently. If none does now, it may be starting again */
+    bool may_forward; /* False for a node, which must reach the leader itself */
+    bool forwards;    /* The endpoints are to forward requests to the leader */
+    bool was_cut;     /* A try of the last call has ended as by a proxy's idle timeout */
+    uint64_t forward_term; /* Forwarding ends with this term; 0: never */
     uint32_t timeout_ms;
     bool long_keys;
     long status;   /* HTTP status of the last answer */

@@ -69,6 +69,7 @@ int client_open_trusting(const struct tierkv_client_options *options,
     }
     client->timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : TIMEOUT_MS_DEFAULT;
     client->long_keys = options->long_keys != 0;
+    client->may_forward = trust == NULL;
     const struct credentials *credentials = &client->credentials;
     int status = credentials_open(security, &client->credentials);
     if (status == 0) {
@@ -292,12 +293,15 @@ static int change_run(struct tierkv_client *client, const char *method, const ch
                       const char *body)
 {
     struct exchange_answer answer;
+    /* A change that names no member would move the leadership again. */
+    const bool fragile = body != NULL && strcmp(body, "{}") == 0;
     int status = call_run(client,
                           &(struct call){.method = method,
                                          .target = target,
                                          .body = body,
                                          .body_len = body != NULL ? strlen(body) : 0,
                                          .content_type = body != NULL ? "application/json" : NULL,
+                                         .fragile = fragile,
                                          .write = true},
                           &answer);
     if (status == 0) {

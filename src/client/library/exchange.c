@@ -10,11 +10,15 @@
  * libcurl repeats the request on a new one. Therefore `sent` is set by libcurl's "about to send"
  * callback, not by the result of the last try.
  *
+ * A proxy without TLS may speak only one version of HTTP. If it proves that it could not read a request, it gets
+ * that and all later ones in the other version.
+ *
  * Runs on the client's thread; blocks.
  */
 #include "client/library/exchange.h"
 
 #include "base/array.h"
+#include "base/number.h"
 #include "client/library/handshake.h"
 #include "tierkv/client.h"
 
@@ -36,6 +40,13 @@
 
 #define PULSE_EVERY_MS   1000
 #define PULSE_TIMEOUT_MS 2000
+#define PROBE_MS_MAX     2000
+
+/* An endpoint without TLS that lacks one version of HTTP. */
+struct dialect {
+    char endpoint[ENDPOINT_BYTES_MAX]; /* Empty: none is known */
+    bool is_http1;
+};
 
 struct exchange {
     CURL *curl;
@@ -47,6 +58,7 @@ struct exchange {
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
     exchange_resolver *resolver; /* May be NULL */
+    struct dialect dialect;
     const struct credentials *credentials;
     char detail[CURL_ERROR_SIZE]; /* libcurl's text for the last failure */
     char cause[700];              /* Ours, if TLS has failed */
@@ -59,7 +71,7 @@ struct reception {
     char *body;
     size_t length, capacity;
     size_t received; /* Also what was passed on */
-    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped;
+    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped, held_back;
 };
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
@@ -149,11 +161,32 @@ static int on_sending(void *context, char *to, char *from, int to_port, int from
     (void)from;
     (void)to_port;
     (void)from_port;
+    if (reception->sent && reception->request->fragile) {
+        reception->held_back = true;
+        return CURL_PREREQFUNC_ABORT;
+    }
     long n_new = 0;
     curl_easy_getinfo(reception->curl, CURLINFO_NUM_CONNECTS, &n_new);
     reception->sent = true;
     reception->sent_on_kept |= n_new == 0;
     return CURL_PREREQFUNC_OK;
+}
+
+static const char *header_value(CURL *curl, const char *name)
+{
+    struct curl_header *header = NULL;
+    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK) {
+        return NULL;
+    }
+    return header->value;
+}
+
+/* Every release sends this header, except with errors that come before the request is read. `body` may be NULL. */
+static bool is_from_node(CURL *curl, long status, const char *body)
+{
+    return header_value(curl, "tierkv-term") != NULL ||
+           (status >= 400 && body != NULL && strstr(body, "{\"error\":{\"code\":\"") == body &&
+            strstr(body, ",\"outcome\":\"not applied\"}}") != NULL);
 }
 
 static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
@@ -165,7 +198,7 @@ static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
     reception->received += length;
     if (reception->request->sink != NULL &&
         curl_easy_getinfo(reception->curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
-        status / 100 == 2) {
+        status / 100 == 2 && is_from_node(reception->curl, status, NULL)) {
         reception->passed_on = true;
         reception->stopped =
             reception->request->sink(reception->request->context, bytes, length) != 0;
@@ -225,15 +258,6 @@ static enum exchange_failure curl_code_translate(CURLcode code, const struct rec
     }
 }
 
-static const char *header_value(CURL *curl, const char *name)
-{
-    struct curl_header *header = NULL;
-    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK) {
-        return NULL;
-    }
-    return header->value;
-}
-
 static void read_headers(CURL *curl, struct exchange_answer *answer)
 {
     const char *etag = header_value(curl, "ETag");
@@ -251,6 +275,9 @@ static void read_headers(CURL *curl, struct exchange_answer *answer)
         unsigned long seconds = strtoul(retry_after, NULL, 10);
         answer->retry_after_ms = seconds < 3600 ? seconds * 1000 : 3600000;
     }
+    const char *term = header_value(curl, "tierkv-term");
+    answer->term = term != NULL ? strtoull(term, NULL, 10) : 0;
+    answer->offers_forward = header_value(curl, "tierkv-forward") != NULL;
     const char *location = header_value(curl, "Location");
     if (location != NULL) {
         endpoint_of_url(location, answer->redirect);
@@ -270,19 +297,19 @@ static bool is_cautious(const struct exchange_request *request)
  */
 static bool version_and_reuse(struct exchange *exchange, const struct exchange_request *request)
 {
-    /* Use a new connection: the kept ones speak HTTP/2. */
-    if (is_cautious(request)) {
-        return curl_easy_setopt(exchange->curl, CURLOPT_HTTP_VERSION,
-                                (long)CURL_HTTP_VERSION_1_1) == CURLE_OK &&
-               curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, 1L) == CURLE_OK &&
-               curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L) == CURLE_OK;
-    }
-    bool kept = strcmp(exchange->kept, request->endpoint) == 0;
-    long version = endpoint_is_tls(request->endpoint) ? CURL_HTTP_VERSION_2TLS
-                   : kept && exchange->reuse_broken   ? CURL_HTTP_VERSION_2_0
-                                                      : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    const bool has_dialect = strcmp(exchange->dialect.endpoint, request->endpoint) == 0;
+    const bool is_http1 = has_dialect ? exchange->dialect.is_http1 : is_cautious(request);
+    /* The kept connections may speak another version. A server without HTTP/1.1 takes no upgrade. */
+    const bool is_single =
+        is_cautious(request) || (has_dialect && !is_http1 && exchange->reuse_broken);
+    const bool kept = !is_single && strcmp(exchange->kept, request->endpoint) == 0;
+    const long version = is_http1                             ? CURL_HTTP_VERSION_1_1
+                         : endpoint_is_tls(request->endpoint) ? CURL_HTTP_VERSION_2TLS
+                         : kept && exchange->reuse_broken     ? CURL_HTTP_VERSION_2_0
+                                                              : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
     return curl_easy_setopt(exchange->curl, CURLOPT_HTTP_VERSION, version) == CURLE_OK &&
-           curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, kept ? 0L : 1L) == CURLE_OK;
+           curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, kept ? 0L : 1L) == CURLE_OK &&
+           curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, is_single ? 1L : 0L) == CURLE_OK;
 }
 
 /* A body that is passed on may take any time, as long as something comes. */
@@ -318,6 +345,9 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     good &= curl_easy_setopt(curl, CURLOPT_USERAGENT, "tierkv/" TIERKV_VERSION) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK;
+#if LIBCURL_VERSION_NUM >= 0x075700
+    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* Else a name's look-up outlasts the limit */
+#endif
     good &= time_limit(curl, request);
     good &= curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)request->connect_timeout_ms) ==
             CURLE_OK;
@@ -350,8 +380,9 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
                                  request->once,
                                  request->body != NULL ? type : NULL,
                                  credentials->authorization,
-                                 credentials->authorization != NULL ? "tierkv-forward: false"
-                                                                    : NULL};
+                                 request->forwards                    ? "tierkv-forward: true"
+                                 : credentials->authorization != NULL ? "tierkv-forward: false"
+                                                                      : NULL};
     struct curl_slist *headers = NULL;
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         struct curl_slist *longer =
@@ -365,25 +396,34 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
     return headers;
 }
 
-static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request)
+/* Behind a load balancer any node may get the pulse. So one that is ready will do, unless an election has passed.
+ * A proxy's own answer proves nothing. *term is the first one that was seen. */
+static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request,
+                          uint64_t *term)
 {
     struct exchange *second = exchange->second;
     if (second == NULL && exchange_open(exchange->credentials, &second) != 0) {
         return true; /* The request's own time limit remains */
     }
     exchange->second = second;
-    struct exchange_answer answer = {0};
-    if (!exchange_cancelled(exchange)) {
-        exchange_run(second,
-                     &(struct exchange_request){.method = "GET",
-                                                .endpoint = request->endpoint,
-                                                .target = request->pulse,
-                                                .timeout_ms = PULSE_TIMEOUT_MS,
-                                                .connect_timeout_ms = PULSE_TIMEOUT_MS},
-                     &answer);
+    if (exchange_cancelled(exchange)) {
+        return false;
     }
+    struct exchange_request pulse = {.method = "GET",
+                                     .endpoint = request->endpoint,
+                                     .target = request->pulse,
+                                     .timeout_ms = PULSE_TIMEOUT_MS,
+                                     .connect_timeout_ms = PULSE_TIMEOUT_MS};
+    struct exchange_answer answer;
+    exchange_run(second, &pulse, &answer);
     exchange_answer_free(&answer);
-    return answer.status == 200;
+    *term = *term != 0 ? *term : answer.term;
+    if (answer.failure == EXCHANGE_ANSWERED && answer.status != 200 && answer.term == *term) {
+        pulse.target = "/readyz";
+        exchange_run(second, &pulse, &answer);
+        exchange_answer_free(&answer);
+    }
+    return answer.status == 200 || answer.failure == EXCHANGE_FOREIGN;
 }
 
 /* Like curl_easy_perform(), but exchange_cancel() can end it.
@@ -395,7 +435,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     CURLcode code = CURLE_ABORTED_BY_CALLBACK;
     CURLMcode status = curl_multi_add_handle(exchange->multi, exchange->curl);
     int running = 1, wait_ms = 1;
-    uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
+    uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS, term = 0;
     const uint64_t end_ms = exchange_now_ms() + reception->request->timeout_ms;
     struct curl_waitfd bell = {.fd = exchange->bell, .events = CURL_WAIT_POLLIN};
     bool is_alive = true;
@@ -415,7 +455,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
         /* No pulse may outlast the request. */
         if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
             pulse_ms + PULSE_TIMEOUT_MS <= end_ms) {
-            is_alive = pulse_is_felt(exchange, reception->request);
+            is_alive = pulse_is_felt(exchange, reception->request, &term);
             pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
             continue; /* The answer may have come meanwhile */
         }
@@ -431,7 +471,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
         code = message != NULL ? message->data.result : CURLE_OUT_OF_MEMORY;
     }
     curl_multi_remove_handle(exchange->multi, exchange->curl);
-    return code;
+    return reception->held_back ? CURLE_GOT_NOTHING : code;
 }
 
 static CURLcode resolve_and_perform(struct exchange *exchange, const struct reception *reception)
@@ -481,9 +521,11 @@ static void tls_refusal_find(struct reception *reception, struct exchange_answer
     }
 }
 
-void exchange_run(struct exchange *exchange, const struct exchange_request *request,
-                  struct exchange_answer *ret_answer)
+/* Returns libcurl's result. */
+static CURLcode request_send(struct exchange *exchange, const struct exchange_request *request,
+                             struct exchange_answer *ret_answer, bool *ret_sent_on_kept)
 {
+    CURLcode code = CURLE_OUT_OF_MEMORY;
     struct reception reception = {.request = request, .curl = exchange->curl};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
     struct curl_slist *headers = make_headers(request, exchange->credentials);
@@ -500,7 +542,7 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
         goto out;
     }
     exchange->detail[0] = '\0';
-    CURLcode code = resolve_and_perform(exchange, &reception);
+    code = resolve_and_perform(exchange, &reception);
     answer.failure = curl_code_translate(code, &reception);
     answer.cause = answer.failure == EXCHANGE_NO_MEMORY ? "out of memory"
                    : reception.too_long                 ? "the answer is too long"
@@ -520,6 +562,10 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
         answer.body = reception.body;
         answer.body_len = reception.length;
         reception.body = NULL;
+        if (!is_from_node(exchange->curl, answer.status, answer.body)) {
+            exchange_answer_free(&answer);
+            answer.failure = EXCHANGE_FOREIGN;
+        }
         tls_refusal_find(&reception, &answer);
     }
 out:
@@ -529,6 +575,60 @@ out:
     free(url);
     curl_slist_free_all(headers);
     *ret_answer = answer;
+    *ret_sent_on_kept = reception.sent_on_kept;
+    return code;
+}
+
+/* Whether the server answers the preface of HTTP/2 in HTTP/1, as a port that requires TLS does, too. libcurl shows
+ * that answer only to a request of HTTP/1, so the preface goes in the place of a method. */
+static bool lacks_http2(struct exchange *exchange, const struct exchange_request *request)
+{
+    const uint64_t timeout_ms = number_least(request->connect_timeout_ms, PROBE_MS_MAX);
+    const struct exchange_request probe = {.method = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+                                           .endpoint = request->endpoint,
+                                           .target = "/",
+                                           .timeout_ms = timeout_ms,
+                                           .connect_timeout_ms = timeout_ms,
+                                           .cautious = true};
+    struct exchange_answer answer;
+    long status = 0;
+    request_send(exchange, &probe, &answer, &(bool){false});
+    exchange_answer_free(&answer);
+    curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &status);
+    return status != 0;
+}
+
+void exchange_run(struct exchange *exchange, const struct exchange_request *request,
+                  struct exchange_answer *ret_answer)
+{
+    const uint64_t end_ms = exchange_now_ms() + request->timeout_ms;
+    struct dialect *dialect = &exchange->dialect;
+    bool was_sent;
+    const CURLcode code = request_send(exchange, request, ret_answer, &was_sent);
+    const bool lacks_http1 = code == CURLE_UNSUPPORTED_PROTOCOL;
+    if (endpoint_is_tls(request->endpoint) ||
+        !(lacks_http1 || ret_answer->failure == EXCHANGE_BROKEN)) {
+        return;
+    }
+    if (strcmp(dialect->endpoint, request->endpoint) == 0) {
+        dialect->endpoint[0] = exchange->kept[0] = '\0'; /* The proxy may have new settings */
+        return;
+    }
+    if (!lacks_http1 && (was_sent || is_cautious(request) || !lacks_http2(exchange, request))) {
+        return;
+    }
+    const struct exchange_answer first = *ret_answer;
+    const uint64_t now_ms = exchange_now_ms();
+    struct exchange_request again = *request;
+    again.timeout_ms = end_ms > now_ms ? end_ms - now_ms : 1;
+    snprintf(dialect->endpoint, sizeof(dialect->endpoint), "%s", request->endpoint);
+    dialect->is_http1 = !lacks_http1;
+    request_send(exchange, &again, ret_answer, &(bool){false});
+    ret_answer->sent |= was_sent;
+    if (lacks_http1 && ret_answer->failure == EXCHANGE_BROKEN && !ret_answer->passed_on) {
+        dialect->endpoint[0] = '\0'; /* It speaks neither */
+        *ret_answer = first;
+    }
 }
 
 void exchange_answer_free(struct exchange_answer *answer)

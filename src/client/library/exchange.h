@@ -26,9 +26,11 @@ struct exchange_request {
     const char *once;         /* The line of Idempotency-Key; NULL: none */
     uint64_t timeout_ms;      /* For the whole exchange; at least 1 */
     uint64_t connect_timeout_ms;
-    /* Not NULL: while the answer is awaited, a second connection asks for this target each second. Unless
-     * that gets 200 soon, the exchange ends with EXCHANGE_TIMEOUT */
+    /* Not NULL: while the answer is awaited, a second connection asks for this target each second. If that
+     * shows a node that hangs, the exchange ends with EXCHANGE_TIMEOUT */
     const char *pulse;
+    bool forwards; /* A follower shall ask the leader itself, instead of naming it */
+    bool fragile;  /* libcurl must not send it again */
     bool cautious; /* Use HTTP/1.1, as for large bodies; see exchange.c */
     /* Not NULL: gets the body of a 2xx answer as it arrives, and returns 0 to go on. Then timeout_ms is
      * the longest silence. */
@@ -37,7 +39,8 @@ struct exchange_request {
 };
 
 enum exchange_failure {
-    EXCHANGE_ANSWERED,    /* There is an HTTP status */
+    EXCHANGE_ANSWERED,    /* By a node */
+    EXCHANGE_FOREIGN,     /* Another server has answered, such as a proxy. There is no body */
     EXCHANGE_UNREACHABLE, /* No connection, so that nothing was sent */
     EXCHANGE_BROKEN,      /* The connection ended before the answer did */
     EXCHANGE_TIMEOUT,
@@ -55,11 +58,13 @@ struct exchange_answer {
     bool sent;         /* The request may have reached a server */
     bool passed_on;    /* `sink` got something */
     const char *cause; /* Of a failure; valid until the next exchange */
-    long status;       /* 0 unless answered */
+    long status;       /* 0 unless some server has answered */
     char *body;        /* Followed by a NUL; NULL if nothing came */
     size_t body_len;
     uint64_t etag; /* 0 if it is not a revision */
     uint64_t retry_after_ms;
+    uint64_t term;                     /* Of Raft; 0: not told */
+    bool offers_forward;               /* The node that redirects has the setting `forward` */
     char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint of Location; empty: none */
 };
 

@@ -2,6 +2,7 @@
  * answer is lost, such a lease may hold the lock until its time is over. */
 #include "client/library/lock.h"
 
+#include "base/number.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -12,6 +13,8 @@
 
 #define TTL_MS_DEFAULT 15000
 #define TURN_MS_MAX    600000
+/* Below the usual idle timeouts of proxies. */
+#define FORWARDED_TURN_MS_MAX 25000
 /* From the start of a turn to the start of the next. */
 #define TURN_MS_MIN 250
 /* For the answer that comes at the end of the wait. */
@@ -111,8 +114,10 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
     turns->met = turns->met || client->met;
     for (;;) {
         const uint64_t turn_began_ms = exchange_now_ms(), wait_ms = left_ms(turns);
-        status = turn_take(client, target, options, turns,
-                           wait_ms < TURN_MS_MAX ? wait_ms : TURN_MS_MAX, ret_lock);
+        status =
+            turn_take(client, target, options, turns,
+                      number_least(wait_ms, client->forwards ? FORWARDED_TURN_MS_MAX : TURN_MS_MAX),
+                      ret_lock);
         turns->met = turns->met || client->met;
         if (!lock_turns_go_on(client, turns, status)) {
             break;

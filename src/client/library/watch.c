@@ -23,6 +23,8 @@ struct watch {
     void *context;
     uint64_t after;
     bool begun; /* `after` is known */
+    /* A proxy may end every poll before its time. So the next one does not wait: `after` must keep up. */
+    bool was_cut;
     int result; /* Of `changed` */
 };
 
@@ -32,7 +34,10 @@ static char *poll_target(const struct watch *watch)
     if (watch->begun) {
         uint32_t quiet_ms = watch->options->quiet_ms;
         snprintf(query, sizeof(query), "&wait=%" PRIu32 "ms&after=%" PRIu64,
-                 quiet_ms != 0 ? quiet_ms : WAIT_MS, watch->after);
+                 watch->was_cut  ? 0
+                 : quiet_ms != 0 ? quiet_ms
+                                 : WAIT_MS,
+                 watch->after);
     } else { /* Only to learn the present revision */
         snprintf(query, sizeof(query), "&wait=0ms");
     }
@@ -120,7 +125,8 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
         const uint64_t began_ms = exchange_now_ms();
         int status = poll_run(&watch);
         answered = answered || status == 0;
-        if (status != 0 && !(answered && is_passing(status))) {
+        watch.was_cut = status != 0 && client->was_cut && !watch.was_cut;
+        if (status != 0 && !((answered || watch.was_cut) && is_passing(status))) {
             return status;
         }
         const uint64_t took_ms = exchange_now_ms() - began_ms;

@@ -557,6 +557,7 @@ class Rollouts(Fixture):
                 elif "/watchers" in self.path:
                     status, body = 200, json.loads('{"watchers": [], "members": ["new", "old"]}')
                 self.send_response(status)
+                self.send_header("tierkv-term", "1")
                 self.end_headers()
                 self.wfile.write(json.dumps(body).encode())
 

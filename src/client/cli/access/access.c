@@ -87,6 +87,8 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
 {
     char *target = target_make(&request);
     char *body = request.body != NULL ? cli_json_text(request.body) : NULL;
+    const bool write =
+        request.method != NULL && request.query == NULL && strcmp(request.kind, "login") != 0;
     int status = TIERKV_NO_MEMORY;
     if (target != NULL && (body != NULL) == (request.body != NULL)) {
         status =
@@ -97,8 +99,8 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
                                        .body_len = body != NULL ? strlen(body) : 0,
                                        .content_type = "application/json",
                                        .header = request.header,
-                                       .write = request.method != NULL && request.query == NULL &&
-                                                strcmp(request.kind, "login") != 0,
+                                       .write = write,
+                                       .once = write && !request.fragile,
                                        .fragile = request.fragile},
                         ret_answer);
     }

@@ -335,13 +335,17 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
         delivery->position = cached.position;
     }
     int code = keys_read(delivery, &live);
+    /* Only a node's word that this host lacks the rights bars the cache. */
+    const long answer = code == CLI_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
+    const bool is_unserved = code != CLI_OK && answer != 401 && answer != 403 &&
+                             delivery->failure_told != TIERKV_CANCELLED;
     if (code == CLI_OK) {
         code = live_deliver(delivery, &live);
     }
     /* A bad value must not keep a service from starting again. */
     const bool lacks_start =
         code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
-    if (has_cache && (code == CLI_UNAVAILABLE || lacks_start)) {
+    if (has_cache && (is_unserved || lacks_start)) {
         delivery->revision_read = 0; /* So that the keys are read again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
                 cached.position.revision, cache);

@@ -12,7 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define WRITTEN "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 14\r\n\r\n{\"revision\":7}"
+#define WRITTEN                                                                                    \
+    "HTTP/1.1 200 OK\r\ntierkv-term: 1\r\nConnection: close\r\nContent-Length: "                   \
+    "14\r\n\r\n{\"revision\":7}"
 
 static char folder[TEMP_FOLDER_PATH_BYTES];
 static struct certificate_files ca;
@@ -189,14 +191,14 @@ static void a_token_is_not_redirected_from_tls_to_plain(void **state)
     char redirect[256];
     snprintf(redirect, sizeof(redirect),
              "HTTP/1.1 307 Elsewhere\r\nLocation: http://%s/key/k\r\nConnection: close\r\n"
-             "Content-Length: 0\r\n\r\n",
+             "tierkv-term: 1\r\nContent-Length: 0\r\n\r\n",
              stub_endpoint(plain));
     struct server server;
     server_start(&server, (struct certificate_options){0}, redirect);
     put_expect(server.endpoint, (struct tierkv_security){.authority = ca.certificate, .token = "t"},
                TIERKV_TLS, "does not speak TLS");
     server_stop(&server);
-    assert_int_equal(server.connections, 1);
+    assert_int_equal(server.connections, 2); /* It was also asked to forward */
     assert_int_equal(stub_requests(plain), 0);
     stub_stop(plain);
 }

@@ -99,6 +99,11 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     stub->script(stub->context, &request, &answer);
     req->res.status = answer.status;
     req->res.reason = "-";
+    if (!answer.is_foreign) {
+        char *term = h2o_mem_alloc_pool(&req->pool, 16);
+        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-term"), 0, NULL,
+                              term, (size_t)snprintf(term, 16, "%u", answer.elections + 1));
+    }
     if (answer.header[0] != '\0') {
         h2o_iovec_t name = h2o_strdup(&req->pool, answer.header, SIZE_MAX);
         h2o_iovec_t value = h2o_strdup(&req->pool, answer.header_value, SIZE_MAX);

@@ -2,6 +2,7 @@
 #ifndef TIERKV_TESTS_CLIENT_STUB_H
 #define TIERKV_TESTS_CLIENT_STUB_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -24,6 +25,8 @@ struct stub_answer {
     size_t body_len;  /* 0: its length as a text */
     char header[32];  /* One header more, e.g. "etag"; empty: none */
     char header_value[256];
+    unsigned elections; /* The term is one more */
+    bool is_foreign;    /* Without the header by which a client knows a node */
 };
 
 /* Runs on the stub's thread. */
