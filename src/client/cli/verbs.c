@@ -1,6 +1,7 @@
 /* What each verb does: one call of libtierkv and one way of printing its result. */
 #include "base/progress.h"
 #include "client/cli/cluster/replace.h"
+#include "client/cli/cluster/survey.h"
 #include "client/cli/identity.h"
 #include "client/cli/key.h"
 #include "client/cli/options.h"
@@ -177,35 +178,53 @@ int cli_run_status(struct cli *cli, char **arguments, int n)
     return code;
 }
 
-/* Only the leader knows how far the others are, and when it last heard of them. The client address
+/* Only the leader knows how far the others are, and when it last heard of them. This field
  * of the leader if a list is not its own; empty: it is, or there is none. */
-static void leader_elsewhere(const char *members, char *ret_address, size_t size)
+static void leader_elsewhere(const char *members, const char *field, char *ret_value, size_t size)
 {
     json_t *root = json_loads(members, 0, NULL);
     const json_t *list = json_object_get(root, "members"), *member;
     size_t i;
 
-    *ret_address = '\0';
+    *ret_value = '\0';
     json_array_foreach(list, i, member)
     {
-        const char *address = json_string_value(json_object_get(member, "httpAddr"));
+        const char *value = json_string_value(json_object_get(member, field));
         if (json_object_get(member, "matchIndex") != NULL) {
-            *ret_address = '\0';
+            *ret_value = '\0';
             break;
         }
-        if (address != NULL && json_is_true(json_object_get(member, "leader"))) {
-            snprintf(ret_address, size, "%s", address);
+        if (value != NULL && json_is_true(json_object_get(member, "leader"))) {
+            snprintf(ret_value, size, "%s", value);
         }
     }
     json_decref(root);
 }
 
+static void leader_ask_relayed(const struct cli *cli, char **text)
+{
+    char name[SURVEY_NAME_BYTES], target[SURVEY_NAME_BYTES + 16];
+    struct exchange_answer answer;
+
+    leader_elsewhere(*text, "id", name, sizeof(name));
+    snprintf(target, sizeof(target), "/members?node=%s", name);
+    const struct call call = {.method = "GET",
+                              .target = target,
+                              .anywhere = true,
+                              .until_ms = exchange_now_ms() + SURVEY_RELAY_MS_MAX};
+    if (*name != '\0' && call_run(cli->client, &call, &answer) == 0 && answer.body != NULL) {
+        free(*text);
+        *text = answer.body;
+    }
+}
+
+/* Releases before 0.3 pass no requests on. */
 static void leader_ask(const struct cli *cli, char **text)
 {
     char address[256], endpoint[ENDPOINT_BYTES_MAX + 8], *answer;
     struct tierkv_client *client;
 
-    leader_elsewhere(*text, address, sizeof(address));
+    leader_elsewhere(*text, "httpAddr", address, sizeof(address));
     /* In the same way as the node that has answered: credentials never go on without TLS. */
     const bool is_tls = endpoint_is_tls(cli->client->endpoints.texts[cli->client->cursor]);
     snprintf(endpoint, sizeof(endpoint), "%s%s", is_tls ? ENDPOINT_TLS : "http://", address);
@@ -227,6 +246,7 @@ static int members_list(struct cli *cli)
     if (status != 0) {
         return cli_report(cli, status);
     }
+    leader_ask_relayed(cli, &text);
     leader_ask(cli, &text);
     int code = cli->json ? cli_print_text(text) : cli_print_table(text, "members");
     free(text);

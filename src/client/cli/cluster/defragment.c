@@ -2,14 +2,18 @@
  * reported, and the others still get their turn. */
 #include "client/cli/cluster/survey.h"
 
+#include "base/number.h"
 #include "client/cli/options.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 /* The work may take hours. Meanwhile the node must answer a probe. */
 #define WORK_MS_MAX (7 * 86400000ull)
+#define LOOK_MS_MIN 50
+#define LOOK_MS_MAX 5000
 
 struct tour {
     const struct cli *cli;
@@ -48,8 +52,40 @@ static void failure_add(struct tour *tour, const char *name, int error, const ch
               cli_exit_of(error));
 }
 
-/* With a client of its own, so that no retry goes to another node. */
-static void node_visit(struct tour *tour, const char *name, const char *endpoint)
+/* Short requests that name the member, so that they pass any proxy. */
+static int round_follow(struct tierkv_client *client, const char *name, json_t **ret_answer)
+{
+    const uint64_t began_ms = exchange_now_ms();
+    char target[SURVEY_NAME_BYTES + 64];
+    const struct call call = {.method = "POST",
+                              .target = target,
+                              .body = "",
+                              .content_type = "application/json",
+                              .anywhere = true};
+    json_t *first = NULL, *last = NULL;
+    snprintf(target, sizeof(target), "/defragment?node=%s", name);
+    int error = call_write(client, &call, &first);
+    snprintf(target, sizeof(target), "/defragment?node=%s&ticket=%" PRIu64, name,
+             row_number(first, "ticket"));
+    while (error == 0 && json_object_get(last, "after") == NULL) {
+        call_sleep(client,
+                   number_least(LOOK_MS_MIN + (exchange_now_ms() - began_ms) / 10, LOOK_MS_MAX));
+        json_decref(last);
+        last = NULL;
+        error = call_write(client, &call, &last);
+    }
+    if (error == 0) {
+        *ret_answer = json_pack(
+            "{s:s,s:O,s:O,s:I}", "id", name, "before", json_object_get(first, "before"), "after",
+            json_object_get(last, "after"), "took_ms", (json_int_t)(exchange_now_ms() - began_ms));
+    }
+    json_decref(first);
+    json_decref(last);
+    return error;
+}
+
+/* With a client of its own, so that no retry goes to another node: a release before 0.6 takes no name. */
+static void node_visit(struct tour *tour, const char *name, const char *endpoint, bool is_relayed)
 {
     static const struct call call = {.method = "POST",
                                      .target = "/defragment",
@@ -61,7 +97,15 @@ static void node_visit(struct tour *tour, const char *name, const char *endpoint
     json_t *answer = NULL;
     int error = survey_client_open(tour->cli, endpoint, tour->cli->timeout_ms, &client);
 
-    error = error == 0 ? call_write(client, &call, &answer) : error;
+    error = error == 0 ? round_follow(client, name, &answer) : error;
+    if (client != NULL && error != 0 &&
+        (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
+        error =
+            is_relayed
+                ? call_fail(client, TIERKV_UNREACHABLE,
+                            "its address is out of reach: upgrade all members to 0.6.0 or later")
+                : call_write(client, &call, &answer);
+    }
     if (error == TIERKV_NOT_FOUND) {
         failure_add(tour, name, TIERKV_REFUSED,
                     "it cannot defragment: upgrade it to 0.4.0 or later");
@@ -88,7 +132,7 @@ static void first_visit(struct tour *tour)
         tour->code = cli_report(tour->cli, error);
         return;
     }
-    node_visit(tour, row_text(status, "id"), client->endpoints.texts[client->cursor]);
+    node_visit(tour, row_text(status, "id"), client->endpoints.texts[client->cursor], false);
     json_decref(status);
 }
 
@@ -102,7 +146,7 @@ static void member_visit(struct tour *tour, const struct survey_member *member)
     if (member->node->error == 0 && !row_says(member->node->status, "id", name)) {
         failure_add(tour, name, TIERKV_UNREACHABLE, "another node answers at its address");
     } else {
-        node_visit(tour, name, member->node->endpoint);
+        node_visit(tour, name, member->node->endpoint, *member->node->member != '\0');
     }
 }
 

@@ -312,11 +312,14 @@ static void replication_judge(struct judge *judge, const json_t *row,
     }
 }
 
-static void space_judge(struct judge *judge, const struct survey_node *node, const char *label,
+static void space_judge(struct judge *judge, const struct survey_node *node, const char *name,
                         const char *setting)
 {
-    const double left = metric(node, "tierkv_disk_free_bytes", label);
-    const double size = metric(node, "tierkv_disk_size_bytes", label);
+    const json_t *disk = json_object_get(json_object_get(node->status, "disks"), name);
+    const double left = disk != NULL ? (double)row_number(disk, "free_bytes")
+                                     : metric(node, "tierkv_disk_free_bytes", name);
+    const double size = disk != NULL ? (double)row_number(disk, "size_bytes")
+                                     : metric(node, "tierkv_disk_size_bytes", name);
     if (left >= 0 && (left * 100 < size * DISK_FREE_PERCENT_MIN ||
                       (left < DISK_FREE_BYTES_MIN && size > DISK_FREE_BYTES_MIN))) {
         note(judge, FINDING_DISK_SHORT, "the disk of %s has %d %% free (%.1f GiB)", setting,
@@ -458,9 +461,9 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
              has_reason(node, "no_space") ? node->cause
                                           : "it lacks disk space, and refuses writes");
     } else {
-        space_judge(judge, node, "disk=\"data\"", "data-dir");
+        space_judge(judge, node, "data", "data-dir");
     }
-    space_judge(judge, node, "disk=\"cold\"", "cold-dir");
+    space_judge(judge, node, "cold", "cold-dir");
     if (has_reason(node, "cold_disk")) {
         note(judge, FINDING_COLD_DISK, "%s", node->cause);
     } else if (metric(node, "tierkv_history_failing", "") > 0) {
@@ -488,7 +491,9 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
 static void expiry_judge(struct judge *judge, const struct survey_node *node, enum finding finding,
                          const char *file)
 {
-    const double end_s = metric(node, "tierkv_tls_expiry_timestamp_seconds", file);
+    const double end_s = *node->metrics == '\0' && finding == FINDING_CERTIFICATE
+                             ? (double)row_number(node->status, "certificate_expires_ms") / 1000
+                             : metric(node, "tierkv_tls_expiry_timestamp_seconds", file);
     const double days = (end_s - (double)judge->now_s) / DAY_S;
     if (end_s > 0 && days <= 0) {
         note(judge, finding, "its %s has expired", file);

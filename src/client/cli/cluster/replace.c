@@ -166,7 +166,20 @@ static int returner_find(struct replacement *job, struct survey *survey)
     /* A request would cancel that join halfway, and the leader would forget that the node is an observer. */
     job->joins_by_itself =
         !job->cli->force && (row_says(row, "role", "observer") || (row_says(row, "role", "spare")));
-    return returner_check(job, row_text(view->status, "cluster_id"));
+    if (survey->gateway == NULL || !survey_node_is_silent(&job->seen)) {
+        return returner_check(job, row_text(view->status, "cluster_id"));
+    }
+    /* No member can pass a request on to an empty node, so only the user can know that it runs. */
+    if (!job->cli->force) {
+        fprintf(stderr,
+                "tierkv: %s cannot be asked for its incarnation: %s. It must run, with --join and "
+                "an empty data directory. If it does, but is out of reach from here, add --force\n",
+                job->old, job->seen.error_text);
+        return cli_exit_of(job->seen.error);
+    }
+    job->joins_by_itself = !row_says(row, "role", "voter");
+    survey_node_relay(&job->seen, survey->gateway, job->old);
+    return CLI_OK;
 }
 
 /* ---- The change ---- */
@@ -239,7 +252,8 @@ static int change_watch(struct replacement *job)
     if (thread_start(&thread, "replace", request_run, job) != 0) {
         return cli_no_memory();
     }
-    bool has_answered = false; /* The node need not be within this client's reach */
+    /* The node need not be within this client's reach. But without an incarnation, only its answer shows success. */
+    bool has_answered = lacks_incarnation(job);
     do {
         has_answered |= job->seen.is_ready || *job->seen.reason != '\0';
         node_watch(job);
@@ -278,6 +292,9 @@ int replace_member(struct cli *cli, const char *old, const struct tierkv_node *n
         endpoint_with(node->http_address, endpoint_is_tls(cli->client->endpoints.texts[0]),
                       job.seen.endpoint);
         survey_node_ask(cli, &job.seen);
+        if (survey_node_is_silent(&job.seen) && cli->client->endpoints.n == 1) {
+            survey_node_relay(&job.seen, cli->client->endpoints.texts[0], node->name);
+        }
     }
     if (code == CLI_OK) {
         incarnation_take(&job);

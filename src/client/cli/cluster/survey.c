@@ -1,12 +1,18 @@
-/* See survey.h. Each round asks its addresses at once, a thread for each. No address is asked twice. */
+/* See survey.h. Each round asks its addresses at once, a thread for each. No address is asked twice.
+ *
+ * Behind a load balancer each request may reach another node. So /status gives all that it can, and further requests
+ * name their member. */
 #include "client/cli/cluster/survey.h"
 
+#include "base/number.h"
 #include "base/thread.h"
 #include "client/cli/identity.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
 #include <string.h>
+
+#define PAGE_TRIES_MAX 3
 
 /* ---- One node ---- */
 
@@ -21,8 +27,12 @@ static char *page_get(struct tierkv_client *client, const char *target, uint64_t
                                              .timeout_ms = left_ms,
                                              .connect_timeout_ms = left_ms};
     struct exchange_answer answer;
-    exchange_run(client->exchange, &request, &answer);
-    *ret_status = answer.status;
+    int n = 0;
+    do {
+        exchange_run(client->exchange, &request, &answer);
+    } while ((answer.failure == EXCHANGE_FOREIGN || answer.failure == EXCHANGE_BROKEN) &&
+             ++n < PAGE_TRIES_MAX && exchange_now_ms() < until_ms);
+    *ret_status = answer.failure == EXCHANGE_ANSWERED ? answer.status : 0;
     return answer.body;
 }
 
@@ -34,24 +44,53 @@ static json_t *json_take(char *text)
     return root;
 }
 
-static int pages_get(struct tierkv_client *client, struct survey_node *node)
+static void readiness_get(struct tierkv_client *client, struct survey_node *node, uint64_t until_ms)
 {
-    const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
-    char *text = NULL;
-    long status;
-    const int error = tierkv_status(client, &text);
-    node->status = json_take(text);
-    if (tierkv_client_status(client) == 0) {
-        return error;
+    const json_t *ready = json_object_get(node->status, "ready"),
+                 *obstacle = json_object_get(node->status, "not_ready");
+    if (ready != NULL) {
+        node->is_ready = json_is_true(ready);
+        snprintf(node->reason, sizeof(node->reason), "%s", row_text(obstacle, "reason"));
+        snprintf(node->cause, sizeof(node->cause), "%s", row_text(obstacle, "message"));
+        return;
     }
-    /* A node that rebuilds its state has made that call repeat itself for all the time. */
-    const uint64_t least_ms = exchange_now_ms() + client->timeout_ms / 4;
-    json_t *root = json_take(page_get(
-        client, "/readyz", error != 0 && least_ms > until_ms ? least_ms : until_ms, &status));
+    long status;
+    json_t *root = json_take(page_get(client, "/readyz", until_ms, &status));
     node->is_ready = status == 200;
     sscanf(row_text(json_object_get(root, "error"), "message"), "%31[a-z_]: %599[^\n]",
            node->reason, node->cause);
     json_decref(root);
+}
+
+/* Before release 0.6 they are on a page of their own, which no node passes on. */
+static bool metrics_get(struct tierkv_client *client, struct survey_node *node, uint64_t until_ms)
+{
+    long status = 200;
+    node->metrics = json_object_get(node->status, "metrics") != NULL || *node->member != '\0'
+                        ? strdup(row_text(node->status, "metrics"))
+                        : page_get(client, "/metrics", until_ms, &status);
+    return status == 200 && node->metrics != NULL;
+}
+
+static int pages_get(struct tierkv_client *client, struct survey_node *node)
+{
+    const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
+    const bool is_relayed = *node->member != '\0';
+    char target[SURVEY_NAME_BYTES + 32];
+    snprintf(target, sizeof(target), "/status?metrics%s%s", is_relayed ? "&node=" : "",
+             node->member);
+    const int error = call_write(
+        client, &(struct call){.method = "GET", .target = target, .anywhere = true}, &node->status);
+    if (tierkv_client_status(client) == 0 || (is_relayed && error != 0)) {
+        return error;
+    }
+    if (is_relayed && !row_says(node->status, "id", node->member)) {
+        survey_node_close(node);
+        return call_fail(client, TIERKV_UNREACHABLE, "releases before 0.3 pass no requests on");
+    }
+    /* A node that rebuilds its state has made that call repeat itself for all the time. */
+    const uint64_t least_ms = exchange_now_ms() + client->timeout_ms / 4;
+    readiness_get(client, node, error != 0 && least_ms > until_ms ? least_ms : until_ms);
     if (error == TIERKV_NOT_FOUND ||
         (error == 0 && *row_text(node->status, "incarnation") == '\0')) {
         return call_fail(client, TIERKV_PROTOCOL, "the server at this address is no TierKV node");
@@ -59,11 +98,13 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
     if (error != 0) {
         return error;
     }
-    root = json_take(page_get(client, "/members", until_ms, &status));
+    snprintf(target, sizeof(target), "/members?node=%s", row_text(node->status, "id"));
+    json_t *root = json_take(page_get(client, target, until_ms, &(long){0}));
+    const bool has_answered = root != NULL;
     node->members = json_incref(json_object_get(root, "members"));
     json_decref(root);
-    node->metrics = page_get(client, "/metrics", until_ms, &status);
-    return status == 200 && node->metrics != NULL && (node->is_ready || *node->reason != '\0')
+    return has_answered && metrics_get(client, node, until_ms) &&
+                   (node->is_ready || *node->reason != '\0')
                ? 0
                : call_fail(client, TIERKV_TIMEOUT, "the node stopped answering");
 }
@@ -80,7 +121,9 @@ void survey_node_ask(const struct cli *cli, struct survey_node *node)
 {
     struct tierkv_client *client = NULL;
     survey_node_close(node);
-    node->error = survey_client_open(cli, node->endpoint, (cli->timeout_ms + 1) / 2, &client);
+    const uint64_t timeout_ms = number_least(
+        (cli->timeout_ms + 1) / 2, *node->member != '\0' ? SURVEY_RELAY_MS_MAX : UINT64_MAX);
+    node->error = survey_client_open(cli, node->endpoint, timeout_ms, &client);
     node->error = client != NULL ? pages_get(client, node) : node->error;
     snprintf(node->error_text, sizeof(node->error_text), "%s",
              client != NULL ? tierkv_client_error_text(client)
@@ -97,6 +140,17 @@ void survey_node_close(struct survey_node *node)
     node->metrics = NULL;
     node->is_ready = false;
     *node->reason = *node->cause = '\0';
+}
+
+bool survey_node_is_silent(const struct survey_node *node)
+{
+    return node->status == NULL && !node->is_ready && *node->reason == '\0';
+}
+
+void survey_node_relay(struct survey_node *node, const char *endpoint, const char *member)
+{
+    snprintf(node->endpoint, sizeof(node->endpoint), "%s", endpoint);
+    snprintf(node->member, sizeof(node->member), "%s", member);
 }
 
 /* ---- Rounds ---- */
@@ -129,12 +183,14 @@ static void round_run(const struct cli *cli, struct survey_node *nodes, size_t n
     }
 }
 
-static const struct survey_node *node_enlist(struct survey *survey, const char *address,
-                                             bool is_tls)
+static const struct survey_node *node_enlist(struct survey *survey, const char *endpoint,
+                                             const char *member)
 {
-    endpoint_with(address, is_tls, survey->nodes[survey->n_nodes].endpoint);
+    struct survey_node *next = &survey->nodes[survey->n_nodes];
+    survey_node_relay(next, endpoint, member);
     size_t i = 0;
-    while (strcmp(survey->nodes[i].endpoint, survey->nodes[survey->n_nodes].endpoint) != 0) {
+    while (strcmp(survey->nodes[i].endpoint, next->endpoint) != 0 ||
+           strcmp(survey->nodes[i].member, next->member) != 0) {
         i++;
     }
     survey->n_nodes += i == survey->n_nodes;
@@ -148,9 +204,47 @@ static void members_enlist(struct survey *survey)
     survey->n_members = n < SURVEY_MEMBERS_MAX ? n : SURVEY_MEMBERS_MAX;
     for (size_t i = 0; i < survey->n_members; i++) {
         const json_t *row = json_array_get(survey->view->members, i);
-        survey->members[i] =
-            (struct survey_member){row, node_enlist(survey, row_text(row, "httpAddr"),
-                                                    endpoint_is_tls(survey->view->endpoint))};
+        char endpoint[ENDPOINT_BYTES_MAX];
+        endpoint_with(row_text(row, "httpAddr"), endpoint_is_tls(survey->view->endpoint), endpoint);
+        survey->members[i] = (struct survey_member){row, node_enlist(survey, endpoint, "")};
+    }
+}
+
+static bool is_reached(const struct survey *survey, const struct survey_member *member)
+{
+    const json_t *status = member->node->status;
+    if (status == NULL) {
+        return !survey_node_is_silent(member->node);
+    }
+    return row_says(status, "id", row_text(member->row, "id")) &&
+           (json_is_true(json_object_get(status, "empty")) ||
+            row_says(status, "cluster_id", row_text(survey->view->status, "cluster_id")));
+}
+
+/* A client that reaches a member beside this endpoint is within the cluster's network. There, a silent address is
+ * a fault. */
+static void members_relay(const struct cli *cli, struct survey *survey,
+                          const struct survey_node *gateway)
+{
+    const size_t n = survey->n_members, n_asked = survey->n_nodes;
+    const struct survey_node *relayed[SURVEY_MEMBERS_MAX] = {0};
+    for (size_t i = 0; i < n; i++) {
+        if (survey->members[i].node != gateway && is_reached(survey, &survey->members[i])) {
+            return;
+        }
+    }
+    survey->gateway = gateway->endpoint;
+    for (size_t i = 0; i < n; i++) {
+        if (!is_reached(survey, &survey->members[i])) {
+            relayed[i] =
+                node_enlist(survey, gateway->endpoint, row_text(survey->members[i].row, "id"));
+        }
+    }
+    round_run(cli, survey->nodes + n_asked, survey->n_nodes - n_asked);
+    for (size_t i = 0; i < n; i++) {
+        if (relayed[i] != NULL && relayed[i]->error == 0) {
+            survey->members[i].node = relayed[i];
+        }
     }
 }
 
@@ -225,18 +319,20 @@ int survey_take(const struct cli *cli, struct survey *ret_survey)
     struct survey *survey = memset(ret_survey, 0, sizeof(*ret_survey));
     const struct endpoints *endpoints = &cli->client->endpoints;
     for (size_t i = 0; i < endpoints->n; i++) {
-        node_enlist(survey, endpoints->texts[i], endpoint_is_tls(endpoints->texts[i]));
+        node_enlist(survey, endpoints->texts[i], "");
     }
     round_run(cli, survey->nodes, survey->n_nodes);
     survey->view = cluster_choose(survey);
     if (survey->view == NULL) {
         return failures_report(survey);
     }
+    const struct survey_node *gateway = survey->view;
     for (int round = 1; round < SURVEY_ROUNDS; round++) {
         const size_t n_asked = survey->n_nodes;
         view_improve(survey);
         members_enlist(survey);
         round_run(cli, survey->nodes + n_asked, survey->n_nodes - n_asked);
+        members_relay(cli, survey, gateway);
     }
     return CLI_OK;
 }

@@ -7,17 +7,20 @@
 
 #include <jansson.h>
 
-#define SURVEY_MEMBERS_MAX 64 /* Twice what a cluster may have. More are not looked at */
+#define SURVEY_RELAY_MS_MAX 3000 /* A node waits 2 s for another member */
+#define SURVEY_NAME_BYTES   65
+#define SURVEY_MEMBERS_MAX  64 /* Twice what a cluster may have. More are not looked at */
 #define SURVEY_ROUNDS                                                                              \
     3 /* The endpoints, the members that they know, and those that the leader knows */
 
 /* The answers from one address. A missing one is NULL. */
 struct survey_node {
     char endpoint[ENDPOINT_BYTES_MAX];
-    int error; /* TIERKV_ code. 0: there are status, readiness and metrics */
+    char member[SURVEY_NAME_BYTES]; /* Not empty: the requests are passed on to this member */
+    int error;                      /* TIERKV_ code. 0: there are status, readiness and metrics */
     char error_text[1024];
     json_t *status, *members;
-    char *metrics;
+    char *metrics; /* Empty if a release before 0.6 is out of reach */
     /* From /readyz, which answers also if the node knows no users */
     bool is_ready;
     char reason[32], cause[600];
@@ -25,7 +28,7 @@ struct survey_node {
 
 struct survey_member {
     const json_t *row;              /* From the view's /members */
-    const struct survey_node *node; /* Whatever is at its address */
+    const struct survey_node *node; /* Whatever is at its address, or its relayed answers */
 };
 
 struct survey {
@@ -33,8 +36,10 @@ struct survey {
     const struct survey_node *view;
     struct survey_member members[SURVEY_MEMBERS_MAX];
     size_t n_members;
-    struct survey_node nodes[ENDPOINTS_MAX + SURVEY_ROUNDS * SURVEY_MEMBERS_MAX];
+    struct survey_node nodes[ENDPOINTS_MAX + 2 * SURVEY_ROUNDS * SURVEY_MEMBERS_MAX];
     size_t n_nodes;
+    /* The endpoint through which members are asked, if no other address of theirs is within reach; else NULL */
+    const char *gateway;
 };
 
 /* Asks the endpoints and all members. Without a view it reports why, and returns that exit code. Call
@@ -48,5 +53,9 @@ int survey_client_open(const struct cli *cli, const char *endpoint, uint64_t tim
 /* Asks node->endpoint, within half of --timeout, and replaces earlier answers. Any thread. */
 void survey_node_ask(const struct cli *cli, struct survey_node *node);
 void survey_node_close(struct survey_node *node);
+/* Whether no node has answered, not even with a refusal. */
+bool survey_node_is_silent(const struct survey_node *node);
+/* From now on that member is asked through the endpoint. */
+void survey_node_relay(struct survey_node *node, const char *endpoint, const char *member);
 
 #endif
