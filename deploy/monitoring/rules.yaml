@@ -184,6 +184,7 @@ groups:
             + tierkv_history_damaged_files{job="tierkv"}
           ) > 0
           unless tierkv_tiers_lost_values{job="tierkv"} + tierkv_index_damaged{job="tierkv"} > 0
+          or increase(tierkv_raft_log_damages_total{job="tierkv"}[1h]) + tierkv_raft_log_damaged_files{job="tierkv"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found damage on a disk within the last hour, or still repairs it."

@@ -212,6 +212,19 @@ tests:
         eval_time: 90m
         exp_samples: []
 
+  - name: a damaged file of the log warns after it has gone
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_raft_log_damages_total{job="tierkv", instance="a"}', values: '0x4 1x15'}
+      - {series: 'tierkv_raft_log_damaged_files{job="tierkv", instance="a"}', values: '0x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TierKVDamageFound", instance="a"}', value: 1}
+
   - name: independent causes each raise their alert
     interval: 1m
     input_series:
