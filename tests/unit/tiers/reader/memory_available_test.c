@@ -103,6 +103,18 @@ static void limits_are_told_whatever_is_used(void **state)
     assert_int_equal(machine, 8000 * MIB);
 }
 
+static void the_limit_at_which_the_kernel_throttles_counts(void **state)
+{
+    uint64_t groups, machine;
+    say("proc/self/cgroup", "0::/app\n");
+    say("sys/fs/cgroup/app/memory.max", "3145728\n");
+    say("sys/fs/cgroup/app/memory.high", "2097152\n");
+    say("sys/fs/cgroup/app/memory.current", "1048576\n");
+    memory_limits_below(temp_folder, &groups, &machine);
+    assert_int_equal(groups, 2 * MIB);
+    assert_int_equal(memory_available_below(temp_folder), MIB);
+}
+
 static void this_machine_has_some(void **state)
 {
     uint64_t bytes = memory_available_bytes();
@@ -119,6 +131,7 @@ int main(void)
         IN_FOLDER(groups_of_version_1_count_and_one_that_is_out_of_sight_is_the_topmost_folder),
         IN_FOLDER(a_group_over_its_limit_leaves_nothing),
         IN_FOLDER(limits_are_told_whatever_is_used),
+        IN_FOLDER(the_limit_at_which_the_kernel_throttles_counts),
         IN_FOLDER(this_machine_has_some),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

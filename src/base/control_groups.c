@@ -1,0 +1,100 @@
+/* See control_groups.h. */
+#include "base/control_groups.h"
+
+#include "base/file.h"
+#include "base/number.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PATH_BYTES    1024
+#define GROUPS_BYTES  8192
+#define NUMBERS_BYTES 64
+
+void control_group_text(const char *folder, const char *name, char *ret_text, size_t size)
+{
+    char path[PATH_BYTES];
+    if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path) ||
+        file_load(AT_FDCWD, path, ret_text, size) <= 0) {
+        *ret_text = '\0';
+    }
+}
+
+/* The kernel writes "max" or "-1" for no limit. */
+static uint64_t limit_parse(const char *text)
+{
+    return *text >= '0' && *text <= '9' ? strtoull(text, NULL, 10) : UINT64_MAX;
+}
+
+uint64_t control_group_number(const char *folder, const char *name)
+{
+    char text[NUMBERS_BYTES];
+    control_group_text(folder, name, text, sizeof(text));
+    return limit_parse(text);
+}
+
+/* The lowest figure of a group and all groups above it. */
+static uint64_t hierarchy_least(const char *root, const char *hierarchy, const char *group,
+                                uint64_t (*figure)(const char *folder))
+{
+    char folder[PATH_BYTES];
+    uint64_t found = UINT64_MAX;
+    group += strcmp(group, "/") == 0;
+    const int len =
+        snprintf(folder, sizeof(folder), "%s/sys/fs/cgroup/%s%s", root, hierarchy, group);
+    if (len >= (int)sizeof(folder)) {
+        return found;
+    }
+    char *below_top = folder + len - strlen(group);
+    for (char *end = folder + len; end != NULL; end = strrchr(below_top, '/')) {
+        *end = '\0';
+        found = number_least(found, figure(folder));
+    }
+    return found;
+}
+
+/* Each line of /proc/self/cgroup is "ID:CONTROLLERS:GROUP". Version 2 names no controllers. Those of version 1 may
+ * share a folder, such as "cpu,cpuacct"; each then has a link to it. */
+uint64_t control_groups_least(const char *root, const char *controller,
+                              uint64_t (*figure)(const char *folder))
+{
+    char text[GROUPS_BYTES];
+    uint64_t found = UINT64_MAX;
+    control_group_text(root, "proc/self/cgroup", text, sizeof(text));
+    for (char *lines = text; lines != NULL;) {
+        char *group = strsep(&lines, "\n");
+        (void)strsep(&group, ":");
+        for (char *names = strsep(&group, ":"); names != NULL && group != NULL;) {
+            const char *name = strsep(&names, ",");
+            if (*name == '\0' || strcmp(name, controller) == 0) {
+                found = number_least(found, hierarchy_least(root, name, group, figure));
+            }
+            if (*name == '\0') { /* Its place beside version 1 */
+                found = number_least(found, hierarchy_least(root, "unified", group, figure));
+            }
+        }
+    }
+    return found;
+}
+
+/* Version 2 has "QUOTA PERIOD" in one file. */
+static uint64_t group_cores(const char *folder)
+{
+    char text[NUMBERS_BYTES];
+    control_group_text(folder, "cpu.max", text, sizeof(text));
+    const char *space = strchr(text, ' ');
+    const uint64_t quota_us =
+        space != NULL ? limit_parse(text) : control_group_number(folder, "cpu.cfs_quota_us");
+    const uint64_t period_us =
+        space != NULL ? limit_parse(space + 1) : control_group_number(folder, "cpu.cfs_period_us");
+    if (quota_us == 0 || quota_us == UINT64_MAX || period_us == 0 || period_us == UINT64_MAX) {
+        return UINT64_MAX;
+    }
+    return (quota_us - 1) / period_us + 1;
+}
+
+uint64_t control_groups_cores(const char *root)
+{
+    return control_groups_least(root, "cpu", group_cores);
+}
