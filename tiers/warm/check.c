@@ -293,10 +293,13 @@ static int metas_read(struct walk *walk, bool *ret_known)
     ssize_t n = file_read(walk->pages.fd, page, sizeof(page), 0);
     struct meta metas[2];
     if (n >= 0 && (n < (ssize_t)sizeof(page) || !meta_get(page, &metas[0]))) {
-        n = file_read(walk->pages.fd, page, sizeof(page), (uint64_t)getpagesize());
-        return n == (ssize_t)sizeof(page) && meta_get(page, &metas[1])
-                   ? warm_pages_damaged(&walk->pages, 0, "is no meta page")
-                   : 0;
+        for (uint64_t at = PAGE_MIN; at <= PAGE_MAX; at *= 2) { /* The size of a page is unknown */
+            n = file_read(walk->pages.fd, page, sizeof(page), at);
+            if (n == (ssize_t)sizeof(page) && meta_get(page, &metas[1])) {
+                return warm_pages_damaged(&walk->pages, 0, "is no meta page");
+            }
+        }
+        return 0;
     }
     if (n < 0) {
         return warm_pages_read(&walk->pages, page, sizeof(page), 0);

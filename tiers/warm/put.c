@@ -13,12 +13,12 @@
 #include "warm/filter.h"
 #include "warm/find.h"
 #include "warm/item.h"
+#include "warm/page_cache.h"
 #include "warm/private.h"
 #include "warm/spill.h"
 #include "warm/twins.h"
 
 #include <stdlib.h>
-#include <sys/mman.h>
 
 /* Of a row in the tree "values": its key and head, and LMDB's. */
 #define ROW_OVERHEAD_BYTES 32
@@ -144,7 +144,7 @@ void warm_flush_fetch(struct warm_write *write, const struct tiers_record *recor
                      ? NULL
                      : warm_find_page(&write->view, &name);
     if (page != NULL) {
-        (void)madvise(page, 1, MADV_WILLNEED); /* If it fails, the look-up reads the page */
+        page_cache_fetch(page, write->view.warm->page_bytes);
     }
 }
 

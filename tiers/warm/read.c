@@ -9,6 +9,7 @@
 #include "record/record.h"
 #include "warm/cursor.h"
 #include "warm/leaves.h"
+#include "warm/page_cache.h"
 #include "warm/read_ahead.h"
 #include "warm/walk.h"
 
@@ -16,7 +17,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 /* See item_take. */
@@ -191,29 +191,27 @@ void *warm_page_missing(struct warm_read *read, enum tiers_space space, const vo
                         size_t key_len)
 {
     struct warm_name name;
-    unsigned char state = 1;
     warm_name_set(&name, space, key, key_len);
     void *page = warm_find_page(warm_read_view(read), &name);
-    return page != NULL && mincore(page, 1, &state) == 0 && (state & 1) == 0 ? page : NULL;
+    return page != NULL && !page_cache_has(page, read->view.warm->page_bytes) ? page : NULL;
 }
 
-/* Only advice: if it fails, each look-up reads its page itself. */
-static void pages_cache(void *const pages[], size_t n)
+static void pages_cache(const struct warm_read *read, void *const pages[], size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        (void)madvise(pages[i], 1, MADV_WILLNEED);
+        page_cache_fetch(pages[i], read->view.warm->page_bytes);
     }
 }
 
 bool warm_pages_fetch(struct warm_read *read, void *const pages[], size_t n, size_t n_cached)
 {
     const bool begins = !read->begun;
-    pages_cache(pages, n_cached);
+    pages_cache(read, pages, n_cached);
     if (n == n_cached || (begins && warm_read_begin(read) != 0)) {
         return false;
     }
     const bool has_read = leaves_read(&read->view, pages + n_cached, n - n_cached);
-    pages_cache(pages + n_cached, has_read ? 0 : n - n_cached);
+    pages_cache(read, pages + n_cached, has_read ? 0 : n - n_cached);
     if (begins) {
         warm_read_end(read);
     }
@@ -228,14 +226,9 @@ void warm_leaves_free(struct warm_read *read)
 
 void warm_value_prefetch(const struct warm_item *item)
 {
-    size_t page_bytes = (size_t)getpagesize();
-    if (item->cold || warm_stored_len(item) < page_bytes) {
-        return;
+    if (!item->cold && warm_stored_len(item) >= (size_t)getpagesize()) {
+        page_cache_fetch(warm_stored_bytes(item), warm_stored_len(item));
     }
-    uintptr_t value = (uintptr_t)warm_stored_bytes(item);
-    uintptr_t first = value - value % page_bytes;
-    /* Only advice: if it fails, copying the value reads the pages. */
-    (void)madvise((void *)first, value - first + warm_stored_len(item), MADV_WILLNEED);
 }
 
 int warm_value_copy(struct warm_read *read, const struct warm_item *item, void *ret_bytes)

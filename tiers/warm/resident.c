@@ -13,10 +13,10 @@
 #include "warm/gaps.h"
 #include "warm/layout.h"
 #include "warm/lookup.h"
+#include "warm/page_cache.h"
 #include "warm/private.h"
 
 #include <sys/mman.h>
-#include <unistd.h>
 
 /* The most that one page fault maps. */
 #define FOLIO_BYTES_MAX (2u << 20)
@@ -34,16 +34,13 @@ static uint64_t page_in_epoch(const struct warm_residency *residency, uint64_t p
 /* Asks the kernel about up to BLOCK_PAGES pages. False: some are absent, or it cannot tell. */
 static bool pages_are_there(const struct lookup *lookup, uint64_t page, size_t n)
 {
-    unsigned char states[BLOCK_PAGES];
-    if (n > BLOCK_PAGES || page >= lookup->map_pages || n > lookup->map_pages - page ||
-        mincore(lookup->map + page * lookup->page_bytes, n * lookup->page_bytes, states) != 0) {
+    if (n > BLOCK_PAGES || page >= lookup->map_pages || n > lookup->map_pages - page) {
         return false;
     }
-    for (size_t i = 0; i < n; i++) {
-        if ((states[i] & 1) == 0) {
-            lookup->residency->missing = n == 1 ? lookup->map + page * lookup->page_bytes : NULL;
-            return false;
-        }
+    unsigned char *start = lookup->map + page * lookup->page_bytes;
+    if (!page_cache_has(start, n * lookup->page_bytes)) {
+        lookup->residency->missing = n == 1 ? start : NULL;
+        return false;
     }
     return true;
 }
@@ -83,9 +80,7 @@ static bool leaf_resident(struct warm_view *view, struct lookup *lookup, const c
     struct tree tree;
     lookup->key = key;
     lookup->key_len = key_len;
-    /* mincore counts in pages of this size. */
-    if (!lookup_tree_find(view, tree_name, lookup, &tree) ||
-        lookup->page_bytes != (size_t)getpagesize()) {
+    if (!lookup_tree_find(view, tree_name, lookup, &tree)) {
         return false;
     }
     uint64_t page = tree.root;

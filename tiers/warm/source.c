@@ -5,10 +5,9 @@
 #include "warm/source.h"
 
 #include "warm/gaps.h"
+#include "warm/page_cache.h"
 #include "warm/private.h"
 #include "warm/twins.h"
-
-#include <sys/mman.h>
 
 #define FETCH_AFTER_BLOCKS 3
 #define FETCHED_MAX        128
@@ -23,11 +22,10 @@ void warm_source_begin(struct warm_source *source, uint8_t run)
     source->name.bytes[0] = run;
 }
 
-/* Only advice: if it fails, each page is read at its use. */
 static void pages_fetch(uintptr_t from, uintptr_t to)
 {
     if (from < to) {
-        (void)madvise((void *)from, to - from, MADV_WILLNEED);
+        page_cache_fetch((void *)from, to - from);
     }
 }
 
