@@ -17,7 +17,6 @@
 #define STEP_SAMPLES_MAX 2048
 #define BUSY_SLEEP_MS    100
 #define IDLE_SLEEP_MS    500
-#define NICE_STEPS       39 /* From any priority to the lowest */
 
 struct profiler {
     struct tiers *tiers;
@@ -234,7 +233,6 @@ static void profiler_run(void *argument)
 
 int profiler_start(struct profiler *profiler)
 {
-    profiler->thread.nice_more = NICE_STEPS;
     return thread_start(&profiler->thread, "tiers profiler", profiler_run, profiler) == 0
                ? 0
                : TIERS_NO_MEMORY;

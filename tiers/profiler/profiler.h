@@ -1,4 +1,4 @@
-/* The profiler: watches the load on its own thread, with the lowest priority.
+/* The profiler: watches the load on its own thread.
  *
  * It feeds the sampled accesses of readers and applier into the cache model, and keeps the hits of
  * the last minutes. For the policy "auto" it also chooses the policy of the hot tier; the mover then

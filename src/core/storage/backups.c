@@ -29,7 +29,6 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#define NICE_MORE 10
 /* After the last byte was sent: the client may miss some of them. */
 #define COMPLETE_KEEP_MS 10000
 #define LOOK_MS          100
@@ -549,7 +548,6 @@ static int snapshot_begin(struct backups *backups, const struct backup_request *
     snprintf(head->version, sizeof(head->version), "%s", backups->options.version);
     snprintf(head->node, sizeof(head->node), "%s", backups->options.node);
     clock_condition_init(&snapshot->changed);
-    snapshot->thread.nice_more = NICE_MORE;
     /* It waits for the mutex before it looks for its stream. */
     if (thread_start(&snapshot->thread, "backup", snapshot_run, snapshot) != 0) {
         pthread_cond_destroy(&snapshot->changed);
