@@ -22,6 +22,7 @@
 #include "front/server/server.h"
 #include "front/server/stand_by.h"
 #include "node/dns_service.h"
+#include "node/huge_pages.h"
 #include "node/lookout.h"
 #include "node/triage.h"
 #include "runtime/access_trace/trace.h"
@@ -37,11 +38,6 @@
 
 #define EXIT_USAGE 2
 
-/* Beside client connections: files of the log and the cold tier, peers, rings,
- * event loops, DNS, and this many runs of health checks. */
-#define DESCRIPTORS_RESERVED 512
-#define CHECK_RUNS_RESERVED  64
-
 #define ERROR_TEXT_BYTES 512
 #define DAMAGED_DRAIN_MS 200
 
@@ -56,7 +52,6 @@ static struct {
     struct dns_service dns;
     struct checker *checker;
     struct lookout *lookout;
-    uint32_t connections_max;
     struct tiers_cost_tiers tier_prices, tier_latencies;
 } program;
 
@@ -82,6 +77,7 @@ static void on_erased(void *context, uint64_t revision, const void *from, size_t
 static bool must_reopen(void *context)
 {
     (void)context;
+    huge_pages_turn();
     return triage_turn(&program.triage);
 }
 
@@ -105,31 +101,22 @@ static bool is_ready(void *context)
 /* -------------------------------------------------------------------------------------
  * starting */
 
-/* As many connections as were asked for must fit. A number that nobody asked
- * for is lowered. */
-static int descriptors_open(struct node *node)
+static int sizes_choose(struct node *node)
 {
     const struct config *config = &node->config;
-    const uint64_t limit = descriptors_raise();
-    program.connections_max = (uint32_t)config->connections_max;
-    if (limit >= config->connections_max + DESCRIPTORS_RESERVED) {
-        return 0;
+    const struct capacity_limits limits = {.cores = capacity_cores(""),
+                                           .memory_bytes = memory_bytes_of(config),
+                                           .descriptors = descriptors_raise()};
+    char error_text[ERROR_TEXT_BYTES] = "";
+    if (capacity_plan(config, &limits, &node->capacity, error_text, sizeof(error_text)) != 0) {
+        return node_fail("too few file descriptors", error_text);
     }
-    const bool is_default = config->sources[CONFIG_SETTING_connections_max] == CONFIG_FROM_DEFAULT;
-    const uint64_t needed =
-        is_default ? 2 * DESCRIPTORS_RESERVED : config->connections_max + DESCRIPTORS_RESERVED;
-    if (limit < needed) {
-        char reason[ERROR_TEXT_BYTES];
-        snprintf(reason, sizeof(reason),
-                 "the limit of open files is %llu, but %s needs at least %llu; raise it with "
-                 "ulimit -n, or with LimitNOFILE= of systemd",
-                 (unsigned long long)limit, is_default ? "a node" : "connections_max",
-                 (unsigned long long)needed);
-        return node_fail("too few file descriptors", reason);
+    memory_share(config, node->capacity.loops, &node->memory);
+    if (node->capacity.connections_max < config->connections_max) {
+        log_warning("connections_max lowered to what the limit of open files allows",
+                    LOG_U64("connections_max", node->capacity.connections_max),
+                    LOG_U64("limit", limits.descriptors));
     }
-    program.connections_max = (uint32_t)(limit - DESCRIPTORS_RESERVED);
-    log_warning("connections_max lowered to what the limit of open files allows",
-                LOG_U64("connections_max", program.connections_max), LOG_U64("limit", limit));
     return 0;
 }
 
@@ -164,8 +151,8 @@ static int http_open(struct node *node)
         .etcd_listen = serves ? node->addresses.etcd.listen : "",
         .second_listen = node->addresses.consul.listen,
         .metrics_listen = node->addresses.metrics.listen,
-        .loops = node_http_loops(node),
-        .connections_max = program.connections_max,
+        .loops = node->capacity.loops,
+        .connections_max = node->capacity.connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
         .streams_max = (uint32_t)config->http2_streams_max,
         .watches_max = (uint32_t)config->watches_max,
@@ -237,13 +224,10 @@ static int dns_open(struct node *node)
                : node_fail("DNS queries cannot be served", error_text);
 }
 
-/* Health checks also get the descriptors that clients cannot use. */
 static int checker_open(struct node *node)
 {
-    const uint64_t spare = descriptors_raise() - program.connections_max - DESCRIPTORS_RESERVED;
     program.checker = checker_start(node->replica, node->config.check_networks,
-                                    CHECK_RUNS_RESERVED + spare / CHECKER_RUN_DESCRIPTORS,
-                                    node->config.election_timeout);
+                                    node->capacity.check_runs_max, node->config.election_timeout);
     return program.checker != NULL
                ? 0
                : node_fail("health checks not started", "out of memory or descriptors");
@@ -300,11 +284,10 @@ static enum triage_result node_open(struct node *node)
     static const struct replica_options watches = {
         .on_changes = on_changes, .on_compacted = etcd_call_compacted, .on_erased = on_erased};
     node_enter(node, NODE_OPENING);
-    memory_share(&node->config, node_http_loops(node), &node->memory);
-    if (figures_read(node) != 0 || descriptors_open(node) != 0) {
+    if (figures_read(node) != 0 || sizes_choose(node) != 0) {
         return TRIAGE_FAILED;
     }
-    program.feed = feed_new(node_http_loops(node));
+    program.feed = feed_new(node->capacity.loops);
     if (program.feed == NULL) {
         return node_fail("raft not started", "out of memory or descriptors");
     }
@@ -387,6 +370,10 @@ static int node_run(struct node *node, int argc, char **argv)
         }
     }
 }
+
+/* Libraries allocate before main. */
+__attribute__((section(".preinit_array"),
+               used)) static void (*const first_step)(void) = huge_pages_open;
 
 int main(int argc, char **argv)
 {

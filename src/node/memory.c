@@ -1,12 +1,14 @@
 /* See memory.h. */
 #include "node/memory.h"
 
+#include "node/huge_pages.h"
 #include "runtime/log.h"
 #include "tiers/tiers.h"
 
 #include <dlfcn.h>
+#include <malloc.h>
 #include <stdio.h>
-#include <sys/prctl.h>
+#include <stdlib.h>
 #include <sys/types.h>
 
 #define DECAY_S_MAX 10 /* jemalloc's default */
@@ -20,7 +22,7 @@
  * - libh2o takes 4 KiB for each request. A thread would cache only 20 of those, and hundreds of
  *   requests are under way.
  * - Huge pages, where the kernel leaves that to programs: a look-up in a large hot tier misses fewer
- *   translations. */
+ *   translations. huge_pages.h decides when the process gets any. */
 extern const char *malloc_conf;
 const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
                           "tcache_nslots_small_min:512,tcache_nslots_small_max:512,thp:always";
@@ -30,8 +32,7 @@ static struct memory_part memory_part(uint64_t setting)
     return (struct memory_part){.bytes = setting, .fixed = setting != 0};
 }
 
-/* Of the whole process. */
-static uint64_t memory_bytes_of(const struct config *config)
+uint64_t memory_bytes_of(const struct config *config)
 {
     uint64_t container_bytes, machine_bytes;
     if (config->memory_bytes != 0) {
@@ -50,12 +51,12 @@ void memory_allocator_fit(const struct config *config)
     const uint64_t seconds_max = config->hot_bytes != 0 ? 1 : DECAY_S_MAX;
     ssize_t decay_ms = 1000 * (ssize_t)(gib < seconds_max ? gib : seconds_max);
 
-    if (gib == 0) {
-        (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
-    }
     *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
-    if (control == NULL) {
-        return; /* Built without jemalloc */
+    if (control == NULL) { /* Built without jemalloc. glibc would make eight arenas for each core */
+        if (getenv("MALLOC_ARENA_MAX") == NULL) {
+            (void)mallopt(M_ARENA_MAX, ARENAS);
+        }
+        return;
     }
     (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
     for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
@@ -75,10 +76,11 @@ void memory_share(const struct config *config, unsigned loops, struct memory_bud
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), loops, ret_budget);
     memory_allocator_fit(config);
+    huge_pages_plan(bytes, loops);
     log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", ret_budget->hot.bytes),
              LOG_U64("buffers_bytes_max", ret_budget->buffers.bytes),
              LOG_U64("operations_bytes_max", ret_budget->operations.bytes),
-             LOG_U64("log_cache_bytes", ret_budget->log_cache.bytes));
+             LOG_U64("log_cache_bytes", ret_budget->log_cache.bytes), LOG_U64("http_loops", loops));
     if (needed > bytes) {
         log_warning("the settings may need more memory than there is: lower hot_bytes, or raise "
                     "memory_bytes or the container's limit",

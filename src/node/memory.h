@@ -5,6 +5,8 @@
 #include "runtime/memory_budget.h"
 #include "runtime/settings/config.h"
 
+/* The budget of the whole process. */
+uint64_t memory_bytes_of(const struct config *config);
 /* At a start. Settings that are left to `auto` share what memory there is. Logs the result, and fits the allocator. */
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget);
 /* After a reload. Only the hot tier changes its share. It may always shrink, even if the node was started with too much.

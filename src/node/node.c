@@ -11,7 +11,6 @@
 #include "runtime/signals.h"
 
 #include <assert.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -113,20 +112,6 @@ static bool directory_sign_later(void *context)
 
 /* ---- Sizes ---- */
 
-static unsigned cores(void)
-{
-    cpu_set_t set;
-    if (sched_getaffinity(0, sizeof(set), &set) != 0) {
-        return 1;
-    }
-    return (unsigned)CPU_COUNT(&set);
-}
-
-unsigned node_http_loops(const struct node *node)
-{
-    return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
-}
-
 /* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
  * crash as long. */
 static uint64_t dirty_bytes_max(const struct node *node)
@@ -147,7 +132,7 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
     if (node->storage.tiers == NULL) {
         return 0; /* The next start shares the memory anew */
     }
-    if (memory_reshare(config, node_http_loops(node), &node->memory, error_text, error_text_size) !=
+    if (memory_reshare(config, node->capacity.loops, &node->memory, error_text, error_text_size) !=
         0) {
         return -1;
     }

@@ -6,6 +6,7 @@
 #include "cluster/log/bad_blocks.h"
 #include "core/storage/storage.h"
 #include "node/addresses.h"
+#include "node/capacity.h"
 #include "node/damage_note.h"
 #include "node/joining.h"
 #include "node/memory.h"
@@ -39,6 +40,7 @@ enum node_state {
 struct node {
     enum node_state state; /* Only node_enter changes it */
     struct config config;
+    struct capacity capacity;
     struct memory_budget memory;
     struct protection protection;
     struct datadir datadir;
@@ -64,7 +66,6 @@ struct node {
 void node_enter(struct node *node, enum node_state state);
 /* Logs an error, and returns -1. */
 int node_fail(const char *what, const char *reason);
-unsigned node_http_loops(const struct node *node);
 
 /* The steps of an opening, in their order. After the first one the node can ask other nodes. 0 or -1. */
 int node_protection_open(struct node *node);

@@ -2,6 +2,7 @@
 #include "front/http/h2o/linger.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "front/loop/loop.h"
 
 #include <assert.h>
@@ -16,8 +17,11 @@
 
 /* Long enough for a large body, because some clients send everything before they read. */
 #define LINGER_MS_MAX 10000
-/* Limit for one loop. Beyond it, the oldest one is closed. */
-#define LINGERING_MAX 64
+/* The loops share a limit, and each has a part between the other two numbers. Beyond it, the oldest one is closed.
+ * node/capacity.c reserves the descriptors. */
+#define LINGERING_SHARED 128
+#define LINGERING_MIN    8
+#define LINGERING_MAX    64
 /* A client that has received everything may still be reading it, and acknowledge that by frames. It counts as done
  * after this time without traffic. */
 #define QUIET_MS 250
@@ -104,7 +108,9 @@ void linger_begin(struct connection *connection)
     *(linger->older != NULL ? &linger->older->newer : &loop->lingering.oldest) = linger;
     loop->lingering.newest = linger;
     h2o_socket_read_start(linger->socket, on_readable);
-    if (++loop->lingering.n > LINGERING_MAX && !atomic_load(&loop->stopping)) {
+    const uint64_t share =
+        number_most(LINGERING_SHARED / loop->server->options.loops, LINGERING_MIN);
+    if (++loop->lingering.n > number_least(share, LINGERING_MAX) && !atomic_load(&loop->stopping)) {
         lingering_end(loop, loop->lingering.oldest);
     }
 }
