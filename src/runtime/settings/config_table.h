@@ -290,7 +290,7 @@
       "Size at which access-trace pauses until its file is renamed or removed.",                   \
       "Raise it for a longer trace: a request takes about 42 bytes.")                              \
     X(u64, http_loops, "0", 0, 256, EXPERT, MORE,                                                  \
-      "Threads that serve clients; 0 means one for each core.",                                    \
+      "Threads that serve clients; 0 means one for each core, within the node's limits.",          \
       "Lower it if other programs share the machine.")                                             \
     X(bytes, entry_bytes_max, "1MiB", 4096, 8388608, EXPERT, MORE,                                 \
       "Size up to which writes are gathered in one log entry.",                                    \
