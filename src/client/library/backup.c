@@ -56,7 +56,7 @@ int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
                           int (*sink)(void *context, const void *bytes, size_t n), void *context)
 {
-    char target[CURSOR_BYTES_MAX + 64];
+    char target[CURSOR_BYTES_MAX + 64], node[CURSOR_NODE_BYTES + 1] = "";
     const int n = snprintf(target, sizeof(target), "/backup/history?revision=%" PRIu64, revision);
     const struct call call = {.method = "GET", .target = target, .anywhere = true};
     int status = 0, n_strays = 0;
@@ -69,14 +69,14 @@ int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
         cursor_len = strspn(body, "0123456789abcdef");
         if (cursor_len > CURSOR_BYTES_MAX || body[cursor_len] != '\n') {
             status = call_fail(client, TIERKV_PROTOCOL, "the answer is no piece of a history");
-        } else if (cursor_len > 0 && target[n] != '\0' &&
-                   strncmp(body, target + n + strlen("&cursor="), CURSOR_NODE_BYTES) != 0 &&
+        } else if (cursor_len > 0 && *node != '\0' && strncmp(body, node, CURSOR_NODE_BYTES) != 0 &&
                    ++n_strays < STRAYS_MAX) {
             (void)exchange_disconnect(client->exchange);
         } else if (sink(context, body + cursor_len + 1, answer.body_len - cursor_len - 1) != 0) {
             status = call_fail(client, TIERKV_CANCELLED, "the history was not taken");
         } else {
             n_strays = 0;
+            snprintf(node, sizeof(node), "%.*s", CURSOR_NODE_BYTES, body);
             snprintf(target + n, sizeof(target) - (size_t)n, "&cursor=%.*s", (int)cursor_len, body);
         }
         exchange_answer_free(&answer);

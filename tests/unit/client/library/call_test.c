@@ -1,8 +1,10 @@
 /* libtierkv behind a proxy: whose answers count, and what it does if the leader is out of reach. */
 #include "unit/client/library/story.h"
 
-#include <signal.h>
+#include <netinet/in.h>
+#include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static struct stub *stub;
 static struct tierkv_client *client;
@@ -70,25 +72,55 @@ static void a_write_is_repeated_only_with_an_id(void **state)
     story_close();
 }
 
-static void second_cut(void *context, const struct stub_request *request,
-                       struct stub_answer *answer)
+/* Speaks only HTTP/1.1, and closes the connection when it has got the second write. */
+struct old_proxy {
+    int fd;
+    unsigned n_writes;
+};
+
+static void *old_proxy_run(void *context)
 {
-    (void)context;
-    *answer = done;
-    if (request->number == 2) {
-        stub_cut(stub);
+    struct old_proxy *proxy = context;
+    for (int fd; (fd = accept(proxy->fd, NULL, NULL)) >= 0; close(fd)) {
+        for (char bytes[4096] = ""; read(fd, bytes, sizeof(bytes)) > 0;) {
+            const bool is_write = memcmp(bytes, "POST", 4) == 0;
+            if (is_write && ++proxy->n_writes == 2) {
+                break;
+            }
+            const char *answer =
+                is_write ? "HTTP/1.1 200 OK\r\ntierkv-term: 1\r\nContent-Length: 2\r\n\r\n{}"
+                : memcmp(bytes, "PRI", 3) == 0 ? "HTTP/1.1 400 Bad Request\r\n\r\n"
+                                               : "";
+            send(fd, answer, strlen(answer), MSG_NOSIGNAL);
+            if (!is_write && *answer != '\0') {
+                shutdown(fd, SHUT_WR);
+            }
+        }
     }
+    return NULL;
 }
 
-static void libcurl_repeats_no_write_without_an_id_when_a_kept_connection_breaks(void **state)
+static void a_write_without_an_id_passes_a_proxy_of_http_1_once(void **state)
 {
-    char *text = NULL;
-    stub = stub_start(second_cut, NULL);
-    client = open_client(stub_endpoint(stub), ENOUGH_MS);
-    assert_int_equal(put(), 0);
-    assert_int_equal(tierkv_txn_json(client, "{\"else\":[]}", &text), TIERKV_OUTCOME_UNKNOWN);
-    assert_int_equal(stub_requests(stub), 2);
-    story_close();
+    struct old_proxy proxy = {.fd = socket(AF_INET, SOCK_STREAM, 0)};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof(address);
+    char endpoint[32];
+    pthread_t thread;
+    assert_int_equal(bind(proxy.fd, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(getsockname(proxy.fd, (struct sockaddr *)&address, &length), 0);
+    assert_int_equal(listen(proxy.fd, 8), 0);
+    assert_int_equal(pthread_create(&thread, NULL, old_proxy_run, &proxy), 0);
+    snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%u", ntohs(address.sin_port));
+    client = open_client(endpoint, ENOUGH_MS);
+    const int first = tierkv_transfer(client, NULL), second = tierkv_transfer(client, NULL);
+    tierkv_client_close(client);
+    shutdown(proxy.fd, SHUT_RDWR);
+    pthread_join(thread, NULL);
+    close(proxy.fd);
+    assert_int_equal(first, 0);
+    assert_int_equal(second, TIERKV_OUTCOME_UNKNOWN);
+    assert_int_equal(proxy.n_writes, 2);
 }
 
 static void the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_election(void **state)
@@ -140,11 +172,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_of_a_proxy_means_unavailable),
         cmocka_unit_test(a_write_is_repeated_only_with_an_id),
-        cmocka_unit_test(libcurl_repeats_no_write_without_an_id_when_a_kept_connection_breaks),
+        cmocka_unit_test(a_write_without_an_id_passes_a_proxy_of_http_1_once),
         cmocka_unit_test(the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_election),
         cmocka_unit_test(a_load_balancer_can_choose_another_node_for_a_retry),
         cmocka_unit_test(a_backup_goes_on_at_the_node_that_began_it),
     };
-    signal(SIGPIPE, SIG_IGN); /* The stub answers on a connection that it has cut */
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
