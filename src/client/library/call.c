@@ -282,6 +282,7 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
              is_too_large ? "raise the proxy's limit for request bodies"
                           : "check the address, or the proxy there");
     client->code[0] = '\0';
+    client->foreign_status = status;
     client->status = is_too_large ? status : 0; /* The caller may send smaller parts */
     progress->unknown |=
         call->write && !refuses_for_good(status) && status != 401 && status != 403 && status != 429;
@@ -524,6 +525,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     client->status = 0;
     client->error_text[0] = '\0';
     client->code[0] = '\0';
+    client->foreign_status = 0;
     client->was_cut = false;
     if (!client->repeat) {
         once_make(client->once, sizeof(client->once));

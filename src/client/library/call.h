@@ -32,9 +32,10 @@ struct tierkv_client {
     uint64_t forward_term; /* Forwarding ends with this term; 0: never */
     uint32_t timeout_ms;
     bool long_keys;
-    long status;   /* HTTP status of the last answer */
-    char code[32]; /* Of the last error that a server answered */
-    char *change;  /* Answer to the last membership change; NULL if none */
+    long status;         /* HTTP status of the last answer */
+    long foreign_status; /* Of the last answer that was not from a node; 0: none in this call */
+    char code[32];       /* Of the last error that a server answered */
+    char *change;        /* Answer to the last membership change; NULL if none */
     /* The header that made all tries of the last call one request. `repeat`: the next call is that request
      * once more, and the server carries it out once. */
     char once[64];

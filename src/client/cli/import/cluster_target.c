@@ -22,20 +22,6 @@ struct cluster {
 
 /* ---- Reading ---- */
 
-/* An exit code for a list of the cluster's keys that failed. TierKV's own errors all have a code. */
-static int list_report(const struct cli *cli, int error)
-{
-    const long status = tierkv_client_status(cli->client);
-    if ((status != 404 && status != 405) || cli->client->code[0] != '\0') {
-        return cli_report(cli, error);
-    }
-    fprintf(stderr,
-            "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
-            "the cluster's http-listen, not a port for etcd or Consul\n",
-            status);
-    return CLI_REFUSED;
-}
-
 static int cluster_scan(struct target *target)
 {
     struct rows *rows = &((struct cluster *)target)->rows;
@@ -64,7 +50,7 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
         }
         if (!retry_helps(rows->status) ||
             !retry_wait(&target->retry, tierkv_client_error_text(target->cli->client))) {
-            return list_report(target->cli, rows->status);
+            return cli_report(target->cli, rows->status);
         }
     }
 }
