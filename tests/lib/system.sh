@@ -33,6 +33,7 @@ npm_install() (
 
 # unpack PACKAGE: into build/PACKAGE. Installing it would start its service.
 unpack() (
+    mkdir -p "$root/build" && exec 9>"$root/build/$1.lock" && flock 9
     [[ ! -e $root/build/$1/unpacked ]] || return 0
     rm -rf "$root/build/$1" && mkdir -p "$root/build/$1" && cd "$root/build/$1" || exit
     apt-get -qq download "$1" || fail "cannot get Debian's package $1: try apt-get update"
