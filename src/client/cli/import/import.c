@@ -19,6 +19,7 @@
 #include "client/cli/import/summary.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
+#include "client/library/call.h"
 
 #include "base/progress.h"
 
@@ -418,6 +419,15 @@ static int copy_run(struct copy *copy, bool follows)
         import_end_on_signals();
     }
     const int code = copy_compare(copy);
+    const long foreign = cli->client->foreign_status;
+    if (code == CLI_UNAVAILABLE && cli->to_etcd == NULL && !copy->target->retry.met &&
+        (foreign == 404 || foreign == 405)) {
+        fprintf(stderr,
+                "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
+                "the cluster's http-listen, not a port for etcd or Consul\n",
+                foreign);
+        return CLI_REFUSED;
+    }
     if (code == CLI_UNAVAILABLE && copy->is_cut_off && !copy->has_begun && !import_is_ended()) {
         return finish_earlier(copy);
     }

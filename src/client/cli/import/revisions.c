@@ -66,14 +66,6 @@ int revisions_ask(struct target *target, const char *path, json_t **ret_answer)
 {
     const int status = call_repeat(target->cli->client, &target->retry,
                                    &(struct call){.method = "GET", .target = path}, ret_answer);
-    const long foreign = target->cli->client->foreign_status;
-    if (status != 0 && !target->retry.met && (foreign == 404 || foreign == 405)) {
-        fprintf(stderr,
-                "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
-                "the cluster's http-listen, not a port for etcd or Consul\n",
-                foreign);
-        return CLI_REFUSED;
-    }
     return retry_helps(status) ? cli_report(target->cli, status) : CLI_OK;
 }
 
