@@ -64,6 +64,9 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
                        void (*take)(void *context, size_t i, int status,
                                     const struct tiers_record *record),
                        void *context);
+/* Whether the engine has missed the version's file or the end of it, and still does. The version stays, and reading it
+ * gives TIERS_IO. Touches the cold disk only for a segment that is known to be damaged. */
+bool tiers_kept_is_away(struct tiers *tiers, const struct tiers_kept *version);
 /* Their order on the disk: below, at or above 0. */
 int tiers_kept_compare(const struct tiers_kept *a, const struct tiers_kept *b);
 

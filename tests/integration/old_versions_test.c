@@ -1,5 +1,7 @@
 /* Versions that were written before the history begins: a change of the history has replaced them, or their key is
  * quiet. */
+#include "base/file.h"
+#include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/random.h"
 #include "lib/watch_stream.h"
@@ -86,6 +88,42 @@ static void cold_values_that_are_deleted_can_be_read_also_after_a_crash(void **s
         for (size_t i = 0; i < DELETED; i++) {
             expect_at(cluster, "gone/", i, before, value_of(i, VALUE_BYTES));
         }
+    }
+    expect(NODE(cluster, 0), "GET /key?prefix=gone/&revision=%" PRIu64, 200, "~'gone/99'", before);
+    cluster_stop(cluster);
+}
+
+/* The copy makes the history note them as lost, and the start after it must not believe that. */
+static void versions_wait_for_a_missing_segment_and_a_copy_does_not(void **state)
+{
+    enum { KEYS = 300 };
+    struct cluster *cluster = cluster_start(1, flags);
+    for (size_t i = 0; i < KEYS; i++) {
+        put(cluster, i % 3 == 0 ? "gone/" : "stays/", i, value_of(i, VALUE_BYTES));
+    }
+    WAIT_UNTIL(number_at(cluster, "/metrics", "\ntierkv_tiers_demoted_keys_total ") > KEYS / 3);
+    history_flood(cluster, 1);
+    const uint64_t before = cluster_status_number(cluster, 0, "revision");
+    cluster_node_stop(cluster, 0);
+    glob_t segments = damage_files(damage_node_of(cluster, 0), DAMAGE_SEGMENTS);
+    for (char **path = segments.gl_pathv; *path != NULL; path++) {
+        assert_int_equal(rename(*path, textf("%s.away", *path)), 0);
+    }
+    /* Without any of them the node would not start. */
+    assert_int_equal(file_replace(segments.gl_pathv[0], "", 0), 0);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
+    eventually(NODE(cluster, 0), "GET /backup/history?revision=%" PRIu64, 200, "", before + 1);
+    assert_true(number_at(cluster, "/metrics", "\ntierkv_history_kept_versions ") > 0);
+    cluster_node_stop(cluster, 0);
+    for (char **path = segments.gl_pathv; *path != NULL; path++) {
+        assert_int_equal(rename(textf("%s.away", *path), *path), 0);
+    }
+    globfree(&segments);
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(number_at(cluster, "/metrics", "\ntierkv_history_kept_versions ") == 0);
+    for (size_t i = 0; i < KEYS; i += 3) {
+        expect_at(cluster, "gone/", i, before, value_of(i, VALUE_BYTES));
     }
     expect(NODE(cluster, 0), "GET /key?prefix=gone/&revision=%" PRIu64, 200, "~'gone/99'", before);
     cluster_stop(cluster);
@@ -358,6 +396,8 @@ int main(void)
         cmocka_unit_test_teardown(cold_values_that_are_deleted_can_be_read_also_after_a_crash,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_delete_of_most_that_the_history_holds_can_be_undone,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(versions_wait_for_a_missing_segment_and_a_copy_does_not,
                                   cluster_teardown),
         cmocka_unit_test_teardown(each_write_leaves_the_version_before_it, cluster_teardown),
         cmocka_unit_test_teardown(quiet_keys_keep_their_last_versions_beside_busy_ones,

@@ -11,7 +11,6 @@
 #include "damage.h"
 #include "mover/private.h"
 #include "warm/item.h"
-#include "warm/private.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -166,16 +165,13 @@ struct search {
     struct warm_write *write; /* NULL until a pointer becomes a marker */
 };
 
-/* A kept version in a missing file holds up purges and copies of the history. So it waits only if no member has a history,
- * and not for ever. */
-static bool is_given_up(const struct warm *warm, enum trouble_try tried, enum trouble_search wanted,
-                        bool is_kept)
+/* No client can replace a kept version. So one in a file that stays missing would hold up a purge for ever. */
+static bool is_given_up(enum trouble_try tried, enum trouble_search wanted, bool is_kept)
 {
-    if (is_kept) {
-        return tried == TROUBLE_DAMAGED || tried == TROUBLE_GONE ||
-               (tried == TROUBLE_MISSING && !warm_is_alone(warm));
+    if (tried == TROUBLE_GONE) {
+        return is_kept && wanted == TROUBLE_CONDEMNED;
     }
-    return tried == TROUBLE_DAMAGED && wanted == TROUBLE_CONDEMNED;
+    return tried == TROUBLE_DAMAGED && (is_kept || wanted == TROUBLE_CONDEMNED);
 }
 
 static int item_search(struct mover *mover, struct search *search, struct warm_item *item)
@@ -193,9 +189,11 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
         damage_note(mover->tiers, repair->space, repair->key, repair->key_len, item);
         error = 0;
     }
-    if (wanted == TROUBLE_NOT_SEARCHED ||
-        !is_given_up(mover->tiers->warm, mover_trouble_tried(mover, item->location.segment), wanted,
-                     is_kept)) {
+    if (wanted == TROUBLE_NOT_SEARCHED) {
+        return error;
+    }
+    if (!is_given_up(mover_trouble_tried(mover, item->location.segment), wanted, is_kept)) {
+        mover_trouble_spare(mover, item->location.segment);
         return error;
     }
     warm_item_lose(item);

@@ -133,11 +133,22 @@ bool mover_trouble_condemn(struct mover *mover, uint64_t segment)
     thread_lock(&mover->thread);
     struct mover_trouble *trouble = trouble_find(&mover->troubles, segment);
     const bool is_damaged = trouble != NULL && trouble->tried == TROUBLE_DAMAGED;
-    if (is_damaged && trouble->searched != TROUBLE_CONDEMNED) {
+    const bool is_gone = trouble != NULL && trouble->tried == TROUBLE_GONE;
+    if ((is_damaged || is_gone) && trouble->searched != TROUBLE_CONDEMNED) {
         search_want(trouble, TROUBLE_CONDEMNED);
     }
     thread_unlock(&mover->thread);
     return is_damaged;
+}
+
+void mover_trouble_spare(struct mover *mover, uint64_t segment)
+{
+    thread_lock(&mover->thread);
+    struct mover_trouble *trouble = trouble_find(&mover->troubles, segment);
+    if (trouble != NULL) {
+        trouble->searched = TROUBLE_SEARCHED;
+    }
+    thread_unlock(&mover->thread);
 }
 
 bool mover_troubles_search_begin(struct mover *mover, bool all)

@@ -61,8 +61,11 @@ void mover_trouble_forget(struct mover *mover, uint64_t segment);
 bool mover_trouble_waits(struct mover *mover, uint64_t segment, uint64_t now_ms);
 /* A segment to try now; 0: none. */
 uint64_t mover_trouble_due(struct mover *mover, uint64_t now_ms);
-/* Gives up the damaged records of a segment. False: the last try has not found TROUBLE_DAMAGED. */
+/* Gives up the damaged records of a segment, or the kept versions of one that is gone and has nothing else.
+ * False: the last try has not found TROUBLE_DAMAGED, so the segment may stay. */
 bool mover_trouble_condemn(struct mover *mover, uint64_t segment);
+/* The search has met a record that keeps the segment. So it gives up no further one for a purge. */
+void mover_trouble_spare(struct mover *mover, uint64_t segment);
 
 /* Whether a segment wants a search. With `all`, each kept one does. */
 bool mover_troubles_search_begin(struct mover *mover, bool all);

@@ -6,7 +6,7 @@
 #include "engine.h"
 #include "keeping.h"
 #include "mover/mover.h"
-#include "warm/private.h"
+#include "mover/trouble.h"
 
 /* A hard disk passes this much in the time of a seek. */
 #define READ_BYTES_MAX (1u << 20)
@@ -90,6 +90,14 @@ int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
     }
     warm_read_close(read);
     return error;
+}
+
+bool tiers_kept_is_away(struct tiers *tiers, const struct tiers_kept *version)
+{
+    const struct cold_location place = {
+        .segment = version->segment, .offset = version->offset, .bytes = version->bytes};
+    return place.segment != 0 && mover_trouble_is_noted(tiers->mover, place.segment) &&
+           cold_place_is_away(tiers->cold, &place);
 }
 
 /* ---- Values ---- */
@@ -183,10 +191,7 @@ static int version_read(struct reading *reading, const struct tiers_kept *versio
         if (place->segment == failed.segment && place->offset == failed.offset) {
             mover_report_damage(reading->tiers->mover, place);
             warm_read_rest(reading->read);
-            const struct tiers *tiers = reading->tiers;
-            return warm_is_alone(tiers->warm) && cold_place_is_away(tiers->cold, place)
-                       ? TIERS_IO
-                       : TIERS_CORRUPT;
+            return cold_place_is_away(reading->tiers->cold, place) ? TIERS_IO : TIERS_CORRUPT;
         }
         if (reading->piece == NULL || !cold_piece_seek(reading->piece, place)) {
             if (reading->has_sought && failed.segment == 0) {

@@ -46,6 +46,7 @@ struct kept_round {
     uint64_t listing_ms;
     uint64_t fetched; /* For fetch->fetched, as far as it has listed */
     bool is_crowded;  /* More waits than the shelf of quiet keys has room for */
+    bool has_away;    /* The segment of some version is missing */
     size_t n_released;
     struct prefixes prefixes;
     unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that it has listed */
@@ -157,13 +158,33 @@ static int revision_note(void *context, const struct archive_change *version)
     return 1;
 }
 
+static int value_note(void *context, const struct archive_change *version)
+{
+    return version->entry.op.expires_ms != COMMAND_ERASED ? revision_note(context, version) : 1;
+}
+
 /* A stop may come between the copy of a version and its release. A second copy would take the room of other versions. */
-static bool is_shelved(struct past *past, const struct tiers_kept *version)
+static bool is_shelved(struct past *past, const struct tiers_kept *version, archive_visit note)
 {
     uint64_t found = 0;
     return shelf_find(&past->replaced, version->key, version->key_len, version->revision + 1,
-                      &(uint64_t){UINT64_MAX}, revision_note, &found) == 0 &&
+                      &(uint64_t){UINT64_MAX}, note, &found) == 0 &&
            found == version->revision;
+}
+
+/* For a copy the shelf gets the version as lost. Readers prefer the engine's, and later the value that follows on the shelf. */
+static void away_pass(struct kept_round *round, const struct tiers_kept *version, enum fate fate)
+{
+    const struct kept_fetch *fetch = round->fetch;
+    struct past *past = past_of(round->past, version);
+    round->has_away = true;
+    if (version->until > fetch->hurry_upto) {
+        round->fetched = number_least(round->fetched, version->until - 1);
+    } else if (fate == FATE_REPLACED && version->until > fetch->fetched &&
+               !is_shelved(past, version, revision_note)) {
+        const struct archive_change lost = replaced_change(version, NULL);
+        round->error = past_keep_replaced(past, &lost);
+    }
 }
 
 static bool version_list(void *context, const struct tiers_kept *version)
@@ -176,16 +197,23 @@ static bool version_list(void *context, const struct tiers_kept *version)
         prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
                              round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
     prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0);
-    if (fate == FATE_REPLACED && !fetch->has_listed && is_shelved(past, version)) {
+    if (fate == FATE_REPLACED && !fetch->has_listed && is_shelved(past, version, value_note)) {
         fate = FATE_NEEDLESS;
     }
-    if (fate == FATE_REPLACED && !past_has_room(past, version->key, version->key_len)) {
+    const bool is_away = fate != FATE_LATER && tiers_kept_is_away(round->past->tiers, version);
+    if (is_away && fate == FATE_EXPIRED && fetch->away_ms != 0 &&
+        round->began_ms - fetch->away_ms >= round->past->archive.options.age_ms_max) {
+        fate = FATE_NEEDLESS;
+    }
+    if (fate == FATE_REPLACED && !is_away && !past_has_room(past, version->key, version->key_len)) {
         past_lose(past, version->until, 1);
         fate = FATE_EXPIRED;
     }
     if (fate == FATE_NEEDLESS || (fate == FATE_EXPIRED && round->is_crowded && !is_quiet)) {
         tiers_kept_release(round->past->tiers, version);
         round->n_released++;
+    } else if (is_away) {
+        away_pass(round, version, fate);
     } else {
         round->fetched = number_least(round->fetched, version->until - 1);
         if (fate != FATE_LATER) {
@@ -194,7 +222,8 @@ static bool version_list(void *context, const struct tiers_kept *version)
     }
     round->hand_len = version->key_len;
     memcpy(round->hand, version->key, version->key_len);
-    return round->n_released >= RELEASING_MAX || clock_now_ms() >= round->step_end_ms;
+    return round->error != 0 || round->n_released >= RELEASING_MAX ||
+           clock_now_ms() >= round->step_end_ms;
 }
 
 static int pasts_sync(struct past *past)
@@ -217,6 +246,9 @@ static int listing_end(struct kept_round *round)
     }
     round->fetch->prefixes = round->prefixes;
     round->fetch->has_listed = true;
+    if (!round->has_away || round->fetch->away_ms == 0) {
+        round->fetch->away_ms = round->has_away ? round->began_ms : 0;
+    }
     round->fetch->fetched = number_most(round->fetch->fetched, round->fetched);
     round->end_ms =
         clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
@@ -236,7 +268,8 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
     const int listed =
         tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
     round->listing_ms += clock_now_ms() - now_ms;
-    const int error = pasts_sync(round->past); /* For their losses */
+    const int error =
+        round->error != 0 ? round->error : pasts_sync(round->past); /* For their losses */
     if (error != 0) {
         return error;
     }
@@ -304,8 +337,11 @@ static int round_end(struct kept_round *round)
         }
     }
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
+    /* Versions of a missing segment may be listed for days. */
+    const uint64_t round_ms =
+        number_most(ROUND_MS_MIN, round->has_away ? READS_PER_LISTING * round->listing_ms : 0);
     round->fetch->due_ms =
-        number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + ROUND_MS_MIN);
+        number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + round_ms);
     round_free(round->fetch);
     return error;
 }

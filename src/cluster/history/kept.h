@@ -4,6 +4,9 @@
  * prefixes, then the others. It reads them in the order of the disk, syncs the shelves, and releases them. It takes half of
  * the cold disk's time, or a tenth while clients read from it. A version that nobody needs any more is never read.
  *
+ * A version whose segment is missing stays in the engine until the file returns, or the history has no more use for it. A copy
+ * of the history does not wait for that: it has the version as lost.
+ *
  * The history's thread. The functions return 0 or a negative errno number. */
 #ifndef TIERKV_CLUSTER_HISTORY_KEPT_H
 #define TIERKV_CLUSTER_HISTORY_KEPT_H
@@ -16,6 +19,7 @@ struct kept_fetch {
     uint64_t due_ms;  /* Of the next step */
     uint64_t fetched; /* The files have all versions that were replaced up to this revision */
     uint64_t hurry_upto, hurry_until_ms;
+    uint64_t away_ms; /* Since then each round has met a missing segment; 0: the last one has not */
     uint64_t cold_reads, cold_read_ms; /* Of clients, and when that number last grew */
     struct tiers_kept head;            /* The place of the last read */
     struct prefixes prefixes;          /* The bytes that waited at the last round */

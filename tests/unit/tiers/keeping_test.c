@@ -328,35 +328,43 @@ static void status_take(void *ret_status, size_t i, int status, const struct tie
     *(int *)ret_status = status;
 }
 
-static void a_sole_member_waits_for_a_missing_segment_but_not_for_ever(void **state)
+static int status_after_long(struct fixture *f, const struct tiers_kept *version)
+{
+    int status = 0;
+    for (int i = 0; i < 6; i++) {
+        f->clock_ms += READ_FAILURES_LASTING_MS;
+        work(f);
+        (void)tiers_kept_read(f->tiers, version, 1, status_take, &status);
+    }
+    return status;
+}
+
+static void a_version_waits_for_its_segment_unless_it_alone_holds_up_a_purge(void **state)
 {
     struct fixture *f = *state;
     char path[PATH_MAX], away[PATH_MAX];
     keys_replace(f, 0, KEYS, 10);
     work(f);
+    expect_kept(f);
+    const struct tiers_kept version = listing.versions[listing.n - 1];
+    snprintf(path, sizeof(path), "%s/%016llx.seg", f->cold_dir,
+             (unsigned long long)version.segment);
+    snprintf(away, sizeof(away), "%s/away", f->cold_dir);
+    fixture_close(f);
+    assert_int_equal(rename(path, away), 0);
     f->options.repairs = true;
-    for (int lasts = 0; lasts < 2; lasts++) {
-        expect_kept(f);
-        const struct tiers_kept *version = &listing.versions[listing.n - 1];
-        snprintf(path, sizeof(path), "%s/%016llx.seg", f->cold_dir,
-                 (unsigned long long)version->segment);
-        snprintf(away, sizeof(away), "%s/away", f->cold_dir);
-        fixture_close(f);
-        assert_int_equal(rename(path, away), 0);
-        engine_begin(f);
-        warm_overwrite_allow(f->tiers->warm, true);
-        tiers_repair_attend(f->tiers, NULL, NULL);
-        int status = 0;
-        for (int i = 0; i < 5; i++) {
-            (void)tiers_kept_read(f->tiers, version, 1, status_take, &status);
-            f->clock_ms += lasts ? READ_FAILURES_LASTING_MS : 0;
-            work(f);
-        }
-        assert_int_equal(status, lasts ? TIERS_CORRUPT : TIERS_IO);
-        fixture_close(f);
-        assert_int_equal(rename(away, path), 0);
-        engine_begin(f);
+    engine_begin(f);
+    assert_int_equal(status_after_long(f, &version), TIERS_IO);
+    assert_true(tiers_kept_is_away(f->tiers, &version));
+    assert_int_equal(tiers_purge(f->tiers, 1, "~", 1, "~~", 2), 0);
+    assert_int_equal(status_after_long(f, &version), TIERS_IO);
+    assert_int_equal(tiers_purged(f->tiers), 0);
+
+    for (size_t i = 1; i < 10; i++) {
+        keys_replace(f, i, KEYS, 10);
     }
+    assert_int_equal(status_after_long(f, &version), TIERS_CORRUPT);
+    assert_int_equal(tiers_purged(f->tiers), 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
@@ -364,7 +372,7 @@ static void a_sole_member_waits_for_a_missing_segment_but_not_for_ever(void **st
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_sole_member_waits_for_a_missing_segment_but_not_for_ever),
+        TEST(a_version_waits_for_its_segment_unless_it_alone_holds_up_a_purge),
         TEST(a_version_is_found_before_and_after_its_flush_and_a_restart),
         TEST(compaction_moves_them_and_frees_their_space_after_the_release),
         TEST(a_checkpoint_has_none_of_them),
