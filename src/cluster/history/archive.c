@@ -4,9 +4,11 @@
 #include "base/array.h"
 #include "base/disk.h"
 #include "base/file.h"
+#include "base/number.h"
 #include "cluster/history/away.h"
 #include "cluster/history/derive.h"
 #include "cluster/history/filter.h"
+#include "cluster/history/folder.h"
 #include "cluster/log/files.h"
 #include "state/command/compression.h"
 
@@ -24,6 +26,9 @@
 #define CUT_FACTOR 3
 /* Finished volumes whose files stay open. */
 #define OPEN_MAX 64
+/* More than the places in one volume of a shelf, and more than that with the leaps of shelf_follow. */
+#define VOLUME_PLACES_MAX (UINT64_C(2) * WRITER_ROWS_MAX)
+#define VOLUME_LEAP_MAX   (UINT64_C(4) * UINT32_MAX)
 
 static void volume_name(uint64_t number, char ret_name[32])
 {
@@ -78,23 +83,47 @@ static int volume_add(struct archive *archive, const struct volume *volume)
     return 0;
 }
 
-/* A crash may leave some of them: the next start removes what is before a gap, so the newest of them goes first,
- * and durably. The shelves have no versions for one that comes back. */
+static int durably_unlink(const struct archive *archive, const char *name)
+{
+    return (file_unlink(archive->folder, name) == 0 || errno == ENOENT) &&
+                   file_sync(archive->folder) == 0
+               ? 0
+               : -errno;
+}
+
+/* They go as one, since the shelves have no versions for some that stay. The newest of them first becomes the draft, which
+ * proves to the next start that the volumes before that gap are to go. A full disk may refuse even that: after a crash
+ * the volume then counts as missing. */
+static int files_remove(const struct archive *archive, size_t n)
+{
+    char name[32];
+    volume_name(archive->volumes[n - 1].number, name);
+    if (n == 1) {
+        return durably_unlink(archive, name);
+    }
+    (void)file_rename(archive->folder, name, VOLUME_DRAFT);
+    for (size_t i = n; i > 0; i--) {
+        volume_name(archive->volumes[i - 1].number, name);
+        if ((file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
+            ((i == n || i == 1) && file_sync(archive->folder) != 0)) {
+            return -errno;
+        }
+    }
+    return durably_unlink(archive, VOLUME_DRAFT);
+}
+
 int archive_remove_oldest(struct archive *archive, size_t n)
 {
     assert(n <= archive->n_volumes);
     if (n == 0) {
         return 0;
     }
+    for (size_t i = 0; i < n; i++) {
+        volume_close(&archive->volumes[i]);
+    }
     int error = inventory_withdraw(archive->options.inventory);
-    for (size_t i = n; i > 0; i--) {
-        char name[32];
-        volume_close(&archive->volumes[i - 1]);
-        volume_name(archive->volumes[i - 1].number, name);
-        if (error == 0 && ((file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
-                           ((i == n || i == 1) && file_sync(archive->folder) != 0))) {
-            error = -errno;
-        }
+    if (error == 0) {
+        error = files_remove(archive, n);
     }
     archive->n_volumes -= n;
     memmove(archive->volumes, archive->volumes + n, archive->n_volumes * sizeof(*archive->volumes));
@@ -115,7 +144,7 @@ static bool volume_reaches(const struct archive *archive, const struct volume *v
 {
     return volume->last_index == next->index ||
            (archive->options.is_shelf && volume->last_index < next->index &&
-            away_is_marked(archive->options.directory, volume->number + 1));
+            volume->last_revision <= next->tree.revision);
 }
 
 /* Takes the volumes that reach the next one without a gap, and removes the others. */
@@ -147,10 +176,11 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
         archive->has_lost |= first < n || archive->writer.rows.n > 0;
         error = 0;
     }
-    for (size_t i = 0; i < first && error == 0; i++) {
+    for (size_t i = 0; i < first && error == 0;
+         i++) { /* One by one, so that a crash leaves no gap */
         file_remove(archive, numbers[i]);
+        error = file_sync(archive->folder) == 0 ? 0 : -errno;
     }
-    error = error == 0 && first > 0 && file_sync(archive->folder) != 0 ? -errno : error;
     for (size_t i = first; i < n && error == 0; i++) {
         error = volume_add(archive, &volumes[i]);
     }
@@ -158,12 +188,37 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
     return error;
 }
 
-/* Goes on with the newest volume that has a beginning. A crash may have left one without. *n becomes
- * the number of volumes up to that one. */
-static int newest_open(struct archive *archive, const uint64_t *numbers, size_t *n)
+/* Begins a volume behind missing ones. A shelf leaves so many places free for them. */
+static int volume_begin_beyond(struct archive *archive, uint64_t number, uint64_t n_places)
 {
     struct writer *writer = &archive->writer;
-    uint64_t next = *n > 0 ? numbers[*n - 1] + 1 : 1;
+    if (archive->options.is_shelf) {
+        writer->place.index += n_places;
+        writer->place.revision += n_places;
+    }
+    return writer_begin(writer, number);
+}
+
+static int newest_finish(struct archive *archive, uint64_t n_missing)
+{
+    struct volume finished;
+    int error = writer_finish(&archive->writer, &finished);
+    if (error != 0) {
+        return error;
+    }
+    assert(finished.last_index == archive->writer.place.index);
+    error = volume_add(archive, &finished);
+    return error == 0 ? volume_begin_beyond(archive, finished.number + n_missing + 1,
+                                            n_missing * VOLUME_PLACES_MAX)
+                      : error;
+}
+
+/* Goes on with the newest volume that has a beginning. A crash may have left one without. *n becomes
+ * the number of volumes up to that one. */
+static int newest_open(struct archive *archive, const uint64_t *numbers, size_t *n, uint64_t marked)
+{
+    struct writer *writer = &archive->writer;
+    const uint64_t next = number_most(*n > 0 ? numbers[*n - 1] : 0, marked) + 1;
     for (; *n > 0; --*n) {
         int error = writer_resume(writer, numbers[*n - 1]);
         if (error != -EBADMSG) {
@@ -173,7 +228,7 @@ static int newest_open(struct archive *archive, const uint64_t *numbers, size_t 
         file_remove(archive, numbers[*n - 1]);
     }
     writer->place = (struct history_place){0};
-    return writer_begin(writer, next);
+    return volume_begin_beyond(archive, next, marked * VOLUME_LEAP_MAX);
 }
 
 struct history_place archive_stored_place(const char *directory, uint8_t command_type)
@@ -215,15 +270,25 @@ int archive_open(struct archive *archive, const struct archive_options *options)
     if (error != 0 || archive->reader.decompressor == NULL) {
         return -ENOMEM;
     }
-    draft_remove(archive, VOLUME_DRAFT);
     draft_remove(archive, VOLUME_SWEPT);
-    uint64_t *numbers = NULL;
+    uint64_t *numbers = NULL, marked;
     size_t n = 0;
-    error = log_files_list(archive->folder, VOLUME_SUFFIX, &numbers, &n);
-    error = error == 0 ? newest_open(archive, numbers, &n) : error;
+    if ((error = history_folder_last(options->directory, AWAY_SUFFIX, &marked)) != 0 ||
+        (error = log_files_list(archive->folder, VOLUME_SUFFIX, &numbers, &n)) != 0) {
+        return error;
+    }
+    if (n == 0 || numbers[n - 1] - numbers[0] < n) { /* It explains no gap, and may fill the disk */
+        draft_remove(archive, VOLUME_DRAFT);
+    }
+    error = newest_open(archive, numbers, &n, marked);
     error = error == 0 && n > 0 ? volumes_open(archive, numbers, n - 1) : error;
     free(numbers);
-    return error;
+    if (error != 0) {
+        return error;
+    }
+    draft_remove(archive, VOLUME_DRAFT);
+    const uint64_t newest = archive->writer.volume.number;
+    return marked > newest ? newest_finish(archive, marked - newest) : 0;
 }
 
 void archive_close(struct archive *archive)
@@ -286,15 +351,7 @@ uint64_t archive_end_ms(const struct archive *archive)
 
 int archive_finish(struct archive *archive)
 {
-    struct volume finished;
-    int error = writer_finish(&archive->writer, &finished);
-    if (error != 0) {
-        return error;
-    }
-    assert(finished.last_index ==
-           archive->writer.place.index); /* The next one follows without a gap */
-    error = volume_add(archive, &finished);
-    return error == 0 ? writer_begin(&archive->writer, finished.number + 1) : error;
+    return newest_finish(archive, 0);
 }
 
 static int entry_add(struct archive *archive, uint64_t index, const struct log_entry *entry,

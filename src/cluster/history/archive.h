@@ -1,6 +1,6 @@
 /* All volumes of the history: the finished ones and the one being written. They follow one another
- * without a gap. A start removes whatever comes before a gap, or before a volume without a beginning or an end.
- * Only a shelf may have gaps, where volumes are marked as missing (away.h).
+ * without a gap; only a shelf may have gaps. An opening removes whatever comes before a gap, or before a volume without a
+ * beginning or an end. So away_settle comes first, and saves the volumes before a missing one.
  *
  * One thread uses an archive. The functions return 0 or a negative errno number, unless marked
  * otherwise. After a failure of archive_add or archive_sync only archive_restart and archive_close

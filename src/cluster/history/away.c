@@ -2,9 +2,10 @@
 #include "cluster/history/away.h"
 
 #include "base/file.h"
+#include "base/number.h"
 #include "cluster/history/folder.h"
 #include "cluster/history/notes.h"
-#include "cluster/history/volume.h"
+#include "cluster/history/writer.h"
 #include "runtime/log.h"
 
 #include <errno.h>
@@ -13,8 +14,38 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#define MARK_NAME "%016" PRIu64 AWAY_SUFFIX
+#define NAME_BYTES 32
+/* A stray file may have any number, so a longer gap gets only so many marks. */
+#define GAP_MARKS_MAX 1024
+/* In the mark of an era that lacks only some files: it just keeps the number from being used again. */
+#define ERA_IS_HERE UINT64_MAX
+
+/* A folder of volumes. */
+struct site {
+    const char *directory; /* Of the history */
+    char past[PATH_MAX], path[PATH_MAX];
+    bool is_shelf, is_replaced;
+    int fd;
+    uint64_t *numbers, *marks; /* Of its volumes, and of those that were missing before */
+    size_t n, n_marks;
+};
+
+static void site_name(struct site *site, const char *directory, const char *past, const char *part)
+{
+    *site = (struct site){.directory = directory,
+                          .is_shelf = part[0] != '\0',
+                          .is_replaced = strcmp(part, history_parts[PART_REPLACED]) == 0};
+    snprintf(site->past, sizeof(site->past), "%s%s", directory, past);
+    snprintf(site->path, sizeof(site->path), "%s%s%s", directory, past, part);
+}
+
+static const char *name_of(uint64_t number, const char *suffix, char ret_name[NAME_BYTES])
+{
+    snprintf(ret_name, NAME_BYTES, "%016" PRIu64 "%s", number, suffix);
+    return ret_name;
+}
 
 /* A path that is too long names no file. */
 static const char *path_of(const char *folder, uint64_t number, const char *suffix,
@@ -40,96 +71,326 @@ static int durably_remove(const char *folder, uint64_t number, const char *suffi
                : -errno;
 }
 
+/* ---- Marks ---- */
+
 bool away_is_marked(const char *folder, uint64_t number)
 {
     return may_have(folder, number, AWAY_SUFFIX);
 }
 
-int away_mark(const char *directory, const struct inventory_row *row)
+static int mark_write(const char *directory, const char *folder, const char *name)
 {
-    char past[PATH_MAX], folder[PATH_MAX], name[32];
-    uint64_t erased, last = row->last;
-    snprintf(past, sizeof(past), "%s%s", directory, row->past);
-    snprintf(folder, sizeof(folder), "%s%s%s", directory, row->past, row->name);
-    while (last > row->first && !may_have(folder, last, VOLUME_SUFFIX)) {
-        last--;
+    uint64_t erased;
+    const int error = note_read(directory, NOTE_ERASED, 0, &erased);
+    return error == 0 ? note_write(folder, name, erased) : error;
+}
+
+/* 1: what the mark stands for must go. Or 0, or a negative errno number. */
+static int mark_is_outdated(const char *directory, const char *folder, const char *name)
+{
+    uint64_t erased, erased_then;
+    int error = note_read(directory, NOTE_ERASED, UINT64_MAX, &erased);
+    if (error != 0 || (error = note_read(folder, name, erased + 1, &erased_then)) != 0 ||
+        erased_then == erased) {
+        return error;
     }
-    int error = note_read(directory, NOTE_ERASED, 0, &erased);
-    /* First, since no later start misses a marked volume of a shelf. */
-    if (error == 0 && last > row->first && strcmp(row->name, history_parts[PART_REPLACED]) == 0) {
-        error = note_write(past, NOTE_LACKS, UINT64_MAX);
-    }
-    for (uint64_t number = row->first; number < last && error == 0; number++) {
-        if (!may_have(folder, number, VOLUME_SUFFIX) && !away_is_marked(folder, number)) {
-            snprintf(name, sizeof(name), MARK_NAME, number);
-            error = note_write(folder, name, erased);
+    log_warning("a file of the history has missed an erasure while it was away: it is removed",
+                LOG_TEXT("directory", folder), LOG_TEXT("mark", name));
+    return 1;
+}
+
+/* The note of a loss comes first, since no later start misses a marked volume. */
+static int volumes_mark(const struct site *site, uint64_t first, uint64_t last, bool is_loss)
+{
+    char name[NAME_BYTES];
+    int error = 0;
+    for (uint64_t number = first; number <= last && error == 0; number++) {
+        if (may_have(site->path, number, VOLUME_SUFFIX) || away_is_marked(site->path, number)) {
+            continue;
+        }
+        error = is_loss && site->is_replaced ? note_write(site->past, NOTE_LACKS, UINT64_MAX) : 0;
+        if (error == 0) {
+            error = mark_write(site->directory, site->path, name_of(number, AWAY_SUFFIX, name));
         }
     }
     return error;
 }
 
-static int outdated_remove(const char *directory, const char *folder, uint64_t number)
+int away_mark(const char *directory, const struct inventory_row *row)
 {
-    char name[32];
-    uint64_t erased, erased_then;
-    snprintf(name, sizeof(name), MARK_NAME, number);
-    int error = note_read(directory, NOTE_ERASED, UINT64_MAX, &erased);
-    if (error != 0 || (error = note_read(folder, name, 0, &erased_then)) != 0 ||
-        erased == erased_then) {
-        return error;
+    char name[NAME_BYTES];
+    struct site site;
+    if (row->first == 0) {
+        return 0;
     }
-    log_warning("a file of the history has missed an erasure while it was away: it is removed",
-                LOG_TEXT("directory", folder), LOG_U64("volume", number));
-    return durably_remove(folder, number, VOLUME_SUFFIX);
+    site_name(&site, directory, row->past, row->name);
+    if (row->past[0] != '\0') {
+        const uint64_t era = strtoull(row->past + 1, NULL, 10);
+        name_of(era, AWAY_ERA_SUFFIX, name);
+        if (file_exists(site.past, NULL, 0) == 0) {
+            return mark_write(directory, directory, name);
+        }
+        const int error = may_have(directory, era, AWAY_ERA_SUFFIX)
+                              ? 0
+                              : note_write(directory, name, ERA_IS_HERE);
+        if (error != 0) {
+            return error;
+        }
+    }
+    const int fd = file_folder_open(site.path); /* It may be missing, too */
+    if (fd < 0) {
+        return -errno;
+    }
+    close(fd);
+    return volumes_mark(&site, row->first, row->last, true);
 }
 
-/* A mark also goes if no later volume is left, since its number is used again. */
-static int folder_settle(const char *directory, const char *past, enum history_part part)
+int away_copy(const char *from, const char *to, uint64_t after, uint64_t before)
 {
-    char folder[PATH_MAX];
-    uint64_t *marks, *volumes = NULL;
-    size_t n_marks, n_volumes = 0;
-    bool has_returned = false;
-    snprintf(folder, sizeof(folder), "%s%s%s", directory, past, history_parts[part]);
-    int error = history_folder_list(folder, AWAY_SUFFIX, &marks, &n_marks);
-    for (size_t i = 0; i < n_marks && error == 0; i++) {
-        if (may_have(folder, marks[i], VOLUME_SUFFIX)) {
-            has_returned = true;
-            error = outdated_remove(directory, folder, marks[i]);
+    char name[NAME_BYTES];
+    int error = 0;
+    for (uint64_t number = after + 1; number < before && error == 0 && away_is_marked(from, number);
+         number++) {
+        uint64_t erased;
+        if ((error = note_read(from, name_of(number, AWAY_SUFFIX, name), 0, &erased)) == 0) {
+            error = note_write(to, name, erased);
         }
     }
-    if (error == 0 && has_returned && part == PART_ARCHIVE) {
-        error = history_folder_split(directory, past);
-        error = error == -ENOSPC ? 0 : error;
+    return error;
+}
+
+/* An empty mark matches no serial, and needs no room. */
+static int marks_empty(const char *folder, const char *suffix)
+{
+    char path[PATH_MAX];
+    uint64_t *marks;
+    size_t n;
+    int error = history_folder_list(folder, suffix, &marks, &n);
+    for (size_t i = 0; i < n && error == 0; i++) {
+        const int fd =
+            file_open(AT_FDCWD, path_of(folder, marks[i], suffix, path), O_WRONLY | O_TRUNC, 0);
+        error = fd >= 0 && file_close(fd, file_sync(fd)) == 0 ? 0 : -errno;
     }
-    if (error == 0 && n_marks > 0) {
-        error = history_folder_list(folder, VOLUME_SUFFIX, &volumes, &n_volumes);
-    }
-    for (size_t i = 0; i < n_marks && error == 0; i++) {
-        if (n_volumes == 0 || marks[i] > volumes[n_volumes - 1] ||
-            may_have(folder, marks[i], VOLUME_SUFFIX)) {
-            error = durably_remove(folder, marks[i], AWAY_SUFFIX);
-        }
-    }
-    free(volumes);
     free(marks);
     return error;
 }
 
-int away_settle(const char *directory)
+int away_disown(const char *directory)
+{
+    int error = marks_empty(directory, AWAY_ERA_SUFFIX);
+    for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS && error == 0; part++) {
+        struct site site;
+        site_name(&site, directory, "", history_parts[part]);
+        error = marks_empty(site.path, AWAY_SUFFIX);
+    }
+    return error;
+}
+
+/* ---- Volumes ---- */
+
+static int site_list(struct site *site)
+{
+    free(site->numbers);
+    return history_folder_list(site->path, VOLUME_SUFFIX, &site->numbers, &site->n);
+}
+
+static bool has_returned(const struct site *site, size_t i)
+{
+    size_t k = 0;
+    while (k < site->n_marks && site->marks[k] != site->numbers[i]) {
+        k++;
+    }
+    return k < site->n_marks;
+}
+
+/* -EBADMSG: it is not finished. */
+static int last_index_read(const struct site *site, uint64_t number, uint64_t *ret_index)
+{
+    struct volume volume;
+    const int error = volume_open(site->fd, number, &volume);
+    if (error == 0) {
+        close(volume.fd);
+        *ret_index = volume.last_index;
+    }
+    return error;
+}
+
+/* Whether volume `i` begins where the one before it ends: 1, 0, or a negative errno number. */
+static int follows(const struct site *site, size_t i)
+{
+    char name[NAME_BYTES];
+    uint64_t begin = 0, end = 0;
+    const uint64_t number = site->numbers[i];
+    int error = volume_origin_read(site->fd, name_of(number, VOLUME_SUFFIX, name), number, &begin);
+    if (error == -EBADMSG) { /* After a crash the opening begins the newest one again */
+        return i + 1 == site->n;
+    }
+    if (error == 0 && (error = last_index_read(site, site->numbers[i - 1], &end)) == 0) {
+        return begin == end;
+    }
+    return error == -EBADMSG ? 0 : error;
+}
+
+/* Removes a volume that has returned, or sees that it is finished: it may have left as the newest one. */
+static int returned_check(const struct site *site, uint64_t number, uint8_t command_type)
+{
+    char name[NAME_BYTES];
+    int result = mark_is_outdated(site->directory, site->path, name_of(number, AWAY_SUFFIX, name));
+    if (result == 0 && (result = last_index_read(site, number, &(uint64_t){0})) == -EBADMSG) {
+        struct writer writer;
+        struct volume volume;
+        if ((result = writer_open(&writer, site->fd, command_type, UINT64_MAX)) == 0 &&
+            (result = writer_resume(&writer, number)) == 0 &&
+            (result = writer_finish(&writer, &volume)) == 0) {
+            close(volume.fd);
+        }
+        writer_close(&writer);
+    }
+    return result > 0 || result == -EBADMSG ? durably_remove(site->path, number, VOLUME_SUFFIX)
+                                            : result;
+}
+
+/* Returned volumes of an archive become an era, unless the next one continues them. */
+static int returned_split(struct site *site)
+{
+    const uint64_t *numbers = site->numbers;
+    int result = 0;
+    for (size_t first = 0, i = 1; i < site->n && result >= 0; i++) {
+        if (has_returned(site, i - 1)) {
+            result = numbers[i] == numbers[i - 1] + 1 ? follows(site, i) : 0;
+            if (result != 0) {
+                continue;
+            }
+            result = history_folder_split(site->directory, site->path, numbers + first, i - first);
+        }
+        first = i;
+    }
+    return result < 0 ? result : site_list(site);
+}
+
+/* The number of volumes that an interrupted removal has left. The opening removes them. */
+static int leftovers_count(const struct site *site, size_t *ret_n)
+{
+    *ret_n = 0;
+    for (size_t i = 1; i < site->n; i++) {
+        const uint64_t last = site->numbers[i] - 1;
+        const int error = last != site->numbers[i - 1]
+                              ? volume_origin_read(site->fd, VOLUME_DRAFT, last, &(uint64_t){0})
+                              : -ENOENT;
+        if (error == 0) {
+            *ret_n = i;
+        } else if (error != -ENOENT && error != -EBADMSG) {
+            return error;
+        }
+    }
+    return 0;
+}
+
+/* Later changes may have replaced versions of the volumes that leave. */
+static int older_split(const struct site *site, size_t first, size_t end)
+{
+    int error = note_write(site->past, NOTE_LACKS, UINT64_MAX);
+    if (error == 0 && (error = history_folder_split(site->directory, site->path,
+                                                    site->numbers + first, end - first)) == 0) {
+        log_warning("the history has a gap: a file is missing, and the older ones are kept",
+                    LOG_TEXT("directory", site->path), LOG_U64("volume", site->numbers[end] - 1));
+    }
+    return error;
+}
+
+static int gaps_secure(const struct site *site)
+{
+    size_t first = 0;
+    int result = site->is_shelf ? 0 : leftovers_count(site, &first);
+    for (size_t i = first + 1; i < site->n && result >= 0; i++) {
+        const uint64_t before = site->numbers[i - 1], n = site->numbers[i] - before - 1;
+        if (n == 0) {
+            continue;
+        }
+        /* The successors of a returned volume may have expired meanwhile. */
+        result = volumes_mark(site, before + 1, before + number_least(n, GAP_MARKS_MAX),
+                              !has_returned(site, i - 1));
+        if (result == 0 && !site->is_shelf && (result = follows(site, i)) == 0) {
+            result = older_split(site, first, i);
+            first = i;
+        }
+    }
+    return result < 0 ? result : 0;
+}
+
+static int site_settle(struct site *site, uint8_t command_type)
+{
+    int error = history_folder_list(site->path, AWAY_SUFFIX, &site->marks, &site->n_marks);
+    if (error == 0) {
+        error = site_list(site);
+    }
+    for (size_t i = 0; i < site->n && error == 0; i++) {
+        error = has_returned(site, i) ? returned_check(site, site->numbers[i], command_type) : 0;
+    }
+    if (error != 0 || (error = site_list(site)) != 0 ||
+        (!site->is_shelf && (error = returned_split(site)) != 0) ||
+        (error = gaps_secure(site)) != 0 || (error = site_list(site)) != 0) {
+        return error;
+    }
+    for (size_t i = 0; i < site->n && error == 0; i++) {
+        if (has_returned(site, i)) {
+            error = durably_remove(site->path, site->numbers[i], AWAY_SUFFIX);
+        }
+    }
+    return error;
+}
+
+/* ---- Pasts ---- */
+
+static int parts_settle(const char *directory, const char *past, uint8_t command_type)
+{
+    int error = 0;
+    for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS && error == 0; part++) {
+        struct site site;
+        site_name(&site, directory, past, history_parts[part]);
+        if ((site.fd = file_open(AT_FDCWD, site.path, O_RDONLY | O_DIRECTORY, 0)) < 0) {
+            error = errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+            continue;
+        }
+        error = site_settle(&site, command_type);
+        free(site.numbers);
+        free(site.marks);
+        close(site.fd);
+    }
+    return error;
+}
+
+static int era_settle(const char *directory, uint64_t era, uint8_t command_type)
+{
+    char name[NAME_BYTES], path[PATH_MAX];
+    uint64_t mark = ERA_IS_HERE;
+    name_of(era, AWAY_ERA_SUFFIX, name);
+    int result = file_exists(path_of(directory, era, AWAY_ERA_SUFFIX, path), NULL, 0);
+    if (result != 0) {
+        result = result > 0 ? note_read(directory, name, 0, &mark) : -EIO;
+    }
+    if (result == 0 && mark != ERA_IS_HERE &&
+        (result = mark_is_outdated(directory, directory, name)) == 0) {
+        result = note_write(directory, name, ERA_IS_HERE);
+    }
+    if (result != 0) {
+        return result > 0 ? history_folder_remove(path_of(directory, era, ".era", path)) : result;
+    }
+    snprintf(name, sizeof(name), HISTORY_ERA_PATH, "", (unsigned long long)era);
+    return parts_settle(directory, name, command_type);
+}
+
+int away_settle(const char *directory, uint8_t command_type)
 {
     uint64_t *eras;
     size_t n;
-    int error = history_folder_eras(directory, &eras, &n);
-    for (size_t i = 0; i <= n; i++) {
-        char past[32] = "";
-        if (i < n) {
-            snprintf(past, sizeof(past), HISTORY_ERA_PATH, "", (unsigned long long)eras[i]);
-        }
-        for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS && error == 0; part++) {
-            error = folder_settle(directory, past, part);
-        }
+    int error = history_folder_split_end(directory);
+    if (error != 0 || (error = history_folder_eras(directory, &eras, &n)) != 0) {
+        return error;
+    }
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error = era_settle(directory, eras[i], command_type);
     }
     free(eras);
-    return error;
+    return error == 0 ? parts_settle(directory, "", command_type) : error;
 }

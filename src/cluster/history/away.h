@@ -1,7 +1,12 @@
-/* Marks for volumes that a start has missed: the note NUMBER.away in the place of NUMBER.history.
+/* Volumes that are missing. The note NUMBER.away marks each one, in the folder that had NUMBER.history.
  *
- * A mark tells such a gap from one that a crash leaves while old volumes are removed. It has the serial of the last finished
- * erasure. If the volume returns after a later one, it may have erased versions, and is removed.
+ * A marked number is never used again, so a file that is put back replaces no other. The mark has the serial of the last
+ * finished erasure. A volume that returns after a later one may have erased versions, and is removed.
+ *
+ * A gap in the numbers costs no other volume, unless a removal has left it (archive_remove_oldest). A shelf keeps its gap.
+ * In an archive, the volumes that do not reach the later ones become an era. Without room for that, the history stays closed.
+ *
+ * NUMBER.era.away does the same for the folder of an era.
  *
  * Nothing of the history is open. The functions block, and return 0 or a negative errno number. */
 #ifndef TIERKV_CLUSTER_HISTORY_AWAY_H
@@ -9,14 +14,19 @@
 
 #include "cluster/history/inventory.h"
 
-#define AWAY_SUFFIX ".away"
+#define AWAY_SUFFIX     ".away"
+#define AWAY_ERA_SUFFIX ".era" AWAY_SUFFIX
 /* For base/named_files.h. */
-#define AWAY_NAMES "[0-9]{16}\\.away(\\.new)?"
+#define AWAY_NAMES "[0-9]{16}(\\.era)?\\.away(\\.new)?"
 
-/* Marks the missing volumes of that row, as far as a later one is there. The numbers of the others are used again. */
+/* Marks the missing volumes of that row. */
 int away_mark(const char *directory, const struct inventory_row *row);
-/* Accepts or removes the volumes that have returned to any folder of the history. */
-int away_settle(const char *directory);
+/* Before each opening, for all folders: accepts or removes what has returned, marks the gaps, and makes the eras. */
+int away_settle(const char *directory, uint8_t command_type);
+/* The history begins anew, so it takes back nothing that is missing now. It may be open. */
+int away_disown(const char *directory);
+/* Copies the marks between two numbers to another folder. */
+int away_copy(const char *from, const char *to, uint64_t after, uint64_t before);
 /* Also true if the disk cannot tell. */
 bool away_is_marked(const char *folder, uint64_t number);
 

@@ -1,6 +1,7 @@
 /* See eras.h. */
 #include "cluster/history/eras.h"
 
+#include "cluster/history/away.h"
 #include "cluster/history/folder.h"
 
 #include <errno.h>
@@ -48,7 +49,10 @@ static int era_open(struct past *past, uint64_t number)
     options.directory = era->directory;
     options.free_bytes_min = options.log_free_bytes_min =
         0; /* The present past looks after the disk */
-    const int error = past_open(&era->past, &options);
+    int error = past_open(&era->past, &options);
+    if (error == 0 && era->past.archive.writer.rows.n > 0) {
+        error = archive_finish(&era->past.archive); /* A trim counts only finished volumes */
+    }
     struct past **link = &past->older;
     while (*link != NULL && past_reach(*link) > past_reach(&era->past)) {
         link = &(*link)->older;
@@ -75,7 +79,10 @@ static int all_open(struct past *past, const struct archive_options *options, bo
     *past = (struct past){.archive.folder = -1};
     int error = sets_aside ? inventory_withdraw(options->inventory) : 0;
     error = error == 0 && sets_aside ? history_folder_set_aside(options->directory) : error;
-    error = error == 0 ? past_open(past, options) : error;
+    if (error != 0 || (error = away_settle(options->directory, options->command_type)) != 0) {
+        return error;
+    }
+    error = past_open(past, options);
     error = error == 0 ? history_folder_eras(options->directory, &numbers, &n) : error;
     for (size_t i = 0; i < n && error == 0; i++) {
         error = eras_adopt(past, numbers[i]);
@@ -100,7 +107,8 @@ void eras_close(struct past *past)
 
 int eras_restart(struct past *past, const struct history_place *place)
 {
-    int error = 0;
+    const bool has_begun = past->archive.writer.place.index != 0 || past->older != NULL;
+    int error = has_begun ? away_disown(past->archive.options.directory) : 0;
     while (error == 0 && past->older != NULL) {
         error = era_remove(&past->older);
     }
@@ -123,7 +131,11 @@ int eras_skip(struct past *past, const struct history_place *place)
     int error = volumes_finish(past);
     if (error == 0 && (past->archive.n_volumes > 0 || past_kept_bytes(past) > 0)) {
         eras_close(past);
-        error = all_open(past, &options, true);
+        *past = (struct past){.archive.folder = -1};
+        /* A file may have returned since the start, and must not leave its mark unchecked. */
+        if ((error = away_settle(options.directory, options.command_type)) == 0) {
+            error = all_open(past, &options, true);
+        }
         past->tiers = tiers;
     }
     return error == 0 ? past_restart(past, place) : error;

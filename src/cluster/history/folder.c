@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/named_files.h"
+#include "base/number.h"
 #include "cluster/history/away.h"
 #include "cluster/history/inventory.h"
 #include "cluster/history/notes.h"
@@ -37,6 +38,16 @@ int history_folder_list(const char *path, const char *suffix, uint64_t **ret_num
     return error;
 }
 
+int history_folder_last(const char *path, const char *suffix, uint64_t *ret_number)
+{
+    uint64_t *numbers;
+    size_t n;
+    const int error = history_folder_list(path, suffix, &numbers, &n);
+    *ret_number = n > 0 ? numbers[n - 1] : 0;
+    free(numbers);
+    return error;
+}
+
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n)
 {
     return history_folder_list(directory, ".era", ret_numbers, ret_n);
@@ -44,29 +55,21 @@ int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *r
 
 /* ---- Moving ---- */
 
-static int numbers_move(const char *from, const char *to, const char *suffix,
-                        const uint64_t *numbers, size_t n)
+/* The marks stay where a missing file would be put back. The new folder gets copies for its gaps. */
+static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
 {
     char source[PATH_MAX], target[PATH_MAX];
-    for (size_t i = 0; i < n; i++) {
+    int error = 0;
+    for (size_t i = 1; i < n && error == 0; i++) {
+        error = away_copy(from, to, numbers[i - 1], numbers[i]);
+    }
+    for (size_t i = 0; i < n && error == 0; i++) {
         const unsigned long long number = numbers[i];
-        if (file_rename(AT_FDCWD, PATH_MAKE(source, "%s/%016llu%s", from, number, suffix),
-                        PATH_MAKE(target, "%s/%016llu%s", to, number, suffix)) != 0) {
+        if (file_rename(AT_FDCWD, PATH_MAKE(source, "%s/" VOLUME_NAME, from, number),
+                        PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) != 0) {
             return -errno;
         }
     }
-    return 0;
-}
-
-static int all_move(const char *from, const char *to, const char *suffix)
-{
-    uint64_t *numbers;
-    size_t n;
-    int error = history_folder_list(from, suffix, &numbers, &n);
-    if (error == 0) {
-        error = numbers_move(from, to, suffix, numbers, n);
-    }
-    free(numbers);
     return error;
 }
 
@@ -80,10 +83,13 @@ static int volumes_move(const char *from, const char *to)
     if (folder < 0) {
         return -errno;
     }
-    int error = all_move(from, to, AWAY_SUFFIX);
+    uint64_t *numbers;
+    size_t n;
+    int error = history_folder_list(from, VOLUME_SUFFIX, &numbers, &n);
     if (error == 0) {
-        error = all_move(from, to, VOLUME_SUFFIX);
+        error = numbers_move(from, to, numbers, n);
     }
+    free(numbers);
     if (error == 0 && access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
         file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_ENDS_NAME, to)) != 0) {
         error = -errno;
@@ -98,16 +104,14 @@ static int volumes_move(const char *from, const char *to)
 int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number)
 {
     char path[PATH_MAX];
-    uint64_t *eras;
-    size_t n;
-    const int error = history_folder_eras(directory, &eras, &n);
-    const unsigned long long number = n > 0 ? eras[n - 1] + 1 : 1;
-    free(eras);
-    *ret_number = number;
-    return error != 0 ||
-                   file_publish(draft, PATH_MAKE(path, HISTORY_ERA_PATH, directory, number)) == 0
-               ? error
-               : -errno;
+    uint64_t last, marked;
+    int error = history_folder_last(directory, ".era", &last);
+    if (error != 0 || (error = history_folder_last(directory, AWAY_ERA_SUFFIX, &marked)) != 0) {
+        return error;
+    }
+    const unsigned long long number = *ret_number = number_most(last, marked) + 1;
+    return file_publish(draft, PATH_MAKE(path, HISTORY_ERA_PATH, directory, number)) == 0 ? 0
+                                                                                          : -errno;
 }
 
 int history_folder_set_aside(const char *directory)
@@ -137,7 +141,7 @@ int history_folder_split_end(const char *directory)
 }
 
 /* The era has no shelves, so it lacks what its changes have replaced. */
-static int era_make(const char *directory, const char *from, const uint64_t *numbers, size_t n)
+int history_folder_split(const char *directory, const char *from, const uint64_t *numbers, size_t n)
 {
     char path[PATH_MAX];
     const char *draft = PATH_MAKE(path, "%s" SPLIT, directory);
@@ -149,30 +153,13 @@ static int era_make(const char *directory, const char *from, const uint64_t *num
         return -errno;
     }
     if ((error = note_write(draft, NOTE_LACKS, UINT64_MAX)) != 0 ||
-        (error = numbers_move(from, draft, VOLUME_SUFFIX, numbers, n)) != 0) {
+        (error = numbers_move(from, draft, numbers, n)) != 0) {
         return error;
     }
     if (file_path_sync(draft) != 0 || file_path_sync(from) != 0) {
         return -errno;
     }
     return history_folder_publish(directory, draft, &(uint64_t){0});
-}
-
-int history_folder_split(const char *directory, const char *past)
-{
-    char path[PATH_MAX];
-    const char *from = PATH_MAKE(path, "%s%s", directory, past);
-    uint64_t *numbers;
-    size_t n;
-    int error = history_folder_list(from, VOLUME_SUFFIX, &numbers, &n);
-    for (size_t first = 0, i = 1; i < n && error == 0; i++) {
-        if (numbers[i] != numbers[i - 1] + 1) {
-            error = era_make(directory, from, numbers + first, i - first);
-            first = i;
-        }
-    }
-    free(numbers);
-    return error;
 }
 
 bool history_folder_is_torn(const char *directory)

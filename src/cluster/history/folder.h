@@ -8,7 +8,7 @@
  *   NUMBER.era/                     all of that, from before a gap (eras.h)
  *   next.era/, copy.era/            such a folder while it is filled, from this one or from a copy
  *   split.era/                      the same, from the volumes before a missing one
- *   NUMBER.away                     marks a missing volume (away.h)
+ *   NUMBER.away, NUMBER.era.away    mark what is missing (away.h)
  *   inventory                       which files there must be (inventory.h)
  *
  * Nothing of it is open meanwhile. The functions block, and return 0 or a negative errno number. Any thread. */
@@ -30,6 +30,8 @@
 /* The sorted numbers of the files with that suffix. The folder may be absent. The caller frees them. */
 int history_folder_list(const char *path, const char *suffix, uint64_t **ret_numbers,
                         size_t *ret_n);
+/* The highest of them; 0: there is none. */
+int history_folder_last(const char *path, const char *suffix, uint64_t *ret_number);
 /* The numbers of the eras, the oldest first. The caller frees them. */
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
 /* The folders of a past that have volumes, to follow its path. */
@@ -50,9 +52,9 @@ int history_folder_publish(const char *directory, const char *draft, uint64_t *r
 int history_folder_set_aside(const char *directory);
 /* Whether that was interrupted, and must be repeated before any file is read. */
 bool history_folder_is_torn(const char *directory);
-/* Makes an era of the archive's volumes before each missing one, which an opening would remove. `past` is "" or the
- * path of an era below the directory. Nothing may be open. */
-int history_folder_split(const char *directory, const char *past);
+/* Durably makes an era of those volumes of the archive in the folder `from`. */
+int history_folder_split(const char *directory, const char *from, const uint64_t *numbers,
+                         size_t n);
 /* Makes an era of the volumes that an interrupted split has moved. */
 int history_folder_split_end(const char *directory);
 /* Removes a history with its eras, or one era. The directory may be absent. */

@@ -65,16 +65,18 @@ static int gap_tell(struct healing *healing, struct past *present, const struct 
     const struct inventory_row *row = &gap->row;
     char directory[PATH_MAX], name[64];
     snprintf(directory, sizeof(directory), "%s%s", present->archive.options.directory, row->past);
-    snprintf(name, sizeof(name), "%s/" VOLUME_NAME, row->name, (unsigned long long)gap->first);
-    log_error("a file of the history is missing", LOG_TEXT("directory", directory),
-              LOG_TEXT("file", (gap->first != 0 ? name : row->name) + 1), LOG_U64("files", gap->n));
-    healing->damages_total++;
     struct past *past = present;
     while (past != NULL && strcmp(past->archive.options.directory, directory) != 0) {
         past = past->older;
     }
-    const bool is_cut = past == present && row->name[0] == '\0' && gap->has_last &&
-                        present->archive.writer.volume.number <= row->last;
+    if (gap->is_marked && past != NULL && archive_volume(&past->archive, 0)->number <= row->first) {
+        return 0; /* The archive has gone on without a gap in its changes */
+    }
+    snprintf(name, sizeof(name), "%s/" VOLUME_NAME, row->name, (unsigned long long)gap->first);
+    log_error("a file of the history is missing", LOG_TEXT("directory", directory),
+              LOG_TEXT("file", (gap->first != 0 ? name : row->name) + 1), LOG_U64("files", gap->n));
+    healing->damages_total++;
+    const bool is_cut = past == present && row->name[0] == '\0' && gap->has_last && !gap->has_later;
     healing->has_cut |= is_cut;
     if (is_cut && gap->first + gap->n > row->last) { /* All that is left is complete */
         return 0;
@@ -84,62 +86,14 @@ static int gap_tell(struct healing *healing, struct past *present, const struct 
     return error == -ENOSPC ? 0 : error; /* A trim makes room, and the scrubber writes the notes */
 }
 
-/* An opening would remove the volumes before each gap. */
-static int gaps_secure(const char *directory, const struct inventory_missing *missing)
-{
-    int error = history_folder_split_end(directory);
-    if (error == 0) {
-        error = away_settle(directory);
-    }
-    for (size_t i = 0; i < missing->n && error == 0; i++) {
-        const struct inventory_row *row = &missing->gaps[i].row;
-        error = away_mark(directory, row);
-        if (error == 0 && row->name[0] == '\0') {
-            error = history_folder_split(directory, row->past);
-        }
-        error = error == -ENOSPC ? 0 : error; /* A full disk costs the oldest volumes anyway */
-    }
-    return error;
-}
-
-static bool lacks_newest(const struct past *present, const struct archive *archive,
-                         const struct inventory_missing *missing)
-{
-    for (const struct inventory_gap *gap = missing->gaps; gap < missing->gaps + missing->n; gap++) {
-        char folder[PATH_MAX];
-        const int n = snprintf(folder, sizeof(folder), "%s%s%s", present->archive.options.directory,
-                               gap->row.past, gap->row.name);
-        if (n < PATH_MAX && strcmp(folder, archive->options.directory) == 0) {
-            return archive->writer.volume.number < gap->row.last;
-        }
-    }
-    return false;
-}
-
-/* The opening has taken the directory off each folder's last volume. If its successor returned, that volume would look
- * damaged. And a trim would take an era with no other volume for empty. */
-static int resumed_finish(struct past *present, const struct inventory_missing *missing)
-{
-    int error = 0;
-    for (struct past_volume at = {0}; error == 0 && past_volume_next(present, &at);) {
-        if (at.i == at.archive->n_volumes && at.archive->writer.rows.n > 0 &&
-            ((at.past != present && at.part == PART_ARCHIVE) ||
-             lacks_newest(present, at.archive, missing)) &&
-            !archive_room(&present->archive).is_short) {
-            error = archive_finish(at.archive);
-        }
-    }
-    return error;
-}
-
 int healing_open(struct healing *healing, struct past *present,
                  const struct archive_options *options)
 {
     struct inventory_missing missing;
     *present = (struct past){.archive.folder = -1};
     int error = inventory_open(options->inventory, options->directory, &missing);
-    if (error == 0) {
-        error = gaps_secure(options->directory, &missing);
+    for (size_t i = 0; i < missing.n && error == 0; i++) {
+        error = away_mark(options->directory, &missing.gaps[i].row);
     }
     error = error == 0 ? eras_open(present, options) : error;
     if (error == 0 && missing.is_damaged) {
@@ -147,9 +101,6 @@ int healing_open(struct healing *healing, struct past *present,
     }
     for (size_t i = 0; i < missing.n && error == 0; i++) {
         error = gap_tell(healing, present, &missing.gaps[i]);
-    }
-    if (error == 0) {
-        error = resumed_finish(present, &missing);
     }
     /* A history that fails is opened again and again, but each finding counts once. */
     return error == 0 && (missing.n > 0 || missing.is_damaged)

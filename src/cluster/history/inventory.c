@@ -39,21 +39,27 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
     row->past[sizeof(row->past) - 1] = row->name[sizeof(row->name) - 1] = '\0';
     row->first = le64toh(row->first);
     row->last = le64toh(row->last);
+    char folder[PATH_MAX], path[PATH_MAX + 32];
+    uint64_t marked = 0;
+    snprintf(folder, sizeof(folder), "%s%s%s", directory, row->past, row->name);
     for (uint64_t number = row->first; number <= row->last; number++) {
-        char path[PATH_MAX], volume[32];
-        snprintf(volume, sizeof(volume), "/" VOLUME_NAME, (unsigned long long)number);
-        snprintf(path, sizeof(path), "%s%s%s%s", directory, row->past, row->name,
-                 number != 0 ? volume : "");
-        gap->has_last = access(path, F_OK) != 0;
+        snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)number);
+        gap->has_last = access(number != 0 ? path : folder, F_OK) != 0;
         if (gap->has_last && errno != ENOENT) {
             return -errno;
         }
-        if (gap->has_last && row->name[0] != '\0' && number < row->last) {
-            snprintf(path, sizeof(path), "%s%s%s", directory, row->past, row->name);
-            gap->has_last = !away_is_marked(path, number); /* A shelf keeps its gap */
+        if (gap->has_last && number < row->last && away_is_marked(folder, number)) {
+            marked = number;
+            continue;
         }
         gap->first = gap->n == 0 ? number : gap->first;
         gap->n += gap->has_last;
+    }
+    snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)row->last + 1);
+    gap->has_later = access(path, F_OK) == 0;
+    /* The start that has made the mark may have failed before it could report the loss. */
+    if (gap->n == 0 && marked != 0 && row->name[0] == '\0') {
+        *gap = (struct inventory_gap){.row = *row, .first = marked, .n = 1, .is_marked = true};
     }
     return 0;
 }

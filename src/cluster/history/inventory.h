@@ -34,6 +34,8 @@ struct inventory_missing {
         struct inventory_row row;
         uint64_t first, n; /* The first of the row's files that is missing, and how many are */
         bool has_last;     /* The row's last file is among them */
+        bool has_later;    /* A volume has followed that one since the list was stored */
+        bool is_marked;    /* An earlier start has marked them all */
     } gaps[INVENTORY_ROWS_MAX];
     size_t n;
     bool is_damaged; /* The list itself */

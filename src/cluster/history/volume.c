@@ -85,6 +85,21 @@ int volume_open(int folder, uint64_t number, struct volume *ret_volume)
     return 0;
 }
 
+int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *ret_index)
+{
+    unsigned char first[VOLUME_FIRST + 1];
+    struct log_origin origin;
+    const ssize_t n = file_load(folder, name, first, sizeof(first));
+    if (n < 0) {
+        return -errno;
+    }
+    if (log_origin_decode(number, first, (size_t)n, &origin) != 0) {
+        return -EBADMSG;
+    }
+    *ret_index = origin.index;
+    return 0;
+}
+
 /* One that was never finished has no block of a directory. 0, -EBADMSG, or the error of a read. */
 static int directory_find(int fd, uint64_t number, uint64_t blocks)
 {

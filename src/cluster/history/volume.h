@@ -91,6 +91,8 @@ int volume_open(int folder, uint64_t number, struct volume *ret_volume);
  * Results as for volume_open. */
 int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
                         struct volume *ret_volume);
+/* Reads the index before the first entry from the file `name`. -EBADMSG: that does not begin as volume `number`. */
+int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *ret_index);
 /* Writes the last block, and syncs the file. 0 or a negative errno number. */
 int volume_seal(const struct volume *volume, struct block_writer *writer);
 

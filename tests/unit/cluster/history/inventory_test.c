@@ -202,9 +202,10 @@ static void a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back(void 
 
 static void a_volume_that_has_missed_an_erasure_is_not_taken_back(void **unused)
 {
-    static const char *const names[] = {"0000000000000003.history",
-                                        "replaced/0000000000000002.history"};
-    for (size_t i = 0; i < 2; i++) {
+    static const char *const names[] = {
+        "0000000000000003.history", "replaced/0000000000000002.history", "0000000000000005.history",
+        "replaced/0000000000000004.history"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         move(names[i], "away");
         assert_int_equal(restart(), 1);
         assert_int_equal(note_write(own.directory, NOTE_ERASED, i + 1), 0);
@@ -269,6 +270,128 @@ static void files_go_on_a_full_disk_and_are_not_missed(void **unused)
     assert_true(own.past.archive.n_volumes == 1 && own.past.ends_bytes == 0);
 }
 
+static void changes_add(void)
+{
+    for (const uint64_t end = past_end(&own.past); past_end(&own.past) < end + 3;) {
+        story_go_on(&story);
+        keeper_follow(&own);
+    }
+    assert_int_equal(archive_sync(&own.past.archive), 0);
+}
+
+static void put_back(const char *name)
+{
+    assert_int_equal(access(path_of(name), F_OK), -1);
+    move("away", name);
+    assert_int_equal(restart(), 0);
+    assert_int_equal(restart(), 0);
+}
+
+/* The log has its entries, or the history goes on after a gap. */
+static void the_newest_volume_returns_beside_later_ones(void **state)
+{
+    for (int skips = 0; skips < 2; skips++) {
+        assert_int_equal(all_open(state), 0);
+        changes_add();
+        move("0000000000000005.history", "away");
+        assert_int_equal(restart(), 1);
+        if (skips) {
+            keeper_skip(&own);
+        }
+        past_fill();
+        assert_int_equal(restart(), 0);
+        assert_int_equal(restart(), 0);
+        put_back("0000000000000005.history");
+        assert_true(skips || past_oldest(&own.past) == 1);
+        keeper_check(&own);
+        changes_expect();
+        assert_int_equal(all_close(state), 0);
+    }
+}
+
+static void the_newest_volume_of_a_shelf_returns_beside_later_ones(void **state)
+{
+    const struct archive_change version = {.key = "k", .key_len = 1, .revision = 1, .until = 2};
+    for (int is_only = 0; is_only < 2; is_only++) {
+        assert_int_equal(all_open(state), 0);
+        assert_int_equal(archive_remove_oldest(&own.past.replaced.archive, is_only ? 3 : 0), 0);
+        assert_int_equal(shelf_add(&own.past.replaced, &version, STORY_TIME_MS, 0), 0);
+        assert_int_equal(past_sync(&own.past), 0);
+        assert_int_equal(restart(), 0);
+        move("replaced/0000000000000004.history", "away");
+        assert_int_equal(restart(), 1);
+        past_fill();
+        put_back("replaced/0000000000000004.history");
+        assert_int_equal(shelved(), is_only ? 4 : 7);
+        assert_int_equal(all_close(state), 0);
+    }
+}
+
+static void an_era_that_has_missed_an_erasure_is_not_taken_back(void **unused)
+{
+    move(ERA, "away");
+    assert_true(restart() > 0);
+    keeper_skip(&own);
+    assert_int_equal(note_write(own.directory, NOTE_ERASED, 1), 0);
+    put_back(ERA);
+    assert_int_equal(access(path_of(ERA), F_OK), -1);
+}
+
+static void a_history_that_begins_anew_takes_nothing_back(void **unused)
+{
+    const struct history_place place = own.past.archive.writer.place;
+    move("0000000000000003.history", "away");
+    assert_int_equal(restart(), 1);
+    assert_int_equal(eras_restart(&own.past, &place), 0);
+    put_back("0000000000000003.history");
+    assert_true(own.past.older == NULL && own.past.archive.n_volumes == 0);
+}
+
+static void a_gap_costs_no_other_volume_without_an_inventory(void **unused)
+{
+    files_remove("{" HISTORY_INVENTORY_NAME ",replaced/*2.history}");
+    move("0000000000000003.history", "away");
+    assert_int_equal(restart(), 0);
+    keeper_check(&own);
+    assert_int_equal(shelved(), 2);
+    put_back("0000000000000003.history");
+    changes_expect();
+}
+
+static int names_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_RENAME ? ENOSPC : 0;
+}
+
+static void a_gap_costs_no_other_volume_on_a_full_disk(void **unused)
+{
+    static const struct file_faults faults = {.before = names_refuse};
+    move("0000000000000003.history", "away");
+    eras_close(&own.past);
+    file_faults_set(&faults);
+    assert_int_equal(healing_open(&healing, &own.past, &own.options), -ENOSPC);
+    file_faults_set(NULL);
+    assert_int_equal(restart(), 1);
+    put_back("0000000000000003.history");
+    changes_expect();
+}
+
+static int oldest_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_UNLINK && strcmp(op->name, "0000000000000002.history") == 0 ? EIO : 0;
+}
+
+static void a_start_finishes_an_interrupted_removal(void **unused)
+{
+    static const struct file_faults faults = {.before = oldest_refuse};
+    file_faults_set(&faults);
+    assert_int_equal(archive_remove_oldest(&own.past.archive, 2), -EIO);
+    file_faults_set(NULL);
+    assert_int_equal(restart(), 0);
+    assert_true(own.past.archive.n_volumes == 1 && own.past.lacks == 0 &&
+                own.past.older->older == NULL);
+}
+
 /* After the rename, a start removes the volumes before the draft. Here the rename finds no draft. */
 static void a_cut_withdraws_the_inventory_before_its_rename(void **unused)
 {
@@ -298,6 +421,13 @@ int main(void)
         TEST(a_restored_era_without_its_end_does_not_reach_the_present),
         TEST(a_damaged_inventory_costs_no_version),
         TEST(files_go_on_a_full_disk_and_are_not_missed),
+        cmocka_unit_test(the_newest_volume_returns_beside_later_ones),
+        cmocka_unit_test(the_newest_volume_of_a_shelf_returns_beside_later_ones),
+        TEST(an_era_that_has_missed_an_erasure_is_not_taken_back),
+        TEST(a_history_that_begins_anew_takes_nothing_back),
+        TEST(a_gap_costs_no_other_volume_without_an_inventory),
+        TEST(a_gap_costs_no_other_volume_on_a_full_disk),
+        TEST(a_start_finishes_an_interrupted_removal),
         TEST(a_cut_withdraws_the_inventory_before_its_rename),
         TEST(the_inventory_goes_with_the_history)};
     return cmocka_run_group_tests(tests, NULL, NULL);
