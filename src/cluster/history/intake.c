@@ -1,0 +1,154 @@
+/* Adds the log's entries to the archive, with their outcomes and the versions that they replace. The history's thread. */
+#include "base/clock.h"
+#include "cluster/history/eras.h"
+#include "cluster/history/history_private.h"
+#include "runtime/log.h"
+#include "tiers/repair.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#define TRIM_BUSY_MS 1000
+/* A burst does not wait for that time, once the files have grown by this much. */
+#define TRIM_BYTES (8u << 20)
+/* Entries of one turn. */
+#define PIECE_BYTES   (1u << 20)
+#define PIECE_ENTRIES 512
+
+/* A history that is ahead of the state has seen another log. */
+void history_begin_anew(struct history *history)
+{
+    assert(history->trouble == 0 && history->news.begin);
+    struct news *news = &history->news;
+    const struct history_place *from = &news->from, end = *history_end_of(history);
+    const bool stays = !history->is_wrong && end.index <= from->index &&
+                       end.revision <= from->revision &&
+                       !history_is_foreign(history, from->cluster_id, from->cluster_id_before);
+    const bool has_cut = history->healing.has_cut;
+    if (has_cut) {
+        history->healing.has_cut = history->has_adopted = false;
+        healing_loss_note(&history->healing, &history->past);
+        history->healing.loss_revision = from->revision;
+    }
+    int error = history_wanted_note(history, from->revision);
+    if (error == 0) {
+        error = stays ? eras_skip(&history->past, from) : history_all_forget(history, from);
+    }
+    news->begin = history->lost = false;
+    atomic_store(&history->log_error, 0);
+    history->is_wrong = history->is_wrong && error != 0;
+    news->upto = 0;
+    if (error == 0 && stays && end.index != 0) {
+        log_warning(
+            has_cut
+                ? "the history has a gap: its newest file was damaged or missing"
+                : "the history has a gap: the node was far behind, or its cold disk did not work",
+            LOG_U64("after", end.revision), LOG_U64("oldest", from->revision + 1));
+    }
+    if (error == 0) {
+        log_info("history begins", LOG_U64("revision", news->from.revision));
+    }
+    history_settle(history, error);
+}
+
+static int entry_add(struct history *history, uint64_t index, const struct log_entry *entry)
+{
+    thread_lock(&history->thread);
+    struct told_outcome *told = outcome_queue_take(&history->outcomes, index);
+    if (told != NULL && history->unsynced == 0) {
+        history->unsynced = index;
+        history->unsynced_ms = clock_now_ms();
+        history->unsynced_bytes = 0;
+        atomic_store(&history->unsynced_told, index); /* history_needs never misses the entry */
+    }
+    thread_unlock(&history->thread);
+    history->unsynced_bytes += entry->bytes;
+    int error = archive_add(&history->past.archive, index, entry,
+                            told != NULL ? told->outcome : NULL, told != NULL ? told->bytes : 0);
+    if (told != NULL && !outcome_queue_add(&history->taken, told, false)) {
+        free(told);
+    }
+    return error;
+}
+
+/* Before these entries: a start does not bring the versions again for entries that the archive has. */
+static int replaced_keep(struct history *history, size_t n_entries)
+{
+    struct replaced_list list = {0};
+    thread_lock(&history->thread);
+    replaced_move(&history->replaced, &list, history->past.archive.writer.place.index + n_entries);
+    thread_unlock(&history->thread);
+    const int error = replaced_save(&list, &history->past, clock_wall_ms(), &history->progress);
+    if (error != 0) {
+        thread_lock(&history->thread);
+        replaced_move_back(&history->replaced, &list);
+        thread_unlock(&history->thread);
+    }
+    replaced_clear(&list);
+    return error;
+}
+
+static int entries_add(struct history *history, const struct log_entry *entries, size_t n)
+{
+    const struct news *news = &history->news;
+    const struct history_place *place = &history->past.archive.writer.place;
+    int error = replaced_keep(history, n);
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error = entry_add(history, place->index + 1, &entries[i]);
+    }
+    struct past *past = &history->past;
+    error = error == 0 ? past_lack(past, past->archive.guessed) : error;
+    bool differs = error == 0 && place->index == news->applied && place->revision != news->revision;
+    /* A replay beside damage may skip revisions (state/machine/doubts.h). That only leaves a gap. */
+    const bool is_wrong = differs && (place->revision > news->revision ||
+                                      !tiers_index_is_damaged(history->options.tiers));
+    if (is_wrong) {
+        log_error("the history has another revision than the store: it begins anew",
+                  LOG_U64("history", place->revision), LOG_U64("store", news->revision));
+    }
+    history->healing.has_cut &= error != 0 || place->index != news->applied;
+    if (differs || error == -ENODATA) { /* What these entries did is known no more */
+        history->lost = true;
+        history->is_wrong = is_wrong;
+        history->news.upto = 0;
+        return 0;
+    }
+    return error;
+}
+
+/* After a crash the log may bring the entry again, although the history has begun there already. */
+static int restart_follow(struct history *history, struct restart restart)
+{
+    const struct history_place place = history->past.archive.writer.place;
+    if (place.index < restart.index || archive_begin(&history->past.archive) >= restart.revision) {
+        return 0;
+    }
+    const int error = history_all_forget(history, &place);
+    return error == 0 ? history_horizon_follow(history) : error;
+}
+
+void history_piece_read(struct history *history)
+{
+    struct news *news = &history->news;
+    uint64_t next = history->past.archive.writer.place.index + 1;
+    assert(history->trouble == 0 && next <= news->upto);
+    thread_lock(&history->thread);
+    const struct restart restart = history->restart;
+    thread_unlock(&history->thread);
+    const bool restarts = restart.index >= next && restart.index < news->upto;
+    uint64_t left = (restarts ? restart.index : news->upto) - next + 1;
+    struct log_entry entries[PIECE_ENTRIES];
+    size_t n;
+    int error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
+                                left < PIECE_ENTRIES ? (size_t)left : PIECE_ENTRIES, entries, &n);
+    atomic_store(&history->log_error, error);
+    if (error == 0) {
+        error = entries_add(history, entries, n);
+    }
+    error = error == 0 ? restart_follow(history, restart) : error;
+    const bool has_grown = past_bytes(&history->past) > history->bytes_trimmed + TRIM_BYTES;
+    uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
+    history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;
+    history_settle(history, error);
+}
