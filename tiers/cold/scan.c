@@ -12,6 +12,7 @@
 #include "cold/scan_window.h"
 
 #include "base/bytes.h"
+#include "base/number.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -157,8 +158,9 @@ static int intact_find(struct cold_scan *scan)
         at = behind_damage(scan, at);
     }
     scan->resume = scan->window.readable_from = 0;
-    scan->position =
-        at + COLD_RECORD_HEADER_BYTES <= scan->window.file_bytes ? at : scan->window.file_bytes;
+    /* Never backwards: in an empty file the scan would begin again. */
+    const uint64_t file_bytes = scan->window.file_bytes;
+    scan->position = at + COLD_RECORD_HEADER_BYTES <= file_bytes ? at : number_most(at, file_bytes);
     return 0;
 }
 
