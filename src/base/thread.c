@@ -6,8 +6,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <signal.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 /* ---- On the thread ---- */
 
@@ -38,10 +36,6 @@ static void *thread_main(void *argument)
     const bool may_be_left = thread->release != NULL;
     const bool has_signal_stack = thread_signal_stack_set(signal_stack);
     pthread_setname_np(pthread_self(), thread->name);
-    if (thread->nice_more != 0) { /* On Linux each thread has a priority of its own */
-        const id_t id = (id_t)gettid();
-        (void)setpriority(PRIO_PROCESS, id, getpriority(PRIO_PROCESS, id) + thread->nice_more);
-    }
     thread->run(thread->context);
     if (may_be_left) {
         end_tell(thread);

@@ -1,7 +1,9 @@
 /* The one way to run a thread: start it, let it pause, wake it, stop it.
  *
  * A zeroed struct thread is ready for use, and needs no cleanup once it is joined. Its lock works also while no
- * thread runs, and the owner may guard data of its own with it. Start, join and stop belong to one thread at a time. */
+ * thread runs, and the owner may guard data of its own with it. Start, join and stop belong to one thread at a time.
+ *
+ * No thread gets a lower priority: the sockets of a killed process close only when its last thread has run. */
 #ifndef TIERKV_BASE_THREAD_H
 #define TIERKV_BASE_THREAD_H
 
@@ -15,9 +17,8 @@
 
 struct thread {
     /* Optional, before the start. */
-    size_t stack_bytes;  /* For `run` */
-    int nice_more;       /* Lowers its priority by so many steps, if the system allows it */
-    bool blocks_signals; /* All of them. Otherwise it has the mask of its starter */
+    size_t stack_bytes;             /* For `run` */
+    bool blocks_signals;            /* All of them. Otherwise it has the mask of its starter */
     void (*release)(void *context); /* For thread_stop_or_leave. May free this struct */
 
     /* Others only read these. */

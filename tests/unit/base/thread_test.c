@@ -80,13 +80,12 @@ static void options_change_the_thread_and_not_its_starter(void **state)
 {
     const size_t stack_bytes = 20u << 20;
     const int nice = getpriority(PRIO_PROCESS, 0);
-    struct subject subject = {
-        .thread = {.stack_bytes = stack_bytes, .nice_more = 3, .blocks_signals = true}};
+    struct subject subject = {.thread = {.stack_bytes = stack_bytes, .blocks_signals = true}};
     sigset_t own;
     start(&subject, look_around);
     thread_join(&subject.thread);
     assert_true(subject.stack_bytes >= stack_bytes + THREAD_SIGNAL_STACK_BYTES);
-    assert_int_equal(subject.nice, nice + 3 < 19 ? nice + 3 : 19);
+    assert_int_equal(subject.nice, nice);
     assert_int_equal(getpriority(PRIO_PROCESS, 0), nice);
     pthread_sigmask(SIG_BLOCK, NULL, &own);
     assert_true(sigismember(&subject.mask, SIGTERM) && !sigismember(&own, SIGTERM));
