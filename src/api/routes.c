@@ -189,12 +189,16 @@ static void method_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
     respond_not_allowed(req, loop, allow);
 }
 
-/* A write that also has a report leaves requests for a named member to that. */
+static bool target_has(const h2o_req_t *req, const char *text)
+{
+    return h2o_strstr(req->path.base, req->path.len, text, strlen(text)) != SIZE_MAX;
+}
+
+/* A write that also has a report leaves requests with a member or a ticket to that. */
 static bool is_write(const h2o_req_t *req, const struct route *route)
 {
     return route->write != NULL &&
-           (route->report == NULL ||
-            h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("node=")) == SIZE_MAX);
+           (route->report == NULL || !(target_has(req, "node=") || target_has(req, "ticket=")));
 }
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)

@@ -199,7 +199,7 @@ static void *file_serve(void *context)
     FILE *link = fdopen(accept4(*(int *)context, NULL, NULL, SOCK_CLOEXEC), "r+");
     while (fgets(request, sizeof(request), link) != NULL && request[0] != '\r') {
     }
-    fprintf(link, "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\n\r\n", n);
+    fprintf(link, "HTTP/1.1 200 OK\r\ntierkv-term: 1\r\nContent-Length: %zu\r\n\r\n", n);
     fwrite(bytes, 1, n, link);
     fclose(link);
     free(bytes);

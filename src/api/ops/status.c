@@ -382,10 +382,17 @@ static void render_all(struct text *text, struct http_server *server)
 
 void status_report(struct report *report)
 {
-    json_t *object = status_json(report);
+    static const struct parameter known[] = {{"metrics", PARAMETER_FLAG, 0, 0, 0, NULL}};
+    static const struct parameter_list parameters = {"metrics and node", known, 1};
+    bool wants_metrics = false;
 
-    if (h2o_memis(report->query.base, report->query.len, H2O_STRLIT("metrics")) ||
-        h2o_memis(report->query.base, report->query.len, H2O_STRLIT("metrics=true"))) {
+    /* Any other query is ignored. */
+    if (h2o_strstr(report->query.base, report->query.len, H2O_STRLIT("metrics")) == 0 &&
+        !report_query_read(report, &parameters, &wants_metrics, sizeof(wants_metrics), NULL)) {
+        return;
+    }
+    json_t *object = status_json(report);
+    if (wants_metrics) {
         struct text text = {0};
         render_all(&text, report->loop->server);
         json_object_set_new(object, "metrics", json_stringn(text.bytes, text.n));
