@@ -269,8 +269,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     }
 }
 
-/* A proxy may show any page when a node fails in the middle of a request, also with 200, 404 or 503. Only its
- * refusals mean that no node got the request. */
+/* A proxy may show any page when a node fails in the middle of a request, also with 200 or 404. Only its
+ * refusals and "no server" (503) mean that no node got the request. */
 static enum verdict judge_foreign(struct tierkv_client *client, const struct call *call,
                                   const char *endpoint, const struct exchange_answer *answer,
                                   struct progress *progress)
@@ -284,8 +284,8 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
     client->code[0] = '\0';
     client->foreign_status = status;
     client->status = is_too_large ? status : 0; /* The caller may send smaller parts */
-    progress->unknown |=
-        call->write && !refuses_for_good(status) && status != 401 && status != 403 && status != 429;
+    progress->unknown |= call->write && !refuses_for_good(status) && status != 401 &&
+                         status != 403 && status != 408 && status != 429 && status != 503;
     progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
     progress->error = is_too_large ? TIERKV_REFUSED : TIERKV_UNAVAILABLE;
     return is_too_large ? VERDICT_STOP : VERDICT_ELSEWHERE;
@@ -497,8 +497,10 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
         progress->redirected = true;
         return ++progress->n_redirects <= REDIRECTS_MAX || pause_between_rounds(client, progress);
     }
-    /* A load balancer may choose a node for each connection. Under overload, new ones would only add to it. */
-    if (client->endpoints.n == 1 && client->status != 429 && strcmp(client->code, "busy") != 0) {
+    /* A load balancer may choose a node for each connection. Under overload, new ones would only add to it.
+     * One that reports a failed node itself chooses for each request. */
+    if (client->endpoints.n == 1 && client->foreign_status < 500 && client->status != 429 &&
+        strcmp(client->code, "busy") != 0) {
         (void)exchange_disconnect(client->exchange);
     }
     if (progress->at_leader) {
@@ -551,6 +553,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
         verdict = forwarding_choose(client, &answer, verdict, &progress);
         if (verdict == VERDICT_DONE) {
             client->met = true;
+            client->was_direct = answer.is_direct;
             *ret_answer = answer;
             return 0;
         }

@@ -53,8 +53,9 @@ struct exchange {
     CURLM *multi; /* Owns the connections */
     int bell;     /* Rings when another thread cancels */
     _Atomic bool cancelled;
-    struct exchange *_Atomic second; /* For pulses; NULL until the first */
-    bool reuse_broken;               /* libcurl before 8.0; see version_and_reuse() */
+    struct exchange *_Atomic second; /* For pulses and probes; NULL until the first */
+    bool is_second;
+    bool reuse_broken; /* libcurl before 8.0; see version_and_reuse() */
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
     exchange_resolver *resolver; /* May be NULL */
@@ -67,11 +68,13 @@ struct exchange {
 /* Filled by the callbacks while a request runs. */
 struct reception {
     const struct exchange_request *request;
+    struct exchange *exchange;
     CURL *curl;
+    uint64_t end_ms;
     char *body;
     size_t length, capacity;
     size_t received; /* Also what was passed on */
-    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped, held_back;
+    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped, held_back, probed;
 };
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
@@ -181,12 +184,82 @@ static const char *header_value(CURL *curl, const char *name)
     return header->value;
 }
 
-/* Every release sends this header, except with errors that come before the request is read. `body` may be NULL. */
-static bool is_from_node(CURL *curl, long status, const char *body)
+static bool header_is(CURL *curl, const char *name, const char *value)
+{
+    const char *found = header_value(curl, name);
+    return found != NULL && strcmp(found, value) == 0;
+}
+
+/* A gateway may pass on only standard headers. */
+static bool has_node_headers(CURL *curl)
 {
     return header_value(curl, "tierkv-term") != NULL ||
-           (status >= 400 && body != NULL && strstr(body, "{\"error\":{\"code\":\"") == body &&
-            strstr(body, ",\"outcome\":\"not applied\"}}") != NULL);
+           (header_is(curl, "Content-Security-Policy", "sandbox") &&
+            header_is(curl, "Cache-Control", "no-store"));
+}
+
+/* Compares bytes, since gateways have similar errors in JSON. */
+static bool is_node_error(const char *target, const char *body)
+{
+    int n = 0;
+    if (strncmp(target, "/v3/", 4) == 0 && strstr(body, ",\"details\":[]}") != NULL) {
+        return true;
+    }
+    (void)sscanf(body, "{\"error\":{\"code\":\"%*1[a-z]%*[a-z0-9_]\",\"message\":\"%n", &n);
+    return n > 0 && strstr(body + n, "}\n") != NULL;
+}
+
+/* A GET beside the request that runs. The answer has no body. */
+static struct exchange_answer second_ask(struct exchange *exchange, const char *endpoint,
+                                         const char *target, uint64_t timeout_ms)
+{
+    struct exchange *second = exchange->second;
+    if (second == NULL) {
+        if (exchange_open(exchange->credentials, &second) != 0) {
+            return (struct exchange_answer){.failure = EXCHANGE_NO_MEMORY};
+        }
+        second->is_second = true;
+        second->resolver = exchange->resolver;
+        second->dialect = exchange->dialect;
+        exchange->second = second;
+    }
+    struct exchange_answer answer = {.failure = EXCHANGE_CANCELLED};
+    if (!exchange_cancelled(exchange)) {
+        exchange_run(second,
+                     &(struct exchange_request){.method = "GET",
+                                                .endpoint = endpoint,
+                                                .target = target,
+                                                .timeout_ms = timeout_ms,
+                                                .connect_timeout_ms = timeout_ms},
+                     &answer);
+    }
+    exchange_answer_free(&answer);
+    return answer;
+}
+
+/* A success without a node's headers counts only if an invalid request now gets a node's error without them, too.
+ * That is not remembered: the gateway may begin to show a page of its own at any time. `body` may be NULL. */
+static bool is_from_node(struct reception *reception, long status, const char *body)
+{
+    const struct exchange_request *request = reception->request;
+    struct exchange *exchange = reception->exchange;
+    if (reception->passed_on || has_node_headers(reception->curl)) {
+        return true;
+    }
+    if (status / 100 != 2) {
+        return body != NULL && is_node_error(request->target, body);
+    }
+    const char *type = header_value(reception->curl, "Content-Type");
+    const uint64_t now_ms = exchange_now_ms();
+    if (exchange->is_second || reception->probed || now_ms >= reception->end_ms ||
+        (type != NULL && strcasestr(type, "html") != NULL)) {
+        return false;
+    }
+    reception->probed = true;
+    const struct exchange_answer answer =
+        second_ask(exchange, request->endpoint, "/key/probe?level=probe",
+                   number_least(reception->end_ms - now_ms, request->connect_timeout_ms));
+    return answer.failure == EXCHANGE_ANSWERED && !has_node_headers(exchange->second->curl);
 }
 
 static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
@@ -198,7 +271,7 @@ static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
     reception->received += length;
     if (reception->request->sink != NULL &&
         curl_easy_getinfo(reception->curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
-        status / 100 == 2 && is_from_node(reception->curl, status, NULL)) {
+        status / 100 == 2 && is_from_node(reception, status, NULL)) {
         reception->passed_on = true;
         reception->stopped =
             reception->request->sink(reception->request->context, bytes, length) != 0;
@@ -397,33 +470,19 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
 }
 
 /* Behind a load balancer any node may get the pulse. So one that is ready will do, unless an election has passed.
+ * Readiness is asked first, because a load balancer may shun the followers for their 503 to /leader.
  * A proxy's own answer proves nothing. *term is the first one that was seen. */
 static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request,
                           uint64_t *term)
 {
-    struct exchange *second = exchange->second;
-    if (second == NULL && exchange_open(exchange->credentials, &second) != 0) {
-        return true; /* The request's own time limit remains */
-    }
-    exchange->second = second;
-    if (exchange_cancelled(exchange)) {
-        return false;
-    }
-    struct exchange_request pulse = {.method = "GET",
-                                     .endpoint = request->endpoint,
-                                     .target = request->pulse,
-                                     .timeout_ms = PULSE_TIMEOUT_MS,
-                                     .connect_timeout_ms = PULSE_TIMEOUT_MS};
-    struct exchange_answer answer;
-    exchange_run(second, &pulse, &answer);
-    exchange_answer_free(&answer);
+    struct exchange_answer answer =
+        second_ask(exchange, request->endpoint, "/readyz", PULSE_TIMEOUT_MS);
     *term = *term != 0 ? *term : answer.term;
-    if (answer.failure == EXCHANGE_ANSWERED && answer.status != 200 && answer.term == *term) {
-        pulse.target = "/readyz";
-        exchange_run(second, &pulse, &answer);
-        exchange_answer_free(&answer);
+    if (answer.failure == EXCHANGE_ANSWERED && (answer.status != 200 || answer.term != *term)) {
+        answer = second_ask(exchange, request->endpoint, request->pulse, PULSE_TIMEOUT_MS);
     }
-    return answer.status == 200 || answer.failure == EXCHANGE_FOREIGN;
+    return answer.status == 200 || answer.failure == EXCHANGE_FOREIGN ||
+           answer.failure == EXCHANGE_NO_MEMORY;
 }
 
 /* Like curl_easy_perform(), but exchange_cancel() can end it.
@@ -436,7 +495,6 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     CURLMcode status = curl_multi_add_handle(exchange->multi, exchange->curl);
     int running = 1, wait_ms = 1;
     uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS, term = 0;
-    const uint64_t end_ms = exchange_now_ms() + reception->request->timeout_ms;
     struct curl_waitfd bell = {.fd = exchange->bell, .events = CURL_WAIT_POLLIN};
     bool is_alive = true;
 
@@ -454,7 +512,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
         }
         /* No pulse may outlast the request. */
         if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
-            pulse_ms + PULSE_TIMEOUT_MS <= end_ms) {
+            pulse_ms + PULSE_TIMEOUT_MS <= reception->end_ms) {
             is_alive = pulse_is_felt(exchange, reception->request, &term);
             pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
             continue; /* The answer may have come meanwhile */
@@ -526,7 +584,10 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
                              struct exchange_answer *ret_answer, bool *ret_sent_on_kept)
 {
     CURLcode code = CURLE_OUT_OF_MEMORY;
-    struct reception reception = {.request = request, .curl = exchange->curl};
+    struct reception reception = {.request = request,
+                                  .exchange = exchange,
+                                  .curl = exchange->curl,
+                                  .end_ms = exchange_now_ms() + request->timeout_ms};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
     struct curl_slist *headers = make_headers(request, exchange->credentials);
     char *url = NULL;
@@ -559,10 +620,12 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     if (answer.failure == EXCHANGE_ANSWERED) {
         curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &answer.status);
         read_headers(exchange->curl, &answer);
+        answer.is_direct =
+            header_is(exchange->curl, "tierkv-leader", endpoint_address(request->endpoint));
         answer.body = reception.body;
         answer.body_len = reception.length;
         reception.body = NULL;
-        if (!is_from_node(exchange->curl, answer.status, answer.body)) {
+        if (!is_from_node(&reception, answer.status, answer.body)) {
             exchange_answer_free(&answer);
             answer.failure = EXCHANGE_FOREIGN;
         }

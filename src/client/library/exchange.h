@@ -26,8 +26,8 @@ struct exchange_request {
     const char *once;         /* The line of Idempotency-Key; NULL: none */
     uint64_t timeout_ms;      /* For the whole exchange; at least 1 */
     uint64_t connect_timeout_ms;
-    /* Not NULL: while the answer is awaited, a second connection asks for this target each second. If that
-     * shows a node that hangs, the exchange ends with EXCHANGE_TIMEOUT */
+    /* Not NULL: while the answer is awaited, a second connection asks each second whether the node is ready, and
+     * else for this target. If that shows a node that hangs, the exchange ends with EXCHANGE_TIMEOUT */
     const char *pulse;
     bool forwards; /* A follower shall ask the leader itself, instead of naming it */
     bool fragile;  /* libcurl must not send it again */
@@ -64,6 +64,7 @@ struct exchange_answer {
     uint64_t etag; /* 0 if it is not a revision */
     uint64_t retry_after_ms;
     uint64_t term;                     /* Of Raft; 0: not told */
+    bool is_direct;                    /* The endpoint is the leader's own address */
     bool offers_forward;               /* The node that redirects has the setting `forward` */
     char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint of Location; empty: none */
 };

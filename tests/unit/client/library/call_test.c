@@ -35,8 +35,9 @@ static int text_append(void *text, const void *bytes, size_t n)
 /* Retry-After ends each call after one try. */
 static void an_answer_of_a_proxy_means_unavailable(void **state)
 {
-    static const int statuses[] = {401, 403, 413, 429, 200, 302, 307, 404, 410, 412, 502, 503, 504};
-    const size_t n_refusals = 4;
+    static const int statuses[] = {401, 403, 413, 408, 429, 503, 200,
+                                   302, 307, 404, 410, 412, 502, 504};
+    const size_t n_refusals = 6;
     for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++) {
         struct story story = {
             .answers = {{.status = statuses[i],
@@ -60,7 +61,7 @@ static void an_answer_of_a_proxy_means_unavailable(void **state)
 
 static void a_write_is_repeated_only_with_an_id(void **state)
 {
-    const struct stub_answer page = {.status = 503, .is_foreign = true};
+    const struct stub_answer page = {.status = 502, .is_foreign = true};
     struct story story = {.answers = {page, page, page, done}, .n_answers = 4};
     char *text = NULL;
     story_open(&story);
@@ -69,6 +70,37 @@ static void a_write_is_repeated_only_with_an_id(void **state)
     assert_int_equal(stub_requests(stub), 2);
     assert_int_equal(tierkv_lease_end(client, 5), 0);
     assert_string_not_equal(story.last.once, "");
+    story_close();
+}
+
+static void any_write_is_repeated_while_a_proxy_has_no_server(void **state)
+{
+    struct story story = {.answers = {{.status = 503, .is_foreign = true}, done}, .n_answers = 2};
+    story_open(&story);
+    assert_int_equal(tierkv_transfer(client, NULL), 0);
+    assert_int_equal(stub_connections(stub), 1);
+    story_close();
+}
+
+static void a_success_without_headers_counts_only_while_errors_lack_them_too(void **state)
+{
+    const char *text = "{\"error\":{\"code\":\"invalid_query\",\"message\":\"no\"}}\n";
+    const struct stub_answer bare = {.status = 200, .body = "{}", .is_foreign = true};
+    const struct stub_answer error = {.status = 400, .body = text, .is_foreign = true};
+    const struct stub_answer html = {.status = 200,
+                                     .body = "{}",
+                                     .header = "content-type",
+                                     .header_value = "text/html",
+                                     .is_foreign = true};
+    struct story story = {
+        .answers = {bare, error, bare, bare, bare, {.status = 400, .body = text}, html, error},
+        .n_answers = 8};
+    story_open(&story);
+    assert_int_equal(tierkv_transfer(client, NULL), 0);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(tierkv_transfer(client, NULL), TIERKV_OUTCOME_UNKNOWN);
+    }
+    assert_int_equal(tierkv_transfer(client, NULL), TIERKV_REFUSED);
     story_close();
 }
 
@@ -172,6 +204,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_of_a_proxy_means_unavailable),
         cmocka_unit_test(a_write_is_repeated_only_with_an_id),
+        cmocka_unit_test(any_write_is_repeated_while_a_proxy_has_no_server),
+        cmocka_unit_test(a_success_without_headers_counts_only_while_errors_lack_them_too),
         cmocka_unit_test(a_write_without_an_id_passes_a_proxy_of_http_1_once),
         cmocka_unit_test(the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_election),
         cmocka_unit_test(a_load_balancer_can_choose_another_node_for_a_retry),
