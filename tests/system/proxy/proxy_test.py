@@ -1,7 +1,8 @@
 """usage: proxy_test.py TIERKV TIERKVD
 
 Three nodes advertise addresses that nobody can reach. tierkv has a token, and the address of one proxy.
-The ways "nginx" and "haproxy" have the settings of docs/operating/proxy.md. The others keep to defaults.
+The ways "nginx" and "haproxy" have the settings of docs/operating/proxy.md. The others keep to defaults,
+but "bare" and "follower" drop headers.
 """
 import json
 import os
@@ -28,6 +29,11 @@ http {
     MANUAL
     server { listen @http1; location / { proxy_pass http://tierkv; } }
     server { listen @http2 http2; location / { proxy_pass http://tierkv; } }
+    server {
+        listen @bare;
+        proxy_hide_header tierkv-term; proxy_hide_header tierkv-leader; proxy_hide_header cache-control;
+        location / { proxy_pass http://tierkv; }
+    }
     server { listen @forbidden; add_header Retry-After 3599 always; return 403; }
     server { listen @maintenance; add_header Retry-After 3599; return 200 '{"revision":1,"keys":[]}'; }
 }
@@ -46,6 +52,7 @@ listen tcp
 listen follower
     mode http
     bind @follower
+    http-response del-header tierkv- -m beg
     server node2 10.0.0.2:8091
 listen hasty
     mode http
@@ -56,7 +63,7 @@ listen hasty
     http-request set-timeout server 1s if { path_beg /watch /lock }
     server node2 10.0.0.2:8091
 """
-WAYS = ("nginx", "haproxy", "tcp", "http1", "http2", "follower")
+WAYS = ("nginx", "haproxy", "tcp", "http1", "http2", "bare", "follower")
 TLS_WAYS = WAYS[:3]
 # The exit code, the command, and a part of its output. WAY is a folder of keys.
 BASICS = (
@@ -113,7 +120,7 @@ class Site:
         manual = (ROOT / "docs/operating/proxy.md").read_text().split(f"```{name}\n")[1].split("```")[0]
         manual = re.sub(r"\b\d+s\b", f"{WAIT_S_MAX}s", manual).replace("/etc/tierkv", str(self.stage.folder))
         manual = manual.replace("*:443", f"@{name}").replace("server check", "server check inter 1m")
-        text = re.sub(r"@(\w+)", lambda way: self.addresses[way[1]], frame.replace("MANUAL", manual))
+        text = re.sub(r"@(?!once)(\w+)", lambda way: self.addresses[way[1]], frame.replace("MANUAL", manual))
         text = re.sub(r"10\.0\.0\.(\d):8091", lambda i: self.cluster.nodes[int(i[1]) - 1].address, text)
         self.stage.start(name, str(ROOT / "build" / name / "usr/sbin" / name), *flags,
                          self.stage.write(f"{name}.conf", text))
@@ -172,6 +179,21 @@ def a_host_starts_from_its_cache(site: Site) -> None:
     site.run("nginx", 4, f"--token wrong {line}", "discarded the cache")
 
 
+def a_host_that_stops_leaves_all_nodes(site: Site) -> None:
+    def listed() -> list[int]:
+        return [node.api("GET", "/watchers?prefix=leaver/")["total"] for node in site.cluster.nodes]
+
+    def change() -> object:
+        return site.cluster.nodes[0].api("PUT", "/key/leaver/a", os.urandom(8).hex().encode())
+
+    change()
+    site.start("leaver", "http1", "render leaver/ --to leaver.json --follow")
+    site.stage.wait("two nodes list the host", lambda: change() and listed().count(0) < 2)
+    site.stage.processes["leaver"].terminate()
+    site.stage.processes.pop("leaver").wait(WAIT_S_MAX)
+    expect("watchers", listed(), [0, 0, 0])
+
+
 def waits_outlast_idle_timeouts_and_a_failover(site: Site) -> None:
     site.run("follower", 0, "members transfer node1")
     site.start("holder", "nginx", "lock --ttl 1h job")
@@ -215,7 +237,8 @@ def main(client: str, program: str) -> None:
     with Stage("proxy", Path(client).resolve().parent) as stage:
         site = Site(stage, program)
         for story in (commands_work, a_firewall_may_drop_packets, a_host_starts_from_its_cache,
-                      waits_outlast_idle_timeouts_and_a_failover, a_member_is_replaced):
+                      a_host_that_stops_leaves_all_nodes, waits_outlast_idle_timeouts_and_a_failover,
+                      a_member_is_replaced):
             story(site)
             stage.say(story.__name__)
         commands = re.findall(r"^  ([a-z]+) ", stage.run("tierkv", "--help"), re.MULTILINE)

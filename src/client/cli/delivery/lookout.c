@@ -15,6 +15,9 @@
 /* A hanging node is noticed only when its answer is overdue. */
 #define WAIT_MS 3000
 #define TELL_MS 1000
+/* A single endpoint may be a load balancer, which has spread the polls. Each node lists the host until it gets the
+ * last report. So many reports nearly always reach all nodes, even among the requests of other clients. */
+#define LAST_REPORTS 16
 
 struct lookout {
     struct tierkv_client *client;
@@ -72,15 +75,29 @@ bool lookout_tell(const struct cli *cli, const char *endpoints, const char *pref
                   struct standing *standing)
 {
     struct lookout once = {.prefix = prefix, .is_key = is_key, .standing = standing};
-    json_t *root = NULL;
-    int status = identity_client_open(cli, endpoints, TELL_MS, &once.client);
-    if (status == 0) {
-        once.client->rotation.is_patient = false;
-        status = poll_run(&once, "&values=false&wait=0ms", 0, &root);
+    if (identity_client_open(cli, endpoints, TELL_MS, &once.client) != 0) {
+        return false;
     }
-    json_decref(root);
+    once.client->rotation.is_patient = false;
+    const int n = standing->is_last && cli->client->endpoints.n == 1 ? LAST_REPORTS : 1;
+    const uint64_t until_ms = exchange_now_ms() + TELL_MS;
+    int n_told = 0;
+    for (uint64_t now_ms;
+         n_told < n && !once.client->was_direct && (now_ms = exchange_now_ms()) < until_ms;
+         n_told++) {
+        json_t *root = NULL;
+        once.client->timeout_ms = (uint32_t)(until_ms - now_ms);
+        if (poll_run(&once, "&values=false&wait=0ms", 0, &root) != 0) {
+            break;
+        }
+        json_decref(root);
+        /* New connections cost more, but a load balancer may choose only for those. */
+        if (n_told >= n / 2) {
+            (void)exchange_disconnect(once.client->exchange);
+        }
+    }
     tierkv_client_close(once.client);
-    return status == 0;
+    return n_told > 0;
 }
 
 static void lookout_run(void *argument)
@@ -122,9 +139,11 @@ bool lookout_close(struct lookout *lookout, const struct cli *cli)
     if (lookout != NULL) {
         tierkv_client_cancel(lookout->client);
         thread_stop(&lookout->thread);
+        const char *endpoint = lookout->client->endpoints.texts[lookout->client->cursor];
+        char url[ENDPOINT_BYTES_MAX + 8]; /* Without a scheme, --authority would turn TLS on */
+        snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
         is_told = cli != NULL &&
-                  lookout_tell(cli, lookout->client->endpoints.texts[lookout->client->cursor],
-                               lookout->prefix, lookout->is_key, lookout->standing);
+                  lookout_tell(cli, url, lookout->prefix, lookout->is_key, lookout->standing);
         tierkv_client_close(lookout->client);
         free(lookout);
     }
