@@ -209,7 +209,8 @@ static int http_open(struct node *node)
 
 static int monitor_open(struct node *node)
 {
-    program.monitor = monitor_start(node->replica, node->storage.tiers);
+    program.monitor =
+        monitor_start(node->replica, replica_grants(node->replica), node->storage.tiers);
     return program.monitor != NULL ? 0
                                    : node_fail("monitor not started", "out of memory or threads");
 }

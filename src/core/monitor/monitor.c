@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
-#include "cluster/replica/replica.h"
 #include "core/monitor/series.h"
 #include "core/monitor/top.h"
 #include "core/monitor/totals.h"
@@ -21,6 +20,7 @@
 
 struct monitor {
     const struct replica *replica;
+    struct grants_registry *grants;
     struct tiers *tiers;
     struct thread thread;
     /* What the events have told so far */
@@ -101,7 +101,7 @@ static void policy_look(struct monitor *monitor, const char *name)
 static void rights_look(struct monitor *monitor, const struct replica_status *status)
 {
     struct grants *grants = NULL;
-    const bool is_open = !grants_registry_renew(replica_grants(monitor->replica), &grants)->enabled;
+    const bool is_open = !grants_registry_renew(monitor->grants, &grants)->enabled;
 
     grants_release(grants);
     if (!status->caught_up || !status->registered || is_open == monitor->is_open) {
@@ -193,7 +193,8 @@ static void monitor_run(void *context)
     }
 }
 
-struct monitor *monitor_start(const struct replica *replica, struct tiers *tiers)
+struct monitor *monitor_start(const struct replica *replica, struct grants_registry *grants,
+                              struct tiers *tiers)
 {
     struct monitor *monitor = calloc(1, sizeof(*monitor));
 
@@ -201,6 +202,7 @@ struct monitor *monitor_start(const struct replica *replica, struct tiers *tiers
         return NULL;
     }
     monitor->replica = replica;
+    monitor->grants = grants;
     monitor->tiers = tiers;
     const struct totals totals = totals_now(tiers);
     top_reset(totals.of[TOTAL_MS]);

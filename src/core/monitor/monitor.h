@@ -8,11 +8,13 @@
 
 #include "cluster/replica/status.h"
 
+struct grants_registry;
 struct monitor;
 struct tiers;
 
 /* Borrows both. One monitor at a time. NULL: out of memory or threads. */
-struct monitor *monitor_start(const struct replica *replica, struct tiers *tiers);
+struct monitor *monitor_start(const struct replica *replica, struct grants_registry *grants,
+                              struct tiers *tiers);
 /* Also frees it. `monitor` may be NULL. */
 void monitor_stop(struct monitor *monitor);
 
