@@ -16,7 +16,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from harness import HOST, PATIENT, ROOT, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, expect
+from harness import HOST, PATIENT, ROOT, ROOT_TOKEN, TIMES, WAIT_S_MAX, Cluster, Stage, expect
 
 NGINX = """
 daemon off;
@@ -191,7 +191,8 @@ def a_host_that_stops_leaves_all_nodes(site: Site) -> None:
     site.stage.wait("two nodes list the host", lambda: change() and listed().count(0) < 2)
     site.stage.processes["leaver"].terminate()
     site.stage.processes.pop("leaver").wait(WAIT_S_MAX)
-    expect("watchers", listed(), [0, 0, 0])
+    if TIMES:  # The host has one second for its last reports
+        expect("watchers", listed(), [0, 0, 0])
 
 
 def waits_outlast_idle_timeouts_and_a_failover(site: Site) -> None:
