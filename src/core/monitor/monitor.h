@@ -12,7 +12,7 @@ struct grants_registry;
 struct monitor;
 struct tiers;
 
-/* Borrows both. One monitor at a time. NULL: out of memory or threads. */
+/* Borrows all three. One monitor at a time. NULL: out of memory or threads. */
 struct monitor *monitor_start(const struct replica *replica, struct grants_registry *grants,
                               struct tiers *tiers);
 /* Also frees it. `monitor` may be NULL. */
