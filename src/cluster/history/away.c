@@ -7,6 +7,7 @@
 #include "cluster/history/notes.h"
 #include "cluster/history/writer.h"
 #include "runtime/log.h"
+#include "state/machine/erasure_rows.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,6 +22,16 @@
 #define GAP_MARKS_MAX 1024
 /* In the mark of an era that lacks only some files: it just keeps the number from being used again. */
 #define ERA_IS_HERE UINT64_MAX
+/* Of a note that is damaged or empty. */
+#define SERIAL_UNKNOWN (UINT64_MAX - 1)
+/* The state has so many finished erasures. Its other rows may be those of pending ones. */
+#define REPEATS_MAX (ERASURE_ROWS_MAX - ERASURE_ROWS_MAX / 4)
+
+/* For taking back what has returned. */
+struct terms {
+    uint8_t command_type;
+    uint64_t mark_min; /* All erasures after this serial are known */
+};
 
 /* A folder of volumes. */
 struct site {
@@ -85,16 +96,20 @@ static int mark_write(const char *directory, const char *folder, const char *nam
     return error == 0 ? note_write(folder, name, erased) : error;
 }
 
-/* 1: what the mark stands for must go. Or 0, or a negative errno number. */
-static int mark_is_outdated(const char *directory, const char *folder, const char *name)
+/* Makes the erasures since the mark pending again. 1: what the mark stands for must go instead. Or 0, or a negative
+ * errno number. */
+static int erasures_repeat(const char *directory, const char *folder, const char *name,
+                           uint64_t mark_min)
 {
-    uint64_t erased, erased_then;
-    int error = note_read(directory, NOTE_ERASED, UINT64_MAX, &erased);
-    if (error != 0 || (error = note_read(folder, name, erased + 1, &erased_then)) != 0 ||
-        erased_then == erased) {
+    uint64_t erased, mark;
+    int error = note_read(directory, NOTE_ERASED, 0, &erased);
+    if (error != 0 || (error = note_read(folder, name, SERIAL_UNKNOWN, &mark)) != 0) {
         return error;
     }
-    log_warning("a file of the history has missed an erasure while it was away: it is removed",
+    if (mark != SERIAL_UNKNOWN && mark >= mark_min) {
+        return mark < erased ? note_write(directory, NOTE_ERASED, mark) : 0;
+    }
+    log_warning("a file of the history has missed erasures that are no longer known: it is removed",
                 LOG_TEXT("directory", folder), LOG_TEXT("mark", name));
     return 1;
 }
@@ -152,7 +167,8 @@ int away_copy(const char *from, const char *to, uint64_t after, uint64_t before)
     for (uint64_t number = after + 1; number < before && error == 0 && away_is_marked(from, number);
          number++) {
         uint64_t erased;
-        if ((error = note_read(from, name_of(number, AWAY_SUFFIX, name), 0, &erased)) == 0) {
+        if ((error = note_read(from, name_of(number, AWAY_SUFFIX, name), SERIAL_UNKNOWN,
+                               &erased)) == 0) {
             error = note_write(to, name, erased);
         }
     }
@@ -232,14 +248,15 @@ static int follows(const struct site *site, size_t i)
 }
 
 /* Removes a volume that has returned, or sees that it is finished: it may have left as the newest one. */
-static int returned_check(const struct site *site, uint64_t number, uint8_t command_type)
+static int returned_check(const struct site *site, uint64_t number, struct terms terms)
 {
     char name[NAME_BYTES];
-    int result = mark_is_outdated(site->directory, site->path, name_of(number, AWAY_SUFFIX, name));
+    int result = erasures_repeat(site->directory, site->path, name_of(number, AWAY_SUFFIX, name),
+                                 terms.mark_min);
     if (result == 0 && (result = last_index_read(site, number, &(uint64_t){0})) == -EBADMSG) {
         struct writer writer;
         struct volume volume;
-        if ((result = writer_open(&writer, site->fd, command_type, UINT64_MAX)) == 0 &&
+        if ((result = writer_open(&writer, site->fd, terms.command_type, UINT64_MAX)) == 0 &&
             (result = writer_resume(&writer, number)) == 0 &&
             (result = writer_finish(&writer, &volume)) == 0) {
             close(volume.fd);
@@ -318,14 +335,14 @@ static int gaps_secure(const struct site *site)
     return result < 0 ? result : 0;
 }
 
-static int site_settle(struct site *site, uint8_t command_type)
+static int site_settle(struct site *site, struct terms terms)
 {
     int error = history_folder_list(site->path, AWAY_SUFFIX, &site->marks, &site->n_marks);
     if (error == 0) {
         error = site_list(site);
     }
     for (size_t i = 0; i < site->n && error == 0; i++) {
-        error = has_returned(site, i) ? returned_check(site, site->numbers[i], command_type) : 0;
+        error = has_returned(site, i) ? returned_check(site, site->numbers[i], terms) : 0;
     }
     if (error != 0 || (error = site_list(site)) != 0 ||
         (!site->is_shelf && (error = returned_split(site)) != 0) ||
@@ -342,7 +359,7 @@ static int site_settle(struct site *site, uint8_t command_type)
 
 /* ---- Pasts ---- */
 
-static int parts_settle(const char *directory, const char *past, uint8_t command_type)
+static int parts_settle(const char *directory, const char *past, struct terms terms)
 {
     int error = 0;
     for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS && error == 0; part++) {
@@ -352,7 +369,7 @@ static int parts_settle(const char *directory, const char *past, uint8_t command
             error = errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
             continue;
         }
-        error = site_settle(&site, command_type);
+        error = site_settle(&site, terms);
         free(site.numbers);
         free(site.marks);
         close(site.fd);
@@ -360,7 +377,7 @@ static int parts_settle(const char *directory, const char *past, uint8_t command
     return error;
 }
 
-static int era_settle(const char *directory, uint64_t era, uint8_t command_type)
+static int era_settle(const char *directory, uint64_t era, struct terms terms)
 {
     char name[NAME_BYTES], path[PATH_MAX];
     uint64_t mark = ERA_IS_HERE;
@@ -370,27 +387,30 @@ static int era_settle(const char *directory, uint64_t era, uint8_t command_type)
         result = result > 0 ? note_read(directory, name, 0, &mark) : -EIO;
     }
     if (result == 0 && mark != ERA_IS_HERE &&
-        (result = mark_is_outdated(directory, directory, name)) == 0) {
+        (result = erasures_repeat(directory, directory, name, terms.mark_min)) == 0) {
         result = note_write(directory, name, ERA_IS_HERE);
     }
     if (result != 0) {
         return result > 0 ? history_folder_remove(path_of(directory, era, ".era", path)) : result;
     }
     snprintf(name, sizeof(name), HISTORY_ERA_PATH, "", (unsigned long long)era);
-    return parts_settle(directory, name, command_type);
+    return parts_settle(directory, name, terms);
 }
 
-int away_settle(const char *directory, uint8_t command_type)
+int away_settle(const char *directory, uint8_t command_type, uint64_t forgotten)
 {
-    uint64_t *eras;
+    uint64_t *eras, erased;
     size_t n;
     int error = history_folder_split_end(directory);
-    if (error != 0 || (error = history_folder_eras(directory, &eras, &n)) != 0) {
+    if (error != 0 || (error = note_read(directory, NOTE_ERASED, SERIAL_UNKNOWN, &erased)) != 0 ||
+        (error = history_folder_eras(directory, &eras, &n)) != 0) {
         return error;
     }
+    const uint64_t n_known = number_least(erased > forgotten ? erased - forgotten : 0, REPEATS_MAX);
+    const struct terms terms = {.command_type = command_type, .mark_min = erased - n_known};
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = era_settle(directory, eras[i], command_type);
+        error = era_settle(directory, eras[i], terms);
     }
     free(eras);
-    return error == 0 ? parts_settle(directory, "", command_type) : error;
+    return error == 0 ? parts_settle(directory, "", terms) : error;
 }

@@ -1,7 +1,8 @@
 /* Volumes that are missing. The note NUMBER.away marks each one, in the folder that had NUMBER.history.
  *
  * A marked number is never used again, so a file that is put back replaces no other. The mark has the serial of the last
- * finished erasure. A volume that returns after a later one may have erased versions, and is removed.
+ * finished erasure. Before a volume is taken back, the note of erasing.h is set back to that serial. A start gets the last
+ * erasures from the state, so those that the volume has missed are pending again. It is removed if they are no longer known.
  *
  * A gap in the numbers costs no other volume, unless a removal has left it (archive_remove_oldest). A shelf keeps its gap.
  * In an archive, the volumes that do not reach the later ones become an era. Without room for that, the history stays closed.
@@ -21,8 +22,9 @@
 
 /* Marks the missing volumes of that row. */
 int away_mark(const char *directory, const struct inventory_row *row);
-/* Before each opening, for all folders: accepts or removes what has returned, marks the gaps, and makes the eras. */
-int away_settle(const char *directory, uint8_t command_type);
+/* Before each opening, for all folders: accepts or removes what has returned, marks the gaps, and makes the eras.
+ * The caller cannot repeat the erasures up to the serial `forgotten`. */
+int away_settle(const char *directory, uint8_t command_type, uint64_t forgotten);
 /* The history begins anew, so it takes back nothing that is missing now. It may be open. */
 int away_disown(const char *directory);
 /* Copies the marks between two numbers to another folder. */

@@ -72,14 +72,16 @@ int eras_adopt(struct past *past, uint64_t number)
     return error == 0 && n >= PAST_ERAS_MAX ? smallest_remove(past) : error;
 }
 
-static int all_open(struct past *past, const struct archive_options *options, bool sets_aside)
+static int all_open(struct past *past, const struct archive_options *options, bool sets_aside,
+                    uint64_t forgotten)
 {
     uint64_t *numbers = NULL;
     size_t n = 0;
     *past = (struct past){.archive.folder = -1};
     int error = sets_aside ? inventory_withdraw(options->inventory) : 0;
     error = error == 0 && sets_aside ? history_folder_set_aside(options->directory) : error;
-    if (error != 0 || (error = away_settle(options->directory, options->command_type)) != 0) {
+    if (error != 0 ||
+        (error = away_settle(options->directory, options->command_type, forgotten)) != 0) {
         return error;
     }
     error = past_open(past, options);
@@ -93,7 +95,12 @@ static int all_open(struct past *past, const struct archive_options *options, bo
 
 int eras_open(struct past *past, const struct archive_options *options)
 {
-    return all_open(past, options, history_folder_is_torn(options->directory));
+    /* At a start the list is still empty, and its serial is 0. */
+    const struct erasures *waiting = options->erasures;
+    const uint64_t forgotten = waiting == NULL          ? UINT64_MAX
+                               : waiting->first != NULL ? waiting->first->serial - 1
+                                                        : waiting->serial;
+    return all_open(past, options, history_folder_is_torn(options->directory), forgotten);
 }
 
 void eras_close(struct past *past)
@@ -132,9 +139,9 @@ int eras_skip(struct past *past, const struct history_place *place)
     if (error == 0 && (past->archive.n_volumes > 0 || past_kept_bytes(past) > 0)) {
         eras_close(past);
         *past = (struct past){.archive.folder = -1};
-        /* A file may have returned since the start, and must not leave its mark unchecked. */
-        if ((error = away_settle(options.directory, options.command_type)) == 0) {
-            error = all_open(past, &options, true);
+        /* A file may have returned since the start, and must not leave its mark unchecked. No erasing_open follows. */
+        if ((error = away_settle(options.directory, options.command_type, UINT64_MAX)) == 0) {
+            error = all_open(past, &options, true, UINT64_MAX);
         }
         past->tiers = tiers;
     }

@@ -4,9 +4,11 @@
 #include "base/file.h"
 #include "base/key.h"
 #include "cluster/history/copy_format.h"
+#include "cluster/history/healing.h"
 #include "unit/cluster/history/keeper.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -282,6 +284,142 @@ static void a_full_disk_delays_the_erasure_and_costs_no_other_version(void **unu
     keeper_check(&keeper);
 }
 
+/* ---- Files that were away ---- */
+
+static const struct history_span missed[] = {{"app0/", "app0/b", 5, 6}, {"app1/", "app1/b", 5, 6}};
+static uint64_t missed_revision;
+static struct inventory inventory;
+
+static void move(const char *from, const char *to)
+{
+    assert_int_equal(file_rename(keeper.past.archive.folder, from, to), 0);
+}
+
+static int later_refuse(void *n_left, const struct file_op *op)
+{
+    return (op->kind == FILE_RENAME || op->kind == FILE_UNLINK) && (*(int *)n_left)-- <= 0 ? EIO
+                                                                                           : 0;
+}
+
+static int files_open(void)
+{
+    erasing_close(&keeper.erasing);
+    erasures_drop(&keeper.erasing.waiting, UINT64_MAX);
+    keeper.erasing = (struct erasing){0};
+    eras_close(&keeper.past);
+    return healing_open(&(struct healing){0}, &keeper.past, &keeper.options);
+}
+
+/* As a new process, to which the state tells its erasures. */
+static void start(void)
+{
+    assert_int_equal(files_open(), 0);
+    assert_int_equal(erasing_open(&keeper.erasing, &keeper.past), 0);
+    assert_int_equal(inventory_store(&inventory, &keeper.past), 0);
+    for (uint64_t i = 0; i < serial; i++) {
+        erasures_add(&keeper.erasing.waiting, i + 1, missed_revision, 0, &missed[i]);
+    }
+    erasures_drop(&keeper.erasing.waiting, keeper.erasing.done);
+}
+
+static void all_put(void)
+{
+    char keys[STORY_KEYS][40], values[STORY_KEYS][VALUE_BYTES_MIN] = {0};
+    struct command_op ops[STORY_KEYS];
+    for (unsigned i = 0; i < STORY_KEYS; i++) {
+        snprintf(values[i], sizeof(values[i]), "%zu", story.n_changes + i);
+        ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                     .key = keys[i],
+                                     .key_len = story_key(i, keys[i]),
+                                     .value = values[i],
+                                     .value_len = sizeof(values[i])};
+    }
+    story_tell(&story, COMMAND_WRITE, ops, STORY_KEYS, 1);
+    keeper_follow(&keeper);
+}
+
+/* An era, and the volumes 2 to 5. */
+static void volumes_fill(void)
+{
+    keeper_open(&keeper, &story, "history", 64 << 20);
+    all_put();
+    keeper_skip(&keeper);
+    for (unsigned i = 0; i < 3; i++) {
+        all_put();
+        assert_int_equal(archive_finish(&keeper.past.archive), 0);
+    }
+    missed_revision = past_end(&keeper.past);
+    keeper.options.inventory = &inventory;
+    start();
+}
+
+static void erase_without(const char *name, const char *away)
+{
+    move(name, away);
+    start();
+    erase(missed[serial].from, missed[serial].to);
+    finish(0);
+}
+
+/* Each put of the other keys is there, and none that is erased. */
+static void puts_check(void)
+{
+    for (size_t i = 0; i < story.n_changes; i++) {
+        const struct story_change *change = &story.changes[i];
+        struct history_query query = {.key = tiers_record_key(change->record),
+                                      .key_len = change->record->key_len,
+                                      .before = change->revision + 1,
+                                      .n_max = 1,
+                                      .bytes_max = 1};
+        if (keeper.erased[change->key] == 0) {
+            assert_int_equal(history_versions_find(&keeper.past, &query), 0);
+            assert_int_equal(query.versions.n, 1);
+            assert_int_equal(query.versions.versions->revision, change->revision);
+            history_versions_free(&query.versions);
+        }
+    }
+    keeper_check(&keeper);
+}
+
+static void files_that_return_lose_only_what_was_erased_meanwhile(void **unused)
+{
+    static int n_left;
+    static const struct file_faults faults = {.before = later_refuse, .context = &n_left};
+    volumes_fill();
+    erase_without("0000000000000001.era", "era");
+    erase_without("0000000000000003.history", "volume");
+    move("era", "0000000000000001.era");
+    move("volume", "0000000000000003.history");
+    file_faults_set(&faults); /* Each start gets further than the last one */
+    n_left = 0;
+    for (int n = 1; files_open() != 0; n_left = n++) {
+        assert_true(n < 100);
+    }
+    file_faults_set(NULL);
+    start();
+    puts_check();
+    assert_true(erased_count() > 0);
+    finish(0);
+    assert_int_equal(erased_count(), 0);
+    start();
+    assert_false(erasing_is_due(&keeper.erasing, &keeper.past));
+    puts_check();
+}
+
+static void a_running_history_takes_back_no_value_whose_erasure_it_has_forgotten(void **unused)
+{
+    volumes_fill();
+    erase_without("0000000000000001.era", "era");
+    move("era", "0000000000000001.era");
+    keeper_reopen(&keeper);
+    assert_int_equal(keeper.erasing.done, serial);
+    assert_int_equal(erased_count(), 0);
+    erase_without("0000000000000003.history", "volume");
+    move("volume", "0000000000000003.history");
+    keeper_skip(&keeper);
+    assert_int_equal(erased_count(), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
 
 int main(void)
@@ -292,6 +430,8 @@ int main(void)
         TEST(a_transaction_that_has_failed_loses_its_value_too),
         TEST(erasures_that_were_missed_take_all_keys_and_oldest_says_so),
         TEST(a_copy_beside_erasures_holds_no_erased_value),
+        TEST(files_that_return_lose_only_what_was_erased_meanwhile),
+        TEST(a_running_history_takes_back_no_value_whose_erasure_it_has_forgotten),
         TEST(sorted_erasures_cover_the_same_keys),
         TEST(a_full_disk_delays_the_erasure_and_costs_no_other_version)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -200,7 +200,7 @@ static void a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back(void 
     }
 }
 
-static void a_volume_that_has_missed_an_erasure_is_not_taken_back(void **unused)
+static void a_volume_that_has_missed_too_many_erasures_is_not_taken_back(void **unused)
 {
     static const char *const names[] = {
         "0000000000000003.history", "replaced/0000000000000002.history", "0000000000000005.history",
@@ -208,7 +208,7 @@ static void a_volume_that_has_missed_an_erasure_is_not_taken_back(void **unused)
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         move(names[i], "away");
         assert_int_equal(restart(), 1);
-        assert_int_equal(note_write(own.directory, NOTE_ERASED, i + 1), 0);
+        assert_int_equal(note_write(own.directory, NOTE_ERASED, (i + 1) * ERASURES_MAX), 0);
         move("away", names[i]);
         assert_int_equal(restart(), 0);
         assert_int_equal(access(path_of(names[i]), F_OK), -1);
@@ -327,12 +327,12 @@ static void the_newest_volume_of_a_shelf_returns_beside_later_ones(void **state)
     }
 }
 
-static void an_era_that_has_missed_an_erasure_is_not_taken_back(void **unused)
+static void an_era_that_has_missed_too_many_erasures_is_not_taken_back(void **unused)
 {
     move(ERA, "away");
     assert_true(restart() > 0);
     keeper_skip(&own);
-    assert_int_equal(note_write(own.directory, NOTE_ERASED, 1), 0);
+    assert_int_equal(note_write(own.directory, NOTE_ERASED, ERASURES_MAX), 0);
     put_back(ERA);
     assert_int_equal(access(path_of(ERA), F_OK), -1);
 }
@@ -415,7 +415,7 @@ int main(void)
         TEST(a_volume_that_is_away_for_one_start_costs_no_change),
         TEST(neither_an_interrupted_split_nor_a_trim_costs_the_volume_before_a_gap),
         TEST(a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back),
-        TEST(a_volume_that_has_missed_an_erasure_is_not_taken_back),
+        TEST(a_volume_that_has_missed_too_many_erasures_is_not_taken_back),
         TEST(a_missing_era_wants_a_copy),
         TEST(the_log_may_bring_the_newest_volumes_again),
         TEST(a_restored_era_without_its_end_does_not_reach_the_present),
@@ -423,7 +423,7 @@ int main(void)
         TEST(files_go_on_a_full_disk_and_are_not_missed),
         cmocka_unit_test(the_newest_volume_returns_beside_later_ones),
         cmocka_unit_test(the_newest_volume_of_a_shelf_returns_beside_later_ones),
-        TEST(an_era_that_has_missed_an_erasure_is_not_taken_back),
+        TEST(an_era_that_has_missed_too_many_erasures_is_not_taken_back),
         TEST(a_history_that_begins_anew_takes_nothing_back),
         TEST(a_gap_costs_no_other_volume_without_an_inventory),
         TEST(a_gap_costs_no_other_volume_on_a_full_disk),
