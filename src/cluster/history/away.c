@@ -206,8 +206,11 @@ int away_disown(const char *directory)
 
 static int site_list(struct site *site)
 {
+    uint64_t *numbers;
+    const int error = history_folder_list(site->path, VOLUME_SUFFIX, &numbers, &site->n);
     free(site->numbers);
-    return history_folder_list(site->path, VOLUME_SUFFIX, &site->numbers, &site->n);
+    site->numbers = numbers;
+    return error;
 }
 
 static bool has_returned(const struct site *site, size_t i)
