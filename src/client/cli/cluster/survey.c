@@ -121,8 +121,10 @@ void survey_node_ask(const struct cli *cli, struct survey_node *node)
 {
     struct tierkv_client *client = NULL;
     survey_node_close(node);
-    const uint64_t timeout_ms = number_least(
-        (cli->timeout_ms + 1) / 2, *node->member != '\0' ? SURVEY_RELAY_MS_MAX : UINT64_MAX);
+    /* A relayed request follows a direct one, and both must fit into --timeout. */
+    const uint64_t timeout_ms = *node->member != '\0'
+                                    ? number_least((cli->timeout_ms + 2) / 3, SURVEY_RELAY_MS_MAX)
+                                    : (cli->timeout_ms + 1) / 2;
     node->error = survey_client_open(cli, node->endpoint, timeout_ms, &client);
     node->error = client != NULL ? pages_get(client, node) : node->error;
     snprintf(node->error_text, sizeof(node->error_text), "%s",
