@@ -3,6 +3,7 @@
 
 #include "front/http/caller.h"
 #include "front/loop/caller.h"
+#include "front/loop/row_event.h"
 #include "front/loop/runner.h"
 #include "front/loop/subscriber.h"
 
@@ -87,16 +88,7 @@ static void page_give(struct runner *runner)
         struct kv_row *row = arena_copy(&arena, &call->page.rows.rows[i], sizeof(*row));
         is_read = row != NULL && row_keep(&arena, row);
         if (is_read) {
-            events[i] = (struct watch_event){.key = row->key.at,
-                                             .value = row->value.at,
-                                             .key_len = row->key.n,
-                                             .value_len = row->value.n,
-                                             .revision = row->mod_revision,
-                                             .created = row->create_revision,
-                                             .version = row->version,
-                                             .flags = row->flags,
-                                             .expires_ms = row->expires_ms,
-                                             .claims = &row->claims};
+            events[i] = row_event(row);
         }
     }
     request_take(runner->request);

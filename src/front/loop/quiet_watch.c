@@ -2,6 +2,7 @@
  *
  * Failure: without a proof within request_timeout, the position counts as compacted. */
 #include "core/kv/gap.h"
+#include "front/loop/row_event.h"
 #include "front/loop/runner.h"
 #include "front/loop/watching_private.h"
 
@@ -37,21 +38,6 @@ static void refused(struct request *request, int status)
     crossing_fail((struct crossing *)request->runner, status);
 }
 
-static struct watch_event event_of(const struct kv_row *row)
-{
-    return (struct watch_event){.key = row->key.at,
-                                .key_len = row->key.n,
-                                .value = row->value.n > 0 ? row->value.at : "",
-                                .value_len = row->value.n,
-                                .deleted = row->is_gone,
-                                .revision = row->mod_revision,
-                                .created = row->create_revision,
-                                .version = row->version,
-                                .flags = row->flags,
-                                .expires_ms = row->expires_ms,
-                                .claims = &row->claims};
-}
-
 static void crossed(struct runner *runner)
 {
     struct crossing *crossing = (struct crossing *)runner;
@@ -66,7 +52,7 @@ static void crossed(struct runner *runner)
         return;
     }
     for (size_t i = 0; i < changes->n; i++) {
-        events[i] = event_of(&changes->rows[i]);
+        events[i] = row_event(&changes->rows[i]);
     }
     hub_read_done(crossing->reading, &page);
     if (page.made != NULL) {
