@@ -1,6 +1,9 @@
 /* The state of the cluster as a stream, and its history in pieces. */
 #include "client/library/call.h"
 
+#include "base/bytes.h"
+#include "base/number.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +15,40 @@
  * never end. So another node's piece is taken only after so many in a row. */
 #define CURSOR_NODE_BYTES 16
 #define STRAYS_MAX        64
+
+/* The framing of state/backup/format.h. */
+#define HEAD_BYTES      256
+#define PART_HEAD_BYTES 24
+#define PART_LENGTH_AT  8
+
+/* Follows the parts up to the empty one that ends a backup. A proxy that speaks HTTP/1.0 to the node takes a broken
+ * connection for the end, and passes on a response that looks whole. */
+struct download {
+    const struct tierkv_backup_options *backup;
+    uint64_t left; /* Bytes before the next part */
+    unsigned char part_head[PART_HEAD_BYTES];
+    size_t part_head_len;
+    bool ended;
+};
+
+static int download_take(void *context, const void *bytes, size_t n)
+{
+    struct download *download = context;
+    for (size_t at = 0; at < n && !download->ended;) {
+        const size_t skipped = number_least(download->left, n - at);
+        download->left -= skipped;
+        at += skipped;
+        if (at < n) {
+            download->part_head[download->part_head_len++] = ((const unsigned char *)bytes)[at++];
+        }
+        if (download->part_head_len == PART_HEAD_BYTES) {
+            download->part_head_len = 0;
+            download->left = little_endian_get(download->part_head + PART_LENGTH_AT, 4);
+            download->ended = download->left == 0;
+        }
+    }
+    return download->backup->sink(download->backup->context, bytes, n);
+}
 
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup)
 {
@@ -38,19 +75,23 @@ int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_
     } else if (skips_damaged) {
         snprintf(target + n, sizeof(target) - (size_t)n, "%cskip-damaged", stale ? '&' : '?');
     }
+    struct download download = {.backup = backup, .left = backup->id == 0 ? HEAD_BYTES : 0};
     int status = call_run(client,
                           &(struct call){.method = "GET",
                                          .target = target,
                                          .anywhere = stale,
                                          .search = backup->id != 0,
-                                         .sink = backup->sink,
-                                         .context = backup->context,
+                                         .sink = download_take,
+                                         .context = &download,
                                          .silence_ms = SILENCE_MS_MAX},
                           &answer);
-    if (status == 0) {
-        exchange_answer_free(&answer);
+    if (status != 0) {
+        return status;
     }
-    return status;
+    exchange_answer_free(&answer);
+    return download.ended ? 0
+                          : call_fail(client, TIERKV_UNREACHABLE,
+                                      "the connection ended before the backup did");
 }
 
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,

@@ -87,6 +87,7 @@ struct progress {
     bool met;                /* A server has answered or accepted a connection */
     bool has_id;             /* The tries carry client->once */
     bool unknown;            /* A try of a write may have been carried out */
+    bool doubted;            /* So may a try that a proxy has hidden: see doubt_update() */
     int error;               /* Result of the last try */
 };
 
@@ -291,6 +292,25 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
     return is_too_large ? VERDICT_STOP : VERDICT_ELSEWHERE;
 }
 
+/* Proxies repeat PUT and DELETE by themselves, on another node if the first one fails. */
+static bool proxy_may_repeat(const struct call *call)
+{
+    return call->write && strcmp(call->method, "POST") != 0;
+}
+
+/* Behind a proxy, a node's "not applied" or redirect speaks only for that node. The cluster's judgement of a request
+ * with an id ends the doubt, since it repeats the first result. Without an id, the write itself may be why its
+ * condition fails. */
+static void doubt_update(const struct exchange_answer *answer, struct progress *progress)
+{
+    const long status = answer->status;
+    const bool is_judged = progress->error == TIERKV_REFUSED || progress->error == TIERKV_CHANGED ||
+                           progress->error == TIERKV_NOT_FOUND || progress->error == TIERKV_GONE;
+    const bool is_of_state = status == 404 || status == 409 || status == 412;
+    progress->doubted = (progress->doubted || answer->is_relayed) &&
+                        (!is_judged || (is_of_state && !progress->has_id));
+}
+
 static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
 {
     _Static_assert(ENDPOINTS_MAX <= 64, "each endpoint has a bit");
@@ -314,7 +334,11 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
     progress->met = progress->met || (answer->failure != EXCHANGE_UNREACHABLE && !tls_failed);
     if (answer->failure == EXCHANGE_ANSWERED) {
         client->status = answer->status;
-        return judge_status(client, call, endpoint, answer, progress);
+        const enum verdict verdict = judge_status(client, call, endpoint, answer, progress);
+        if (proxy_may_repeat(call) && verdict != VERDICT_AGAIN) {
+            doubt_update(answer, progress);
+        }
+        return verdict;
     }
     client->was_cut |= progress->took_ms >= PROXY_IDLE_MS_MIN &&
                        (answer->failure == EXCHANGE_FOREIGN || answer->failure == EXCHANGE_BROKEN);
@@ -515,11 +539,9 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
 static int tries_run(struct tierkv_client *client, const struct call *call,
                      struct exchange_answer *ret_answer)
 {
-    /* Proxies repeat PUT and DELETE by themselves. */
-    const bool has_id = call->once || (call->write && strcmp(call->method, "POST") != 0);
     struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
                                 .pause_ms = PAUSE_MS_MIN,
-                                .has_id = has_id,
+                                .has_id = call->once || proxy_may_repeat(call),
                                 .error = TIERKV_TIMEOUT};
     if (call->until_ms != 0 && call->until_ms < progress.deadline_ms) {
         progress.deadline_ms = call->until_ms;
@@ -536,11 +558,12 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     uint64_t doubted_ms = 0; /* When the first try began that may have happened */
     for (;;) {
         uint64_t now = exchange_now_ms();
+        const bool may_be_done = progress.unknown || progress.doubted;
         if (now >= progress.deadline_ms ||
-            (progress.has_id && progress.unknown && now - doubted_ms >= ONCE_MS_MAX)) {
+            (progress.has_id && may_be_done && now - doubted_ms >= ONCE_MS_MAX)) {
             break;
         }
-        doubted_ms = progress.unknown ? doubted_ms : now;
+        doubted_ms = may_be_done ? doubted_ms : now;
         char endpoint[ENDPOINT_BYTES_MAX];
         struct exchange_answer answer;
         progress.at_leader = client->leader[0] != '\0' && !call->anywhere;
@@ -560,6 +583,8 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
         exchange_answer_free(&answer);
         /* After a cut in a queue, the caller asks again for the rest of its wait. */
         if (verdict == VERDICT_STOP || (is_unguarded(call, &progress) && progress.unknown) ||
+            (call->fragile && !progress.has_id && progress.doubted &&
+             verdict == VERDICT_ELSEWHERE) ||
             !move_on(client, endpoint, verdict, answer.redirect, &progress) ||
             (call->queued_ms != 0 && client->was_cut)) {
             break;
@@ -567,7 +592,12 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     }
     client->met = progress.met;
     assert(progress.error < 0);
-    return progress.unknown ? TIERKV_OUTCOME_UNKNOWN : progress.error;
+    if (progress.doubted && !progress.unknown) {
+        const size_t n = strlen(client->error_text);
+        snprintf(client->error_text + n, sizeof(client->error_text) - n,
+                 "; the proxy may have tried another node first");
+    }
+    return progress.unknown || progress.doubted ? TIERKV_OUTCOME_UNKNOWN : progress.error;
 }
 
 int call_run(struct tierkv_client *client, const struct call *call,

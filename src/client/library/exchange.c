@@ -351,6 +351,9 @@ static void read_headers(CURL *curl, struct exchange_answer *answer)
     const char *term = header_value(curl, "tierkv-term");
     answer->term = term != NULL ? strtoull(term, NULL, 10) : 0;
     answer->offers_forward = header_value(curl, "tierkv-forward") != NULL;
+    const char *server = header_value(curl, "Server");
+    answer->is_relayed =
+        (server != NULL && strcmp(server, "tierkv") != 0) || header_value(curl, "Via") != NULL;
     const char *location = header_value(curl, "Location");
     if (location != NULL) {
         endpoint_of_url(location, answer->redirect);
@@ -691,6 +694,11 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
     if (lacks_http1 && ret_answer->failure == EXCHANGE_BROKEN && !ret_answer->passed_on) {
         dialect->endpoint[0] = '\0'; /* It speaks neither */
         *ret_answer = first;
+        if (request->body_len > HTTP2_BODY_BYTES_MAX) {
+            /* libcurl 7.88 drops a 413 if the reset of the stream comes with it. */
+            ret_answer->cause = "no answer in HTTP: check the address, or raise the proxy's limit "
+                                "for request bodies";
+        }
     }
 }
 

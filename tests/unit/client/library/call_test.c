@@ -181,8 +181,9 @@ static void a_load_balancer_can_choose_another_node_for_a_retry(void **state)
 
 static void a_backup_goes_on_at_the_node_that_began_it(void **state)
 {
+    static const char end[24] = "a";
     struct story story = {.answers = {{.status = 410},
-                                      {.status = 200, .body = "a"},
+                                      {.status = 200, .body = end, .body_len = sizeof(end)},
                                       {.status = 200, .body = "111111111111111101\nb"},
                                       {.status = 200, .body = "222222222222222201\nX"},
                                       {.status = 200, .body = "111111111111111102\nc"},
@@ -199,6 +200,51 @@ static void a_backup_goes_on_at_the_node_that_began_it(void **state)
     story_close();
 }
 
+static void a_truncated_backup_is_no_success(void **state)
+{
+    /* The head, a part of 65536 zeros, and the end */
+    static const char whole[256 + 24 + 65536 + 24] = {[256 + 10] = 1};
+    const size_t n = sizeof(whole), cuts[] = {0, 24, 256, 270, 280, 304, n - 24, n - 1, n};
+    for (size_t i = 0; i < sizeof(cuts) / sizeof(cuts[0]); i++) {
+        struct story story = {.answers = {{.status = 200, .body = whole, .body_len = cuts[i]}},
+                              .n_answers = 1};
+        char text[8] = "";
+        const struct tierkv_backup_options backup = {.sink = text_append, .context = text};
+        story_open(&story);
+        assert_int_equal(tierkv_backup(client, &backup), cuts[i] == n ? 0 : TIERKV_UNREACHABLE);
+        story_close();
+    }
+}
+
+static void a_proxy_may_have_tried_another_node_first(void **state)
+{
+    const struct stub_answer outage = {
+        .status = 503, .header = "retry-after", .header_value = "3599"};
+    const struct stub_answer no_id = {.status = 503,
+                                      .body = "{\"error\":{\"code\":\"too_many_ids\"}}"};
+    const struct {
+        struct stub_answer first, second;
+        int direct, relayed;
+    } cases[] = {{outage, outage, TIERKV_UNAVAILABLE, TIERKV_OUTCOME_UNKNOWN},
+                 {busy, done, 0, 0},
+                 {busy, {.status = 412}, TIERKV_CHANGED, TIERKV_CHANGED},
+                 {busy, {.status = 403}, TIERKV_REFUSED, TIERKV_REFUSED},
+                 {no_id, done, 0, 0},
+                 {no_id, {.status = 412}, TIERKV_CHANGED, TIERKV_OUTCOME_UNKNOWN}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct story story = {
+            .answers = {cases[i].first, cases[i].second, cases[i].first, cases[i].second},
+            .n_answers = 4};
+        story.answers[2].server = story.answers[3].server = "nginx";
+        story_open(&story);
+        while (stub_requests(stub) < 2) {
+            assert_int_equal(put(), cases[i].direct);
+        }
+        assert_int_equal(put(), cases[i].relayed);
+        story_close();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +256,8 @@ int main(void)
         cmocka_unit_test(the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_election),
         cmocka_unit_test(a_load_balancer_can_choose_another_node_for_a_retry),
         cmocka_unit_test(a_backup_goes_on_at_the_node_that_began_it),
+        cmocka_unit_test(a_truncated_backup_is_no_success),
+        cmocka_unit_test(a_proxy_may_have_tried_another_node_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

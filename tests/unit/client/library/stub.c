@@ -97,6 +97,8 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     request.body = body.base;
     request.body_len = req->entity.len;
     stub->script(stub->context, &request, &answer);
+    const char *server = answer.server != NULL ? answer.server : "tierkv";
+    stub->config.server_name = h2o_iovec_init(server, strlen(server));
     req->res.status = answer.status;
     req->res.reason = "-";
     if (!answer.is_foreign) {

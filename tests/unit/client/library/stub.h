@@ -26,6 +26,7 @@ struct stub_answer {
     char header[32];  /* One header more, e.g. "etag"; empty: none */
     char header_value[256];
     unsigned elections; /* The term is one more */
+    const char *server; /* NULL: as a node calls itself */
     bool is_foreign;    /* Without the header by which a client knows a node */
 };
 
