@@ -120,7 +120,7 @@ class Site:
         manual = (ROOT / "docs/operating/proxy.md").read_text().split(f"```{name}\n")[1].split("```")[0]
         manual = re.sub(r"\b\d+s\b", f"{WAIT_S_MAX}s", manual).replace("/etc/tierkv", str(self.stage.folder))
         manual = manual.replace("*:443", f"@{name}").replace("server check", "server check inter 1m")
-        text = re.sub(r"@(?!once)(\w+)", lambda way: self.addresses[way[1]], frame.replace("MANUAL", manual))
+        text = re.sub(r"@(\w+)", lambda way: self.addresses[way[1]], frame.replace("MANUAL", manual))
         text = re.sub(r"10\.0\.0\.(\d):8091", lambda i: self.cluster.nodes[int(i[1]) - 1].address, text)
         self.stage.start(name, str(ROOT / "build" / name / "usr/sbin" / name), *flags,
                          self.stage.write(f"{name}.conf", text))
@@ -130,9 +130,9 @@ class Site:
         return ["tierkv", "-e", f"{'https' if way in TLS_WAYS else 'http'}://{self.addresses[way]}",
                 "-t", f"{WAIT_S_MAX // 2}s", *shlex.split(line.replace("WAY", way))]
 
-    def run(self, way: str, code: int, line: str, part: str = "") -> str:
+    def run(self, way: str, code: int, line: str, part: str = "", text: str = "a-long-password") -> str:
         result = subprocess.run(self.command(way, line), cwd=self.stage.folder, env=self.stage.environment,
-                                input="a-long-password", stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                 text=True, timeout=WAIT_S_MAX)
         code = 1 if "% free" in result.stdout else code  # health warns if this machine's disk is short
         expect(f"{way}: {line}: {result.stdout}",
@@ -158,6 +158,10 @@ def commands_work(site: Site) -> None:
         for step in OTHERS:
             site.run(way, *step)
         site.run(way, 0, f"rollback large {revision - 1}")
+
+
+def a_body_may_be_too_large_for_the_proxy(site: Site) -> None:
+    site.run("http1", 4, "put large", "raise the proxy's limit", "x" * 3000000)
 
 
 def a_firewall_may_drop_packets(site: Site) -> None:
@@ -237,7 +241,8 @@ def a_member_is_replaced(site: Site) -> None:
 def main(client: str, program: str) -> None:
     with Stage("proxy", Path(client).resolve().parent) as stage:
         site = Site(stage, program)
-        for story in (commands_work, a_firewall_may_drop_packets, a_host_starts_from_its_cache,
+        for story in (commands_work, a_body_may_be_too_large_for_the_proxy,
+                      a_firewall_may_drop_packets, a_host_starts_from_its_cache,
                       a_host_that_stops_leaves_all_nodes, waits_outlast_idle_timeouts_and_a_failover,
                       a_member_is_replaced):
             story(site)
