@@ -101,7 +101,7 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = HEADER_ORIGIN},
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = HEADER_ORIGIN},
     {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,    .write = txn_endpoint, .parameters = &of_txn, .headers = HEADER_ORIGIN},
-    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = RIGHT_WATCH,   .handler = watch_endpoint},
+    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = RIGHT_WATCH,   .handler = watch_endpoint, .report = watchers_sign_off_report},
     {ROUTE_AT("/history"),                 .methods = READS,    .rights = RIGHT_READ,    .handler = history_prefix_endpoint},
     {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = RIGHT_READ,    .rest_handler = history_endpoint},
     {ROUTE_AT("/history"),                 .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = erase_prefix_endpoint, .parameters = &of_prefix, .headers = HEADER_ORIGIN},
@@ -210,7 +210,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     } else if (route->headers != HEADER_ETAGS && !preferences_match_holds(req, 0)) {
         respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
                       OUTCOME_NONE);
-    } else if (route->report != NULL) {
+    } else if (route->report != NULL && route->handler == NULL) { /* Else only members ask it */
         report_begin(req, loop, route);
     } else {
         route_call(req, loop, route, path);

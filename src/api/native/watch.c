@@ -17,6 +17,7 @@
 #include "api/native/watch_state.h"
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
+#include "api/native/watchers.h"
 #include "base/clock.h"
 #include "front/http/gzip.h"
 #include "front/http/parameters.h"
@@ -228,8 +229,12 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
                        uint64_t after, uint64_t wait_ms, bool values)
 {
     static const struct waiter_type poll_type = {.deliver = poll_deliver, .end = poll_end};
-    struct long_poll *poll = waiter_new(req, loop, sizeof(*poll));
+    const struct delivery_report *delivery = spectator_delivery(req);
 
+    if (delivery != NULL && delivery->is_last && delivery->run != 0) {
+        watchers_sign_off(req, loop, delivery);
+    }
+    struct long_poll *poll = waiter_new(req, loop, sizeof(*poll));
     if (poll == NULL) {
         return;
     }
@@ -244,7 +249,7 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
         subscriber_list(&poll->waiter.subscriber, spectator_client(req), AUDIENCE_NATIVE, true,
-                        spectator_delivery(req));
+                        delivery);
         waiter_ready(&poll->waiter);
     }
 }

@@ -2,6 +2,7 @@
 #include "api/native/watchers.h"
 
 #include "api/native/history_text.h"
+#include "base/bytes.h"
 #include "base/clock.h"
 #include "base/json/writer.h"
 #include "cluster/replica/status.h"
@@ -15,6 +16,7 @@
 
 #define LISTED_MAX 1000
 #define PARTS_MAX  1024
+#define RUN_BYTES  8
 
 struct watcher_list {
     struct text text;
@@ -183,4 +185,32 @@ void watchers_report(struct report *report)
     } else {
         report_refuse(report, verdict, RIGHT_WRITE);
     }
+}
+
+/* ---- Hosts that end. Between members, the query is the run in 8 bytes, and then the host ---- */
+
+void watchers_sign_off(h2o_req_t *req, struct loop *loop, const struct delivery_report *delivery)
+{
+    unsigned char run[RUN_BYTES];
+
+    audience_dismiss(loop->server->audience, caller_of(req)->identity.name, delivery);
+    little_endian_put(run, delivery->run, RUN_BYTES);
+    report_spread(req, loop, "/watch",
+                  h2o_concat(&req->pool, h2o_iovec_init(run, RUN_BYTES),
+                             h2o_iovec_init(delivery->host, strlen(delivery->host))));
+}
+
+void watchers_sign_off_report(struct report *report)
+{
+    const h2o_iovec_t query = report->query;
+
+    if (query.len < RUN_BYTES || query.len > RUN_BYTES + AUDIENCE_HOST_BYTES_MAX) {
+        report_error(report, 400, "invalid_query", "this names no host");
+        return;
+    }
+    struct delivery_report delivery = {
+        .run = little_endian_get((const unsigned char *)query.base, RUN_BYTES)};
+    memcpy(delivery.host, query.base + RUN_BYTES, query.len - RUN_BYTES);
+    audience_dismiss(report->loop->server->audience, report->caller->identity.name, &delivery);
+    report_object(report, json_object(), 0);
 }

@@ -18,7 +18,9 @@ struct seat {
     _Atomic uint64_t revision;
     uint64_t left_ms;
     struct delivery_report *delivery; /* May be NULL */
-    bool is_replaced; /* Its process has polled again, although this poll has not ended yet */
+    uint64_t process;                 /* See process_of(); 0 without a delivery */
+    bool
+        is_replaced; /* Its process has polled again or ended, although this poll has not ended yet */
     /* Of all that follows, and of a delivery's host and command. Equal hashes count as one spectator */
     uint64_t hash;
     struct source source;
@@ -37,6 +39,7 @@ struct row {
 
 struct audience {
     _Atomic size_t vacant_bytes;
+    _Atomic uint64_t dismissed[ROWS]; /* The latest processes, by their remainder */
     struct row rows[ROWS];
 };
 
@@ -78,6 +81,13 @@ static unsigned char *append(unsigned char *at, const void *bytes, size_t n)
     return n > 0 ? mempcpy(at, bytes, n) : at;
 }
 
+/* Never 0. Without the address: the polls of one process may pass several proxies. */
+static uint64_t process_of(const char *user, const struct delivery_report *delivery)
+{
+    const uint64_t hash = XXH3_64bits_withSeed(user, strlen(user), delivery->run);
+    return XXH3_64bits_withSeed(delivery->host, strlen(delivery->host), hash) | UINT64_C(1) << 63;
+}
+
 static struct seat *seat_new(const struct spectator *spectator)
 {
     const struct range_keys *keys = &spectator->keys;
@@ -109,6 +119,7 @@ static struct seat *seat_new(const struct spectator *spectator)
         return NULL;
     }
     *seat->delivery = *delivery;
+    seat->process = process_of(spectator->user, delivery);
     seat->bytes += (uint32_t)sizeof(*delivery);
     seat->hash = XXH3_64bits_withSeed(delivery->host, strlen(delivery->host), seat->hash);
     seat->hash = XXH3_64bits_withSeed(delivery->command, strlen(delivery->command), seat->hash);
@@ -151,6 +162,7 @@ struct seat *audience_enter(struct audience *audience, const struct spectator *s
     struct row *row = &audience->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     const bool has_run = seat->polls && seat->delivery != NULL && seat->delivery->run != 0;
+    seat->is_replaced = has_run && audience->dismissed[seat->process % ROWS] == seat->process;
     struct seat *former = has_run ? former_find(&row->vacant, seat, true) : NULL;
     struct seat *open = has_run && former == NULL ? former_find(&row->taken, seat, true) : NULL;
     const struct seat *known = open != NULL ? open : former;
@@ -159,7 +171,7 @@ struct seat *audience_enter(struct audience *audience, const struct spectator *s
     }
     if (open != NULL) {
         open->is_replaced = true;
-    } else if (former == NULL && seat->polls) {
+    } else if (former == NULL && seat->polls && !seat->is_replaced) {
         former = former_find(&row->vacant, seat, false);
     }
     if (former != NULL) {
@@ -206,6 +218,27 @@ void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_m
         seat_free(seat);
     }
     pthread_mutex_unlock(&row->mutex);
+}
+
+void audience_dismiss(struct audience *audience, const char *user,
+                      const struct delivery_report *delivery)
+{
+    const uint64_t process = process_of(user, delivery);
+    audience->dismissed[process % ROWS] = process;
+    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        for (struct seat *seat = TAILQ_FIRST(&row->taken); seat != NULL;
+             seat = TAILQ_NEXT(seat, link)) {
+            seat->is_replaced |= seat->process == process;
+        }
+        for (struct seat *seat = TAILQ_FIRST(&row->vacant), *next; seat != NULL; seat = next) {
+            next = TAILQ_NEXT(seat, link);
+            if (seat->process == process) {
+                vacant_free(audience, row, seat);
+            }
+        }
+        pthread_mutex_unlock(&row->mutex);
+    }
 }
 
 void audience_sweep(struct audience *audience, uint64_t now_ms)

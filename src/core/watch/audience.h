@@ -60,6 +60,9 @@ struct seat *audience_enter(struct audience *audience, const struct spectator *s
 void seat_sent(struct seat *seat, uint64_t revision);
 /* The watch ends now. 0: not even a long poll stays listed. */
 void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_ms);
+/* The process of this user and report has ended. None of its polls is listed any more, not even one that comes late. */
+void audience_dismiss(struct audience *audience, const char *user,
+                      const struct delivery_report *delivery);
 /* Frees the seats that have been vacant for too long. About once a second. */
 void audience_sweep(struct audience *audience, uint64_t now_ms);
 

@@ -3,6 +3,7 @@
 #include "front/http/report.h"
 
 #include "base/bytes.h"
+#include "cluster/replica/status.h"
 #include "front/http/api.h"
 #include "front/http/respond.h"
 
@@ -210,18 +211,38 @@ static void member_answered(struct request *request, const struct replica_operat
     }
 }
 
-static void member_ask(struct report *report, const char *name, const struct route *route)
+static h2o_iovec_t question_write(h2o_req_t *req, const char *path, h2o_iovec_t query)
 {
-    const struct client_identity *identity = &report->caller->identity;
+    const struct caller *caller = caller_of(req);
+    const struct client_identity *identity = &caller->identity;
     struct asker asker = {.kind = (unsigned char)identity->kind,
                           .trusted = identity->trusted,
-                          .source = report->caller->source};
+                          .source = caller->source};
 
     little_endian_put(asker.proof, identity->proof, 8);
     memcpy(asker.name, identity->name, strlen(identity->name) + 1);
-    const h2o_iovec_t question =
-        h2o_concat(report->pool, h2o_iovec_init(&asker, sizeof(asker)),
-                   h2o_iovec_init(route->path, route->path_length + 1), report->query);
+    return h2o_concat(&req->pool, h2o_iovec_init(&asker, sizeof(asker)),
+                      h2o_iovec_init(path, strlen(path) + 1), query);
+}
+
+void report_spread(h2o_req_t *req, struct loop *loop, const char *path, h2o_iovec_t query)
+{
+    const h2o_iovec_t question = question_write(req, path, query);
+    struct replica_status status;
+
+    replica_status(loop->server->options.replica, &status);
+    for (size_t i = 0; i < status.n_members; i++) {
+        const char *name = status.members[i].name;
+        if (strcmp(name, loop->server->options.name) != 0) {
+            request_send_off(loop, replica_ask_new(name, question.base, question.len));
+        }
+    }
+}
+
+static void member_ask(struct report *report, const char *name, const struct route *route)
+{
+    const h2o_iovec_t question = question_write(report->req, route->path, report->query);
+
     if (waiting_begin(report) != NULL) {
         request_submit(report->request, replica_ask_new(name, question.base, question.len),
                        member_answered);

@@ -38,6 +38,8 @@ void *report_runner_new(struct report *report, size_t bytes, runner_done *done);
 
 /* Takes a request whose caller has the right of the route. */
 void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route);
+/* Runs the report of this path on all other members, in the name of the request's caller. Awaits no answers. */
+void report_spread(h2o_req_t *req, struct loop *loop, const char *path, h2o_iovec_t query);
 /* Answers the questions of other members: see replica_questions(). Only one loop may. */
 void report_questions_take(struct loop *loop);
 

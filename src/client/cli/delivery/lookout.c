@@ -15,9 +15,6 @@
 /* A hanging node is noticed only when its answer is overdue. */
 #define WAIT_MS 3000
 #define TELL_MS 1000
-/* A single endpoint may be a load balancer, which has spread the polls. Each node lists the host until it gets the
- * last report. So many reports nearly always reach all nodes, even among the requests of other clients. */
-#define LAST_REPORTS 16
 
 struct lookout {
     struct tierkv_client *client;
@@ -79,25 +76,11 @@ bool lookout_tell(const struct cli *cli, const char *endpoints, const char *pref
         return false;
     }
     once.client->rotation.is_patient = false;
-    const int n = standing->is_last && cli->client->endpoints.n == 1 ? LAST_REPORTS : 1;
-    const uint64_t until_ms = exchange_now_ms() + TELL_MS;
-    int n_told = 0;
-    for (uint64_t now_ms;
-         n_told < n && !once.client->was_direct && (now_ms = exchange_now_ms()) < until_ms;
-         n_told++) {
-        json_t *root = NULL;
-        once.client->timeout_ms = (uint32_t)(until_ms - now_ms);
-        if (poll_run(&once, "&values=false&wait=0ms", 0, &root) != 0) {
-            break;
-        }
-        json_decref(root);
-        /* New connections cost more, but a load balancer may choose only for those. */
-        if (n_told >= n / 2) {
-            (void)exchange_disconnect(once.client->exchange);
-        }
-    }
+    json_t *root = NULL;
+    const int status = poll_run(&once, "&values=false&wait=0ms", 0, &root);
+    json_decref(root);
     tierkv_client_close(once.client);
-    return n_told > 0;
+    return status == 0;
 }
 
 static void lookout_run(void *argument)

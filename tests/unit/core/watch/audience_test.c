@@ -96,12 +96,29 @@ static void a_delivery_replaces_only_its_own_report(void **state)
     audience_free(audience);
 }
 
+static void a_dismissed_process_is_not_listed(void **state)
+{
+    struct audience *audience = audience_new();
+    struct seat *open = delivery_begin(audience, "web", 1, 1),
+                *twin = delivery_begin(audience, "web", 2, 10);
+    audience_leave(audience, twin, 1);
+    audience_dismiss(audience, "stranger", &(struct delivery_report){.host = "web", .run = 2});
+    audience_dismiss(audience, "", &(struct delivery_report){.host = "web", .run = 1});
+    audience_leave(audience, open, 1);
+    audience_leave(audience, delivery_begin(audience, "web", 1, 100), 1); /* It comes late */
+    assert_int_equal(tally_of(audience, "", "").revisions, 10);
+    audience_dismiss(audience, "", &(struct delivery_report){.host = "web", .run = 2});
+    assert_int_equal(tally_of(audience, "", "").n, 0);
+    audience_free(audience);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_poll_stays_for_a_minute_and_counts_once),
         cmocka_unit_test(ended_polls_and_their_names_are_bounded),
         cmocka_unit_test(a_delivery_replaces_only_its_own_report),
+        cmocka_unit_test(a_dismissed_process_is_not_listed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
