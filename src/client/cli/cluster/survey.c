@@ -1,4 +1,4 @@
-/* See survey.h. Each round asks its addresses at once, a thread for each. No address is asked twice.
+/* See survey.h. Each round asks its addresses at once, a thread for each.
  *
  * Behind a load balancer each request may reach another node. So /status gives all that it can, and further requests
  * name their member. */
@@ -13,6 +13,8 @@
 #include <string.h>
 
 #define PAGE_TRIES_MAX 3
+#define NODE_TRIES_MAX 8
+#define RELAY_ROUNDS   2 /* A proxy may be back at once */
 
 /* ---- One node ---- */
 
@@ -81,7 +83,8 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
              node->member);
     const int error = call_write(
         client, &(struct call){.method = "GET", .target = target, .anywhere = true}, &node->status);
-    if (tierkv_client_status(client) == 0 || (is_relayed && error != 0)) {
+    node->http_status = tierkv_client_status(client);
+    if (node->http_status == 0 || (is_relayed && error != 0)) {
         return error;
     }
     if (is_relayed && !row_says(node->status, "id", node->member)) {
@@ -99,7 +102,7 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
         return error;
     }
     snprintf(target, sizeof(target), "/members?node=%s", row_text(node->status, "id"));
-    json_t *root = json_take(page_get(client, target, until_ms, &(long){0}));
+    json_t *root = json_take(page_get(client, target, until_ms, &node->http_status));
     const bool has_answered = root != NULL;
     node->members = json_incref(json_object_get(root, "members"));
     json_decref(root);
@@ -117,7 +120,7 @@ int survey_client_open(const struct cli *cli, const char *endpoint, uint64_t tim
     return identity_client_open(cli, url, timeout_ms, ret_client);
 }
 
-void survey_node_ask(const struct cli *cli, struct survey_node *node)
+static void node_try(const struct cli *cli, struct survey_node *node)
 {
     struct tierkv_client *client = NULL;
     survey_node_close(node);
@@ -133,6 +136,31 @@ void survey_node_ask(const struct cli *cli, struct survey_node *node)
     tierkv_client_close(client);
 }
 
+/* A load balancer may choose an empty node, which knows neither users nor members. A wrong password is not repeated:
+ * the nodes count those. */
+static bool has_gone_astray(const struct cli *cli, const struct survey_node *node)
+{
+    const struct endpoints *endpoints = &cli->client->endpoints;
+    const bool is_relayed = *node->member != '\0';
+    if (!is_relayed && (endpoints->n > 1 || strcmp(node->endpoint, endpoints->texts[0]) != 0)) {
+        return false;
+    }
+    if (node->error == 0) {
+        return node->members == NULL;
+    }
+    return node->http_status == 401 ? is_relayed || cli->security.user == NULL
+                                    : is_relayed && node->http_status == 404;
+}
+
+void survey_node_ask(const struct cli *cli, struct survey_node *node)
+{
+    const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms / 4;
+    int n = 0;
+    do {
+        node_try(cli, node);
+    } while (has_gone_astray(cli, node) && ++n < NODE_TRIES_MAX && exchange_now_ms() < until_ms);
+}
+
 void survey_node_close(struct survey_node *node)
 {
     json_decref(node->status);
@@ -140,6 +168,7 @@ void survey_node_close(struct survey_node *node)
     free(node->metrics);
     node->status = node->members = NULL;
     node->metrics = NULL;
+    node->http_status = 0;
     node->is_ready = false;
     *node->reason = *node->cause = '\0';
 }
@@ -223,16 +252,55 @@ static bool is_reached(const struct survey *survey, const struct survey_member *
             row_says(status, "cluster_id", row_text(survey->view->status, "cluster_id")));
 }
 
+/* No node has said why the member does not answer. */
+static bool is_unexplained(const struct survey_node *node)
+{
+    return node->error != 0 && node->http_status == 0;
+}
+
+/* Asks members through the gateway. If that fails on the way, nothing is known about them: returns an exit code. */
+static int relays_run(const struct cli *cli, const char *gateway, struct survey_node *nodes,
+                      size_t n)
+{
+    for (int round = 0; round < RELAY_ROUNDS; round++) {
+        round_run(cli, nodes, n);
+        bool is_in_doubt = false, was_broken = false;
+        for (size_t i = 0; i < n; i++) {
+            is_in_doubt |= is_unexplained(&nodes[i]);
+            was_broken |= is_unexplained(&nodes[i]) &&
+                          (nodes[i].error != TIERKV_TIMEOUT || nodes[i].status != NULL);
+        }
+        if (!is_in_doubt) {
+            break;
+        }
+        /* With a short --timeout, a dead member looks the same. */
+        struct survey_node probe = {0};
+        survey_node_relay(&probe, gateway, "");
+        survey_node_ask(cli, &probe);
+        const bool is_cut = is_unexplained(&probe);
+        survey_node_close(&probe);
+        if (is_cut) {
+            fprintf(stderr, "tierkv: the endpoint %s cannot be reached: %s\n", gateway,
+                    probe.error_text);
+            return CLI_UNAVAILABLE;
+        }
+        if (!was_broken) {
+            break;
+        }
+    }
+    return CLI_OK;
+}
+
 /* A client that reaches a member beside this endpoint is within the cluster's network. There, a silent address is
  * a fault. */
-static void members_relay(const struct cli *cli, struct survey *survey,
-                          const struct survey_node *gateway)
+static int members_relay(const struct cli *cli, struct survey *survey,
+                         const struct survey_node *gateway)
 {
     const size_t n = survey->n_members, n_asked = survey->n_nodes;
     const struct survey_node *relayed[SURVEY_MEMBERS_MAX] = {0};
     for (size_t i = 0; i < n; i++) {
         if (survey->members[i].node != gateway && is_reached(survey, &survey->members[i])) {
-            return;
+            return CLI_OK;
         }
     }
     survey->gateway = gateway->endpoint;
@@ -242,12 +310,14 @@ static void members_relay(const struct cli *cli, struct survey *survey,
                 node_enlist(survey, gateway->endpoint, row_text(survey->members[i].row, "id"));
         }
     }
-    round_run(cli, survey->nodes + n_asked, survey->n_nodes - n_asked);
+    const int code =
+        relays_run(cli, gateway->endpoint, survey->nodes + n_asked, survey->n_nodes - n_asked);
     for (size_t i = 0; i < n; i++) {
         if (relayed[i] != NULL && relayed[i]->error == 0) {
             survey->members[i].node = relayed[i];
         }
     }
+    return code;
 }
 
 /* ---- Whom to believe ---- */
@@ -334,7 +404,12 @@ int survey_take(const struct cli *cli, struct survey *ret_survey)
         view_improve(survey);
         members_enlist(survey);
         round_run(cli, survey->nodes + n_asked, survey->n_nodes - n_asked);
-        members_relay(cli, survey, gateway);
+        const int code = members_relay(cli, survey, gateway);
+        if (code != CLI_OK) {
+            survey->view = NULL;
+            survey->n_members = 0;
+            return code;
+        }
     }
     return CLI_OK;
 }

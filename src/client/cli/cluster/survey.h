@@ -18,6 +18,7 @@ struct survey_node {
     char endpoint[ENDPOINT_BYTES_MAX];
     char member[SURVEY_NAME_BYTES]; /* Not empty: the requests are passed on to this member */
     int error;                      /* TIERKV_ code. 0: there are status, readiness and metrics */
+    long http_status;               /* Of a node's last answer; 0: the last request got none */
     char error_text[1024];
     json_t *status, *members;
     char *metrics; /* Empty if a release before 0.6 is out of reach */
