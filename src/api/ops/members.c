@@ -281,6 +281,10 @@ static json_t *progress_json(const struct replica_member *member,
                         member->last_contact_ms != UINT64_MAX
                             ? json_integer((json_int_t)member->last_contact_ms)
                             : json_null());
+    if (member->last_return_ms != UINT64_MAX && !member->answers) {
+        json_object_set_new(object, "lastReturnMs",
+                            json_integer((json_int_t)member->last_return_ms));
+    }
     return object;
 }
 

@@ -32,6 +32,7 @@ struct replica_member {
     /* Only the leader knows the following; elsewhere 0: */
     uint64_t match_index;
     uint64_t last_contact_ms; /* Time since its last message; UINT64_MAX: none yet */
+    uint64_t last_return_ms;  /* See claims_return_age_ms() */
     bool answers;             /* It is the leader, or was heard within an election timeout */
     bool too_far_behind;      /* Needs a state transfer. The leader and the node itself know this */
 };

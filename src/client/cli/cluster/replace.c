@@ -2,7 +2,9 @@
  * The request is repeated as long as the node receives data, so --timeout limits only a standstill.
  *
  * An empty node knows no users, and may not tell its incarnation. The member then gives up its place, as with the
- * setting rejoin, and the node's own request to join succeeds. The leader checks that the member is dead. */
+ * setting rejoin, and the node's own request to join succeeds. The leader checks that the member is dead.
+ *
+ * No member can pass a request on to an empty node. So behind a proxy, the leader tells what it knows of the node. */
 #include "client/cli/cluster/replace.h"
 
 #include "base/progress.h"
@@ -36,8 +38,9 @@ struct replacement {
     const struct cli *cli;
     const char *old;
     struct tierkv_node node;
-    bool has_old_address, joins_by_itself;
+    bool has_old_address, joins_by_itself, is_relayed;
     struct survey_node seen;      /* Its last answers */
+    struct survey_node leader;    /* Asked only if is_relayed */
     uint64_t entries;             /* That it has to apply; 0: not known */
     _Atomic uint64_t advanced_ms; /* When a step last began, or the node last received data */
     _Atomic int result;           /* Of the request */
@@ -59,6 +62,43 @@ static bool stands_still(const struct replacement *job)
     return cli_now_ms(CLOCK_MONOTONIC) >= job->advanced_ms + job->cli->timeout_ms;
 }
 
+static void relay_begin(struct replacement *job, const char *gateway)
+{
+    job->is_relayed = true;
+    survey_node_relay(&job->seen, gateway, job->node.name);
+    survey_node_relay(&job->leader, gateway, "");
+}
+
+/* The node's row in /members, or NULL. The next call asks the leader that this answer names. */
+static const json_t *leader_ask(struct replacement *job)
+{
+    struct survey_node *leader = &job->leader;
+    const json_t *found = NULL;
+    survey_node_ask(job->cli, leader);
+    *leader->member = '\0';
+    for (size_t i = 0; i < json_array_size(leader->members); i++) {
+        const json_t *row = json_array_get(leader->members, i);
+        if (json_is_true(json_object_get(row, "leader"))) {
+            snprintf(leader->member, sizeof(leader->member), "%s", row_text(row, "id"));
+        }
+        found = row_says(row, "id", job->node.name) ? row : found;
+    }
+    return found;
+}
+
+static bool is_within(const json_t *row, const char *age, uint64_t ms)
+{
+    return json_is_integer(json_object_get(row, age)) && row_number(row, age) <= ms;
+}
+
+/* For a node that has yet to get the users, and so tells nothing. */
+static bool leader_feeds(struct replacement *job)
+{
+    const json_t *row = leader_ask(job);
+    return is_within(row, "lastContactMs", job->cli->timeout_ms) &&
+           (row_says(row, "role", "spare") || json_is_true(json_object_get(row, "tooFarBehind")));
+}
+
 static void node_watch(struct replacement *job)
 {
     const struct phase *phase = phase_of(&job->seen);
@@ -70,7 +110,9 @@ static void node_watch(struct replacement *job)
     phase = phase_of(&job->seen);
     const bool is_abandoned = row_number(json_object_get(job->seen.status, "raft"),
                                          "last_contact_ms") > job->cli->timeout_ms;
-    if (phase != NULL && phase->receives && !is_abandoned) {
+    if (job->is_relayed && survey_node_is_silent(&job->seen)
+            ? leader_feeds(job)
+            : phase != NULL && phase->receives && !is_abandoned) {
         job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     }
 }
@@ -119,6 +161,32 @@ static int returner_check(struct replacement *job, const char *cluster_id)
     return CLI_OK;
 }
 
+/* The same for a node out of reach. A request to join, from after `since_ms`, shows that it runs and is empty. */
+static int returner_await(struct replacement *job, uint64_t since_ms)
+{
+    job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
+    do {
+        const uint64_t waited_ms = cli_now_ms(CLOCK_MONOTONIC) - since_ms;
+        const json_t *row = leader_ask(job);
+        job->joins_by_itself = is_within(row, "lastContactMs", waited_ms); /* As with rejoin */
+        if (job->joins_by_itself || is_within(row, "lastReturnMs", waited_ms)) {
+            return CLI_OK;
+        }
+        progress_show(0, 0, "replace: waiting for the node");
+        poll(NULL, 0, LOOK_EVERY_MS);
+    } while (!stands_still(job));
+    if (job->leader.error != 0) {
+        fprintf(stderr, "tierkv: %s\n", job->leader.error_text);
+    } else {
+        fprintf(
+            stderr,
+            "tierkv: %s cannot be asked for its incarnation, and no leader of release 0.6 or later "
+            "hears it ask to join. It must run, with --join and an empty data directory\n",
+            job->old);
+    }
+    return CLI_UNAVAILABLE;
+}
+
 /* Looks several times: an observer that joins again is no member for a moment. */
 static int member_find(const struct replacement *job, struct survey *survey, const json_t **ret_row)
 {
@@ -142,6 +210,7 @@ static int member_find(const struct replacement *job, struct survey *survey, con
 /* For a node that replaces itself. The addresses are borrowed from the survey. */
 static int returner_find(struct replacement *job, struct survey *survey)
 {
+    const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
     const json_t *row = NULL;
     const int code = member_find(job, survey, &row);
     if (code != CLI_OK) {
@@ -166,20 +235,15 @@ static int returner_find(struct replacement *job, struct survey *survey)
     /* A request would cancel that join halfway, and the leader would forget that the node is an observer. */
     job->joins_by_itself =
         !job->cli->force && (row_says(row, "role", "observer") || (row_says(row, "role", "spare")));
-    if (survey->gateway == NULL || !survey_node_is_silent(&job->seen)) {
+    if (survey->gateway != NULL && survey_node_is_silent(&job->seen)) {
+        relay_begin(job, survey->gateway);
+        survey_node_ask(job->cli, &job->seen);
+    }
+    if (!job->is_relayed || job->seen.error == 0) {
         return returner_check(job, row_text(view->status, "cluster_id"));
     }
-    /* No member can pass a request on to an empty node, so only the user can know that it runs. */
-    if (!job->cli->force) {
-        fprintf(stderr,
-                "tierkv: %s cannot be asked for its incarnation: %s. It must run, with --join and "
-                "an empty data directory. If it does, but is out of reach from here, add --force\n",
-                job->old, job->seen.error_text);
-        return cli_exit_of(job->seen.error);
-    }
-    job->joins_by_itself = !row_says(row, "role", "voter");
-    survey_node_relay(&job->seen, survey->gateway, job->old);
-    return CLI_OK;
+    job->joins_by_itself |= row == NULL || row_says(row, "role", "observer");
+    return job->joins_by_itself ? CLI_OK : returner_await(job, began_ms);
 }
 
 /* ---- The change ---- */
@@ -193,9 +257,12 @@ static bool lacks_incarnation(const struct replacement *job)
 static bool repetition_helps(const struct replacement *job, int result)
 {
     const bool conflicts = tierkv_client_status(job->cli->client) == 409;
-    return !stands_still(job) &&
-           (conflicts ? job->has_old_address
-                      : result == TIERKV_OUTCOME_UNKNOWN || result == TIERKV_UNAVAILABLE);
+    /* The survey has proved the credentials, so the proxy has chosen the empty node. */
+    const bool went_astray =
+        job->is_relayed && job->has_old_address && tierkv_client_status(job->cli->client) == 401;
+    return !stands_still(job) && (conflicts ? job->has_old_address
+                                            : went_astray || result == TIERKV_OUTCOME_UNKNOWN ||
+                                                  result == TIERKV_UNAVAILABLE);
 }
 
 static void request_run(void *context)
@@ -293,7 +360,7 @@ int replace_member(struct cli *cli, const char *old, const struct tierkv_node *n
                       job.seen.endpoint);
         survey_node_ask(cli, &job.seen);
         if (survey_node_is_silent(&job.seen) && cli->client->endpoints.n == 1) {
-            survey_node_relay(&job.seen, cli->client->endpoints.texts[0], node->name);
+            relay_begin(&job, cli->client->endpoints.texts[0]);
         }
     }
     if (code == CLI_OK) {
@@ -301,6 +368,7 @@ int replace_member(struct cli *cli, const char *old, const struct tierkv_node *n
         code = change_watch(&job);
     }
     survey_node_close(&job.seen);
+    survey_node_close(&job.leader);
     survey_close(&survey);
     return code;
 }

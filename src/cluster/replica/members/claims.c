@@ -114,6 +114,26 @@ static const char *user_find(struct replica *replica, const struct change *chang
     return NULL;
 }
 
+/* The member's slot, or else the oldest. */
+static size_t returner_find(const struct claims *claims, raft_id id)
+{
+    size_t oldest = 0;
+    for (size_t i = 0; i < STATE_MEMBERS_MAX && claims->returners[oldest].id != 0; i++) {
+        if (claims->returners[i].id == id) {
+            return i;
+        }
+        oldest = claims->returners[i].asked_ms < claims->returners[oldest].asked_ms ? i : oldest;
+    }
+    return oldest;
+}
+
+uint64_t claims_return_age_ms(const struct replica *replica, raft_id id)
+{
+    const struct claims_returner *returner =
+        &replica->claims.returners[returner_find(&replica->claims, id)];
+    return returner->id == id ? replica_now_ms(replica) - returner->asked_ms : UINT64_MAX;
+}
+
 int claims_judge(struct replica *replica, struct change *change, raft_id replaced)
 {
     const struct replica_join *join = &change->operation->change->join;
@@ -124,6 +144,9 @@ int claims_judge(struct replica *replica, struct change *change, raft_id replace
     const bool has_raft = server != NULL && strcmp(server->address, join->raft_address) == 0;
     if (row != NULL && (join->incarnation == 0 || join->incarnation == row->incarnation)) {
         mover_note(replica, id, !has_http);
+    } else if (has_http && has_raft && change->operation->type == REPLICA_JOIN) {
+        replica->claims.returners[returner_find(&replica->claims, id)] =
+            (struct claims_returner){id, replica_now_ms(replica)};
     }
     const struct claim claim = {.id = id,
                                 .http_address = has_http ? NULL : join->http_address,

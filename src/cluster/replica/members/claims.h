@@ -23,11 +23,18 @@ struct claims {
         raft_id id;
         uint64_t until_ms;
     } movers[STATE_MEMBERS_MAX];
+    /* Members whose name and addresses a node with another directory has asked for */
+    struct claims_returner {
+        raft_id id;
+        uint64_t asked_ms;
+    } returners[STATE_MEMBERS_MAX];
 };
 
 /* Whether the node of this join may have its addresses. The member `replaced` is no obstacle. 0, CHANGE_WAITS,
  * or REPLICA_CONFLICT with an explanation. */
 int claims_judge(struct replica *replica, struct change *change, raft_id replaced);
+/* Time since a node with this member's name and addresses, but without its data, asked to join. UINT64_MAX: never. */
+uint64_t claims_return_age_ms(const struct replica *replica, raft_id id);
 /* Begins the change of the configuration that takes the server's address from it. The driver's result. */
 int claims_vacate(struct replica *replica, const struct raft_server *server);
 /* The server that the configuration has at this address; NULL: none. */
