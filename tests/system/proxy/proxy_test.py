@@ -16,7 +16,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from harness import HOST, PATIENT, ROOT, ROOT_TOKEN, TIMES, WAIT_S_MAX, Cluster, Stage, expect
+from harness import HOST, PATIENT, ROOT, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, expect
 
 NGINX = """
 daemon off;
@@ -53,6 +53,12 @@ listen follower
     mode http
     bind @follower
     http-response del-header tierkv- -m beg
+    server node2 10.0.0.2:8091
+listen failing
+    mode http
+    bind @failing
+    tcp-request connection reject if { var(proc.failed) -m found }
+    http-request set-var(proc.failed) bool(true) if { path /members }
     server node2 10.0.0.2:8091
 listen hasty
     mode http
@@ -105,7 +111,8 @@ class Site:
         for name, address in self.advertised.items():
             self.cluster.add(name, f"--http-address={address}")
         self.cluster.add_root()
-        self.addresses = {way: stage.free_address() for way in (*WAYS, "hasty", "forbidden", "maintenance")}
+        self.addresses = {way: stage.free_address()
+                          for way in (*WAYS, "hasty", "failing", "forbidden", "maintenance")}
         self.proxy_start("nginx", NGINX, "-e", "stderr", "-p", ".", "-c")
         self.proxy_start("haproxy", HAPROXY, "-db", "-f")
         for way, address in self.addresses.items():
@@ -191,12 +198,19 @@ def a_host_that_stops_leaves_all_nodes(site: Site) -> None:
         return site.cluster.nodes[0].api("PUT", "/key/leaver/a", os.urandom(8).hex().encode())
 
     change()
+    for node in site.cluster.nodes:  # These polls would expire before those of the host
+        node.api("GET", "/watch?prefix=elder/&wait=0ms")
     site.start("leaver", "http1", "render leaver/ --to leaver.json --follow")
     site.stage.wait("two nodes list the host", lambda: change() and listed().count(0) < 2)
     site.stage.processes["leaver"].terminate()
     site.stage.processes.pop("leaver").wait(WAIT_S_MAX)
-    if TIMES:  # The host has one second for its last reports
-        expect("watchers", listed(), [0, 0, 0])
+    site.stage.wait("no node lists the host", lambda: not any(listed()))
+    expect("older polls", [node.api("GET", "/watchers?prefix=elder/")["total"] for node in site.cluster.nodes],
+           [1, 1, 1])
+
+
+def a_proxy_that_fails_proves_nothing(site: Site) -> None:
+    expect("verdict", "of 3" in site.run("failing", 3, "-t 3s health", site.addresses["failing"]), False)
 
 
 def waits_outlast_idle_timeouts_and_a_failover(site: Site) -> None:
@@ -232,10 +246,12 @@ def waits_outlast_idle_timeouts_and_a_failover(site: Site) -> None:
 
 def a_member_is_replaced(site: Site) -> None:
     node = site.cluster.nodes[0]
+    site.run("follower", 3, "-t 1s members replace node1")
+    site.run("follower", 0, "members", "node1")
     shutil.rmtree(node.data)
     site.stage.start(node.name, *node.command, f"--join={site.cluster.leader().address}",
                      f"--join-token-file={site.stage.write('token', ROOT_TOKEN)}")
-    site.run("follower", 0, "members replace node1 --force")
+    site.run("haproxy", 0, "members replace node1")
 
 
 def main(client: str, program: str) -> None:
@@ -243,8 +259,8 @@ def main(client: str, program: str) -> None:
         site = Site(stage, program)
         for story in (commands_work, a_body_may_be_too_large_for_the_proxy,
                       a_firewall_may_drop_packets, a_host_starts_from_its_cache,
-                      a_host_that_stops_leaves_all_nodes, waits_outlast_idle_timeouts_and_a_failover,
-                      a_member_is_replaced):
+                      a_host_that_stops_leaves_all_nodes, a_proxy_that_fails_proves_nothing,
+                      waits_outlast_idle_timeouts_and_a_failover, a_member_is_replaced):
             story(site)
             stage.say(story.__name__)
         commands = re.findall(r"^  ([a-z]+) ", stage.run("tierkv", "--help"), re.MULTILINE)
