@@ -235,7 +235,8 @@ static int returner_find(struct replacement *job, struct survey *survey)
     /* A request would cancel that join halfway, and the leader would forget that the node is an observer. */
     job->joins_by_itself =
         !job->cli->force && (row_says(row, "role", "observer") || (row_says(row, "role", "spare")));
-    if (survey->gateway != NULL && survey_node_is_silent(&job->seen)) {
+    if (survey->gateway != NULL && row_says(view->status, "role", "leader") &&
+        survey_node_is_silent(&job->seen)) {
         relay_begin(job, survey->gateway);
         survey_node_ask(job->cli, &job->seen);
     }
