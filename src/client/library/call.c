@@ -576,7 +576,6 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
         verdict = forwarding_choose(client, &answer, verdict, &progress);
         if (verdict == VERDICT_DONE) {
             client->met = true;
-            client->was_direct = answer.is_direct;
             *ret_answer = answer;
             return 0;
         }

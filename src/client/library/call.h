@@ -28,7 +28,6 @@ struct tierkv_client {
     bool met;         /* A server answered recently. If none does now, it may be starting again */
     bool may_forward; /* False for a node, which must reach the leader itself */
     bool forwards;    /* The endpoints are to forward requests to the leader */
-    bool was_direct;  /* The last success has surely passed no load balancer */
     bool was_cut;     /* A try of the last call has ended as by a proxy's idle timeout */
     uint64_t forward_term; /* Forwarding ends with this term; 0: never */
     uint32_t timeout_ms;

@@ -623,8 +623,6 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     if (answer.failure == EXCHANGE_ANSWERED) {
         curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &answer.status);
         read_headers(exchange->curl, &answer);
-        answer.is_direct =
-            header_is(exchange->curl, "tierkv-leader", endpoint_address(request->endpoint));
         answer.body = reception.body;
         answer.body_len = reception.length;
         reception.body = NULL;

@@ -64,7 +64,6 @@ struct exchange_answer {
     uint64_t etag; /* 0 if it is not a revision */
     uint64_t retry_after_ms;
     uint64_t term;                     /* Of Raft; 0: not told */
-    bool is_direct;                    /* The endpoint is the leader's own address */
     bool is_relayed;                   /* A proxy of HTTP has put its name on the answer */
     bool offers_forward;               /* The node that redirects has the setting `forward` */
     char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint of Location; empty: none */
