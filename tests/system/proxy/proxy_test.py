@@ -205,7 +205,7 @@ def a_host_that_stops_leaves_all_nodes(site: Site) -> None:
     site.stage.processes["leaver"].terminate()
     site.stage.processes.pop("leaver").wait(WAIT_S_MAX)
     site.stage.wait("no node lists the host", lambda: not any(listed()))
-    expect("older polls", [node.api("GET", "/watchers?prefix=elder/")["total"] for node in site.cluster.nodes],
+    expect("elders", [node.api("GET", "/watchers?prefix=elder/")["total"] for node in site.cluster.nodes],
            [1, 1, 1])
 
 
