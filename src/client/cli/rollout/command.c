@@ -229,7 +229,11 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
 
 static int abort_run(struct cli *cli, const char *prefix, const struct stage *stage)
 {
-    const int status = stage_abort(cli->client, prefix, stage);
+    const char *note = cli_item(cli, "note");
+    char cause[2 * CALL_NOTE_BYTES_MAX];
+    snprintf(cause, sizeof(cause), "somebody ran tierkv rollout abort%s%s",
+             note != NULL ? ": " : "", note != NULL ? note : "");
+    const int status = stage_abort(cli->client, prefix, stage, cause);
     if (status == TIERKV_CHANGED) {
         fputs("tierkv: the rollout has ended meanwhile, and may have been promoted\n", stderr);
         return CLI_NO;

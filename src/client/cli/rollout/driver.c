@@ -108,7 +108,7 @@ static int abort_for(struct driver *driver, const char *cause)
 {
     char copy[512];
     snprintf(copy, sizeof(copy), "%s", cause != NULL ? cause : "");
-    int status = stage_abort(driver->cli->client, driver->prefix, &driver->stage);
+    int status = stage_abort(driver->cli->client, driver->prefix, &driver->stage, copy);
     if (status == TIERKV_CHANGED && (status = promotion_check(driver)) == 0) {
         return CLI_OK;
     }

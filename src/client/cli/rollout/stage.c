@@ -1,6 +1,7 @@
 /* See stage.h. */
 #include "client/cli/rollout/stage.h"
 
+#include "client/cli/identity.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -222,7 +223,8 @@ int stage_update(struct tierkv_client *client, const char *prefix, struct stage 
     return txn_send(client, &txn, plan_put_add(&txn, prefix, stage), 1, 1, 0, &stage->revision);
 }
 
-int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage)
+int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage,
+                const char *cause)
 {
     const struct tierkv_operation end = {
         .change = TIERKV_CHANGE_DELETE, .key = prefix, .key_len = strlen(prefix)};
@@ -231,7 +233,11 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
     if (is_complete) {
         txn.conditions->field = TIERKV_FIELD_LEASE;
     }
+    char note[sizeof(client->note)];
+    memcpy(note, client->note, sizeof(note));
+    identity_remarks_set(client, NULL, cause);
     const int status = txn_send(client, &txn, is_complete, 1, 1, 0, NULL);
+    memcpy(client->note, note, sizeof(note));
     const int ending =
         status == 0 && stage->lease != 0 ? tierkv_lease_end(client, stage->lease) : status;
     return ending == TIERKV_NOT_FOUND ? 0 : ending;

@@ -42,8 +42,10 @@ int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *
                 const struct plan *changes, unsigned options);
 /* Writes stage->plan, unless its key has changed. */
 int stage_update(struct tierkv_client *client, const char *prefix, struct stage *stage);
-/* Deletes the plan, and then ends its lease. TIERKV_CHANGED: the plan was gone, so it may have been promoted. */
-int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage);
+/* Deletes the plan, and then ends its lease. TIERKV_CHANGED: the plan was gone, so it may have been promoted.
+ * `cause` becomes the note of that revision. All readers of the plan see it, so it must hold no value. */
+int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage,
+                const char *cause);
 /* Writes the real keys and deletes the rollout in one revision, under both conditions. */
 int stage_promote(struct tierkv_client *client, const char *prefix, const struct stage *stage,
                   const struct plan *changes, uint64_t *ret_revision);
