@@ -8,39 +8,11 @@
 #include "client/cli/options.h"
 #include "client/cli/screen.h"
 
-#include <ctype.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-int cli_no_memory(void)
-{
-    fputs("tierkv: out of memory\n", stderr);
-    return CLI_FAILED;
-}
-
-int cli_report_errno(const char *path)
-{
-    fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
-    return CLI_FAILED;
-}
-
-char *cli_folder(const char *prefix)
-{
-    const bool is_open = *prefix != '\0' && !ispunct((unsigned char)prefix[strlen(prefix) - 1]);
-    char *folder;
-    return asprintf(&folder, "%s%s", prefix, is_open ? "/" : "") >= 0 ? folder : NULL;
-}
-
-uint64_t cli_now_ms(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static void print_usage(FILE *out)
 {
@@ -81,16 +53,6 @@ static int print_help(const struct cli_verb *verb)
         printf("\n%s", verb->details);
     }
     return cli_print_finish();
-}
-
-const struct cli_verb *cli_verb_find(const char *name)
-{
-    for (const struct cli_verb *verb = cli_verbs; verb->name != NULL; verb++) {
-        if (strcmp(verb->name, name) == 0) {
-            return verb;
-        }
-    }
-    return NULL;
 }
 
 /* Takes the standard descriptors that are closed, lest a socket becomes one of them. Each is opened

@@ -2,6 +2,7 @@
 #include "client/cli/cli.h"
 
 #include <limits.h>
+#include <string.h>
 
 static const char members_details[] =
     "Changes:\n"
@@ -439,3 +440,13 @@ const struct cli_verb cli_verbs[] = {
      .has_command = true},
     {.name = NULL},
 };
+
+const struct cli_verb *cli_verb_find(const char *name)
+{
+    for (const struct cli_verb *verb = cli_verbs; verb->name != NULL; verb++) {
+        if (strcmp(verb->name, name) == 0) {
+            return verb;
+        }
+    }
+    return NULL;
+}

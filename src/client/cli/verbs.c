@@ -1,5 +1,4 @@
 /* What each verb does: one call of libtierkv and one way of printing its result. */
-#include "base/progress.h"
 #include "client/cli/cluster/replace.h"
 #include "client/cli/cluster/survey.h"
 #include "client/cli/identity.h"
@@ -13,49 +12,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-int cli_report(const struct cli *cli, int error)
-{
-    const char *detail = cli->client != NULL ? tierkv_client_error_text(cli->client) : "";
-    const char *code = cli->client != NULL ? cli->client->code : "";
-    char what[64];
-
-    progress_clear();
-    snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
-    /* Such as no_such_lease: not only keys can be absent. */
-    if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {
-        snprintf(what, sizeof(what), "no such %s", code + 8);
-    } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) { /* Such as no_user */
-        snprintf(what, sizeof(what), "no such %s", code + 3);
-    }
-    const bool is_rate = error == TIERKV_UNAVAILABLE && strcmp(code, "quota_exceeded") == 0;
-    fprintf(stderr, "tierkv: %s%s%s%s\n", what, *detail != '\0' ? ": " : "", detail,
-            is_rate ? "; that is longer than --timeout lets this command wait" : "");
-    return cli_exit_of(error);
-}
-
-int cli_exit_of(int error)
-{
-    switch (error) {
-    case TIERKV_NOT_FOUND:
-    case TIERKV_CHANGED:
-    case TIERKV_LOCKED:
-        return CLI_NO;
-    case TIERKV_INVALID:
-        return CLI_USAGE;
-    case TIERKV_UNREACHABLE:
-    case TIERKV_TIMEOUT:
-    case TIERKV_UNAVAILABLE:
-        return CLI_UNAVAILABLE;
-    case TIERKV_REFUSED:
-    case TIERKV_GONE:
-        return CLI_REFUSED;
-    case TIERKV_OUTCOME_UNKNOWN:
-        return CLI_OUTCOME_UNKNOWN;
-    default:
-        return CLI_FAILED;
-    }
-}
 
 static int put_plain(struct cli *cli, const struct cli_key_write *write)
 {
