@@ -119,7 +119,7 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
             backup->fault = "cannot be made: the cluster has not reached that revision";
         }
         backup->head.as_of = backup->cli->revision;
-        backup->head.has_history = backup->cli->history;
+        backup->head.has_history = backup_options.history;
         backup->head.lacks_versions = backup->history_is_damaged;
         good = backup->fault == NULL;
         backup->has_head = good;
@@ -309,7 +309,7 @@ static int backup_fetch(struct backup *backup)
         backup->fresh = false;
         request.id = backup->has_head ? backup->head.id : 0;
         request.part = backup->parts;
-        int status = tierkv_backup_with(cli->client, &request, cli->skip_damaged);
+        int status = tierkv_backup_with(cli->client, &request, backup_options.skip_damaged);
         if (backup->ended && backup->fault == NULL) {
             return appendix_write(backup);
         }
@@ -360,8 +360,8 @@ static int backup_to_output(struct backup *backup)
 {
     backup->fd = STDOUT_FILENO;
     /* The head cannot be changed afterwards. */
-    backup->history_is_damaged = backup->cli->history && history_is_damaged(backup->cli);
-    if (backup->cli->skip_damaged && (backup->beside = backup_check_beside_begin()) == NULL) {
+    backup->history_is_damaged = backup_options.history && history_is_damaged(backup->cli);
+    if (backup_options.skip_damaged && (backup->beside = backup_check_beside_begin()) == NULL) {
         return cli_report_errno("the check of the backup");
     }
     int code = backup_fetch(backup);
@@ -391,8 +391,8 @@ static bool partial_take_up(struct backup *backup)
         rv = backup_reader_next(&reader) > 0 ? 0 : -1;
     }
     backup->has_head = backup->has_head && reader.head.as_of == backup->cli->revision &&
-                       reader.head.has_history == backup->cli->history &&
-                       reader.head.may_lack_values == backup->cli->skip_damaged;
+                       reader.head.has_history == backup_options.history &&
+                       reader.head.may_lack_values == backup_options.skip_damaged;
     if (backup->has_head) {
         backup->head = reader.head;
         backup->parts = reader.parts;
@@ -409,7 +409,7 @@ static bool partial_take_up(struct backup *backup)
 static int partial_verify(struct backup *backup, const char *partial)
 {
     uint64_t n_lost = 0;
-    if (backup->cli->keep == 0 && !backup->cli->skip_damaged) {
+    if (backup_options.keep == 0 && !backup_options.skip_damaged) {
         return CLI_OK;
     }
     const int code = lseek(backup->fd, 0, SEEK_SET) == 0
@@ -524,8 +524,8 @@ static int backup_to_folder(struct backup *backup)
     backup->name = path;
     int code = backup_folder_prepare(backup->folder, path);
     code = code == CLI_OK ? backup_to_file(backup, path) : code;
-    return code == CLI_OK && backup->cli->keep != 0
-               ? backup_folder_prune(backup->folder, path, &backup->head, backup->cli->keep)
+    return code == CLI_OK && backup_options.keep != 0
+               ? backup_folder_prune(backup->folder, path, &backup->head, backup_options.keep)
                : code;
 }
 
@@ -535,14 +535,14 @@ int cli_run_backup(struct cli *cli, char **arguments, int n)
     const char *slash = strrchr(arguments[0], '/');
     backup.folder = slash != NULL && slash[1] == '\0' ? arguments[0] : NULL;
     (void)n;
-    if (cli->keep != 0 && (backup.folder == NULL || cli->check)) {
+    if (backup_options.keep != 0 && (backup.folder == NULL || backup_options.check)) {
         return cli_usage_error("--keep is for a backup into a FOLDER/, with a slash at its end",
                                "");
     }
-    if (cli->check) {
+    if (backup_options.check) {
         return backup_check_run(cli, arguments[0]);
     }
-    if (cli->history && cli->revision != 0) {
+    if (backup_options.history && cli->revision != 0) {
         return cli_usage_error("a backup has either --history or --revision: with the history, "
                                "roll back after the restore",
                                "");

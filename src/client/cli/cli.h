@@ -37,27 +37,13 @@ struct cli_item {
     const char *text;   /* "" for an option without an argument */
 };
 
-/* What the options say: see options.c. Numbers are 0 unless they are given. */
+/* The connection, and the options that unrelated verbs share. Numbers are 0 unless they are given. */
 struct cli {
-    const char *endpoints;
-    uint64_t timeout_ms;
-    bool json, help, version, force, check, keys, prefix, initial, details, cluster, wait, history;
-    bool skip_damaged;
-    uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease, keep;
-    const char *delimiter, *exec, *node;
-    const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
-    const char *to_etcd, *revisions;
-    bool source_gone, no_raise, no_ephemeral, keys_only, replace_transient;
-    bool follow, delete, skip, abort, overwrite;
-    const char *into, *format, *to; /* Of files */
-    bool dry_run, in_steps, allow_empty, show_secrets;
-    bool keep_ttl, include_transient, only_permanent, need_write; /* See transient.h, rehearsal.h */
-    const char *template, *check_command, *reload, *cache, *mode, *signal; /* Of delivery */
-    uint64_t settle_ms;
-    const char *pointer, *if_revision;
-    const char *folder; /* Of certificates */
-    uint64_t days;
-    bool renew;
+    const char *endpoints, *format, *to;
+    uint64_t timeout_ms, before, limit, revision, ttl_ms;
+    bool json, help, version, force, keys, prefix, wait, follow, delete;
+    bool dry_run, allow_empty, show_secrets;
+    bool keep_ttl, include_transient, need_write; /* See transient.h, rehearsal.h */
     struct cli_item items[CLI_ITEMS_MAX];
     size_t n_items;
     bool compares_ttls; /* For input_compare(): a key that must lose its TTL differs */
@@ -70,6 +56,50 @@ struct cli {
     struct json_t *rules; /* See rules/rulebook.h */
     bool has_asked_rules;
 };
+
+/* The options of one verb, or of a few related ones. options.c sets them before the verb runs. */
+extern struct key_options { /* get, put, patch */
+    const char *pointer, *if_revision;
+    uint64_t lease;
+} key_options;
+extern struct list_options { /* list, export */
+    const char *delimiter;
+    bool details, only_permanent;
+} list_options;
+extern struct watch_options {
+    const char *exec;
+    uint64_t after;
+    bool initial;
+} watch_options;
+extern struct lock_options {
+    uint64_t wait_ms;
+} lock_options;
+extern struct backup_options {
+    uint64_t keep;
+    bool check, history, skip_damaged;
+} backup_options;
+extern struct node_options { /* tiers, top, defragment */
+    const char *node;
+    bool cluster;
+} node_options;
+extern struct certificates_options {
+    const char *folder;
+    uint64_t days;
+    bool renew;
+} certificates_options;
+extern struct import_options { /* import and diff of files */
+    const char *into;
+    bool in_steps;
+} import_options;
+extern struct copy_options { /* import and export between running stores */
+    const char *from_etcd, *from_consul, *to_etcd, *only, *revisions;
+    const char *etcd_user, *etcd_password_file;
+    bool skip, abort, overwrite, source_gone, no_raise, no_ephemeral, keys_only, replace_transient;
+} copy_options;
+extern struct delivery_options { /* sync, render, exec */
+    const char *template, *check_command, *reload, *cache, *mode, *signal;
+    uint64_t settle_ms;
+} delivery_options;
 
 struct cli_verb {
     const char *name;

@@ -65,7 +65,7 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
         return cli_usage_error("diff needs --revision with a prefix; there is no file ",
                                arguments[0]);
     }
-    if (cli->revision != 0 && (cli->into != NULL || cli->format != NULL)) {
+    if (cli->revision != 0 && (import_options.into != NULL || cli->format != NULL)) {
         return cli_usage_error("--into and --format need a file, not --revision", "");
     }
     const struct past_range range = {

@@ -107,7 +107,8 @@ int cli_key_print_part(struct cli *cli, const char *key)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    target = endpoint_parameter_add(target, "pointer", cli->pointer, strlen(cli->pointer));
+    target =
+        endpoint_parameter_add(target, "pointer", key_options.pointer, strlen(key_options.pointer));
     if (target == NULL) {
         return cli_no_memory();
     }

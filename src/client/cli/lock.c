@@ -177,7 +177,8 @@ static int lock_take(struct holding *holding)
     char host[256] = "", holder[300];
     gethostname(host, sizeof(host) - 1);
     const int n = snprintf(holder, sizeof(holder), "%s %d", host, (int)getpid());
-    struct lock_turns turns = lock_turns_begin(cli->wait_ms != 0 ? cli->wait_ms : UINT64_MAX);
+    struct lock_turns turns =
+        lock_turns_begin(lock_options.wait_ms != 0 ? lock_options.wait_ms : UINT64_MAX);
     const struct tierkv_lock_options options = {
         .ttl_ms = holding->ttl_ms, .value = holder, .value_len = (size_t)n};
     int status;

@@ -148,9 +148,7 @@ int main(int argc, char **argv)
     const char *endpoints = getenv("TIERKV_ENDPOINTS");
     struct cli cli = {.endpoints = endpoints != NULL && *endpoints != '\0' ? endpoints
                                                                            : CLI_ENDPOINTS_DEFAULT,
-                      .timeout_ms = 5000,
-                      .settle_ms = 200,
-                      .folder = "certificates"};
+                      .timeout_ms = 5000};
     const struct cli_verb *verb = NULL;
     int first = 0;
     int code = command_line_read(&cli, argc, argv, &verb, &first);

@@ -15,7 +15,7 @@
 #define HELP_COLUMN 25
 #define HELP_WIDTH  54
 
-/* How the text of an option becomes a member of struct cli. */
+/* How the text of an option becomes its value. */
 enum kind {
     KIND_TEXT,   /* const char * */
     KIND_FLAG,   /* bool */
@@ -28,8 +28,6 @@ enum kind {
     KIND_LEVEL,
     KIND_STALE,
     KIND_OUTPUT,
-    KIND_HELP,
-    KIND_VERSION,
 };
 
 struct cli_option {
@@ -37,12 +35,26 @@ struct cli_option {
     int letter; /* 0: none */
     const char *argument;
     enum kind kind;
-    size_t at;         /* Offset in struct cli */
+    void *own;         /* The member of a verb's own options, or NULL */
+    size_t at;         /* Else the offset in struct cli */
     const char *verbs; /* Who takes it; "": all */
     const char *help;
 };
 
-#define AT(member) offsetof(struct cli, member)
+#define AT(member)        NULL, offsetof(struct cli, member)
+#define ITEM              KIND_ITEM, AT(items)
+#define OWN(verb, member) &verb##_options.member, 0
+
+struct list_options list_options;
+struct key_options key_options;
+struct watch_options watch_options;
+struct lock_options lock_options;
+struct backup_options backup_options;
+struct node_options node_options;
+struct certificates_options certificates_options = {.folder = "certificates"};
+struct copy_options copy_options;
+struct import_options import_options;
+struct delivery_options delivery_options = {.settle_ms = 200};
 
 static const struct cli_option options[] = {
     {"endpoints", 'e', "LIST", KIND_TEXT, AT(endpoints), "",
@@ -69,8 +81,8 @@ static const struct cli_option options[] = {
      "Be this user (TIERKV_USER). The password comes from TIERKV_PASSWORD, or is asked for."},
     {"password-file", 0, "FILE", KIND_TEXT, AT(password_file), "",
      "Read that password from the first line of FILE (TIERKV_PASSWORD_FILE)."},
-    {"help", 'h', NULL, KIND_HELP, 0, "", "Print help, also for one command."},
-    {"version", 'V', NULL, KIND_VERSION, 0, "", "Print the version."},
+    {"help", 'h', NULL, KIND_FLAG, AT(help), "", "Print help, also for one command."},
+    {"version", 'V', NULL, KIND_FLAG, AT(version), "", "Print the version."},
     {"level", 'l', "LEVEL", KIND_LEVEL, AT(level), "get list history backup export diff",
      "default (the leader answers), consistent (never stale, but slower) or stale (any node "
      "answers)."},
@@ -81,78 +93,78 @@ static const struct cli_option options[] = {
      "At most N versions, up to 1000; else 100."},
     {"before", 0, "REVISION", KIND_NUMBER, AT(before), "history", "Only versions before this one."},
     {"keys", 0, NULL, KIND_FLAG, AT(keys), "list", "Only the keys, without values."},
-    {"long", 0, NULL, KIND_FLAG, AT(details), "list",
+    {"long", 0, NULL, KIND_FLAG, OWN(list, details), "list",
      "In place of values: tier, heat (0 to 15), size in bytes and revision. Moves no data."},
     {"keys", 0, NULL, KIND_FLAG, AT(keys), "top", "Single keys in place of prefixes."},
-    {"node", 0, "NAME", KIND_TEXT, AT(node), "tiers top defragment",
+    {"node", 0, "NAME", KIND_TEXT, OWN(node, node), "tiers top defragment",
      "Ask this member; else the first node that answers."},
-    {"delimiter", 0, "TEXT", KIND_TEXT, AT(delimiter), "list",
+    {"delimiter", 0, "TEXT", KIND_TEXT, OWN(list, delimiter), "list",
      "Name keys that have TEXT behind the prefix only once, up to it: with / as folders."},
     {"revision", 0, "REVISION", KIND_NUMBER, AT(revision), "list export diff backup",
      "The keys as they were at that revision, if the history still has them."},
     {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "watch rollback del erase",
      "All keys that begin with KEY."},
-    {"from-etcd", 0, "URL", KIND_TEXT, AT(from_etcd), "import",
+    {"from-etcd", 0, "URL", KIND_TEXT, OWN(copy, from_etcd), "import",
      "Copy the keys of a running etcd: http://HOST:PORT, or several with commas between them."},
-    {"from-consul", 0, "URL", KIND_TEXT, AT(from_consul), "import", "The same for Consul."},
-    {"to-etcd", 0, "URL", KIND_TEXT, AT(to_etcd), "export",
+    {"from-consul", 0, "URL", KIND_TEXT, OWN(copy, from_consul), "import", "The same for Consul."},
+    {"to-etcd", 0, "URL", KIND_TEXT, OWN(copy, to_etcd), "export",
      "Copy the keys into a running etcd: http://HOST:PORT, or several with commas between them."},
     {"follow", 0, NULL, KIND_FLAG, AT(follow), "import export",
      "Go on with every change, until you end the command. Copied keys that the source lacks are "
      "deleted."},
-    {"prefix", 0, "PREFIX", KIND_TEXT, AT(only), "import export",
+    {"prefix", 0, "PREFIX", KIND_TEXT, OWN(copy, only), "import export",
      "Only keys that begin with PREFIX."},
     {"delete", 0, NULL, KIND_FLAG, AT(delete), "import export",
      "Delete all keys that the source lacks, except those with a lease, a lock or a TTL."},
-    {"overwrite", 0, NULL, KIND_FLAG, AT(overwrite), "import export",
+    {"overwrite", 0, NULL, KIND_FLAG, OWN(copy, overwrite), "import export",
      "Also undo what others have changed in the target since the last copy."},
-    {"skip", 0, NULL, KIND_FLAG, AT(skip), "import export",
+    {"skip", 0, NULL, KIND_FLAG, OWN(copy, skip), "import export",
      "Leave out keys and values that the target cannot take. Without it they end the copy."},
-    {"revisions", 0, "keep|raise", KIND_TEXT, AT(revisions), "import",
+    {"revisions", 0, "keep|raise", KIND_TEXT, OWN(copy, revisions), "import",
      "keep: an empty cluster gets etcd's revisions, and refuses writers and watchers until the "
      "import ends. raise: keys get new ones. Default: keep for an unused cluster, without "
      "--follow."},
-    {"abort", 0, NULL, KIND_FLAG, AT(abort), "import",
+    {"abort", 0, NULL, KIND_FLAG, OWN(copy, abort), "import",
      "Open a cluster whose import is unfinished. The copied keys stay."},
-    {"source-gone", 0, NULL, KIND_FLAG, AT(source_gone), "import export",
+    {"source-gone", 0, NULL, KIND_FLAG, OWN(copy, source_gone), "import export",
      "Finish the move even if the source does not answer, or clients still write to it. Names "
      "the revision after which changes may be missing."},
-    {"no-raise", 0, NULL, KIND_FLAG, AT(no_raise), "import",
+    {"no-raise", 0, NULL, KIND_FLAG, OWN(copy, no_raise), "import",
      "Neither keep the source's revisions nor rise above them. Restart all clients of the source."},
-    {"no-ephemeral", 0, NULL, KIND_FLAG, AT(no_ephemeral), "import",
+    {"no-ephemeral", 0, NULL, KIND_FLAG, OWN(copy, no_ephemeral), "import",
      "Leave out Consul's keys that would end with their session. Default: they arrive unlocked, "
      "and stay."},
-    {"keys-only", 0, NULL, KIND_FLAG, AT(keys_only), "import",
+    {"keys-only", 0, NULL, KIND_FLAG, OWN(copy, keys_only), "import",
      "Copy neither etcd's users and roles nor Consul's catalog."},
-    {"replace-transient", 0, NULL, KIND_FLAG, AT(replace_transient), "import",
+    {"replace-transient", 0, NULL, KIND_FLAG, OWN(copy, replace_transient), "import",
      "Let a copy from etcd or Consul replace and delete keys that have a lease, a lock or a TTL."},
-    {"etcd-user", 0, "NAME", KIND_TEXT, AT(etcd_user), "import export",
+    {"etcd-user", 0, "NAME", KIND_TEXT, OWN(copy, etcd_user), "import export",
      "User of etcd. The password comes from the environment variable ETCDCTL_PASSWORD."},
-    {"etcd-password-file", 0, "FILE", KIND_TEXT, AT(etcd_password_file), "import export",
+    {"etcd-password-file", 0, "FILE", KIND_TEXT, OWN(copy, etcd_password_file), "import export",
      "Read the password from the first line of FILE instead."},
-    {"after", 0, "REVISION", KIND_NUMBER, AT(after), "watch",
+    {"after", 0, "REVISION", KIND_NUMBER, OWN(watch, after), "watch",
      "Also changes of the past: all after this revision."},
-    {"initial", 0, NULL, KIND_FLAG, AT(initial), "watch", "Begin with what is there."},
-    {"exec", 0, "COMMAND", KIND_TEXT, AT(exec), "watch",
+    {"initial", 0, NULL, KIND_FLAG, OWN(watch, initial), "watch", "Begin with what is there."},
+    {"exec", 0, "COMMAND", KIND_TEXT, OWN(watch, exec), "watch",
      "Run COMMAND with the shell for each change, one after the other."},
     {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "put",
      "The key ends after this time, such as 30s, 1h30m or 7d."},
     {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "lock",
      "How long the lock outlives a command that has lost its node (15s)."},
-    {"wait", 0, "TIME", KIND_WAIT, AT(wait_ms), "lock",
+    {"wait", 0, "TIME", KIND_WAIT, OWN(lock, wait_ms), "lock",
      "Give up if the lock is not free by then; 0: at once. Default: wait for ever."},
     {"wait", 0, NULL, KIND_FLAG, AT(wait), "erase",
      "Wait until the bytes have left the files of all members."},
-    {"lease", 0, "ID", KIND_NUMBER, AT(lease), "put", "The key ends with this lease."},
-    {"check", 0, NULL, KIND_FLAG, AT(check), "backup",
+    {"lease", 0, "ID", KIND_NUMBER, OWN(key, lease), "put", "The key ends with this lease."},
+    {"check", 0, NULL, KIND_FLAG, OWN(backup, check), "backup",
      "Read FILE and verify each value in it, without a server."},
-    {"history", 0, NULL, KIND_FLAG, AT(history), "backup",
+    {"history", 0, NULL, KIND_FLAG, OWN(backup, history), "backup",
      "With the earlier versions of all keys, so that a restored cluster can roll back."},
-    {"keep", 0, "N", KIND_NUMBER, AT(keep), "backup",
+    {"keep", 0, "N", KIND_NUMBER, OWN(backup, keep), "backup",
      "After a backup into FOLDER/ is verified, remove all but the newest N there."},
-    {"skip-damaged", 0, NULL, KIND_FLAG, AT(skip_damaged), "backup",
+    {"skip-damaged", 0, NULL, KIND_FLAG, OWN(backup, skip_damaged), "backup",
      "Leave out the values of which no member has a good copy, and name their keys."},
-    {"cluster", 0, NULL, KIND_FLAG, AT(cluster), "defragment",
+    {"cluster", 0, NULL, KIND_FLAG, OWN(node, cluster), "defragment",
      "All members, one after the other, and the leader last."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "members",
      "For remove and demote: go on even if the cluster loses its majority. For replace: go on even "
@@ -169,28 +181,28 @@ static const struct cli_option options[] = {
      "With --prefix: do not ask about neighbouring folders."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollout",
      "Promote even if a chosen host is not healthy with the change."},
-    {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
+    {"folder", 0, "FOLDER", KIND_TEXT, OWN(certificates, folder), "certificates",
      "Where the CA and all certificates are; else ./certificates."},
-    {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",
+    {"days", 0, "N", KIND_NUMBER, OWN(certificates, days), "certificates",
      "Lifetime; else 3650 for the CA, and 730 for nodes and clients."},
-    {"renew", 0, NULL, KIND_FLAG, AT(renew), "certificates",
+    {"renew", 0, NULL, KIND_FLAG, OWN(certificates, renew), "certificates",
      "Replace the key and certificate of a node or client. Without HOST a node keeps its hosts."},
-    {"role", 0, "ROLE", KIND_ITEM, 0, "user",
+    {"role", 0, "ROLE", ITEM, "user",
      "A role of the user; repeat it, or use commas. '' means none."},
-    {"no-password", 0, NULL, KIND_ITEM, 0, "user",
+    {"no-password", 0, NULL, ITEM, "user",
      "The user has no password, only tokens or a certificate."},
-    {"password-stdin", 0, NULL, KIND_ITEM, 0, "user",
+    {"password-stdin", 0, NULL, ITEM, "user",
      "Read the new password from the first line of standard input."},
-    {"label", 0, "TEXT", KIND_ITEM, 0, "user", "A note on the new token, such as who has it."},
-    {"secret-stdin", 0, NULL, KIND_ITEM, 0, "user",
+    {"label", 0, "TEXT", ITEM, "user", "A note on the new token, such as who has it."},
+    {"secret-stdin", 0, NULL, ITEM, "user",
      "Keep a token that clients have already: read it from standard input."},
-    {"prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All keys that begin so; '' means all keys."},
-    {"exact", 0, "KEY", KIND_ITEM, 0, "role", "Only this key."},
-    {"from", 0, "KEY", KIND_ITEM, 0, "role", "All keys from this one on."},
-    {"to", 0, "KEY", KIND_ITEM, 0, "role", "Ends the range of --from before this key."},
-    {"service", 0, "NAME", KIND_ITEM, 0, "role", "Only this service."},
-    {"service-prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All services whose names begin so."},
-    {"into", 0, "PREFIX", KIND_TEXT, AT(into), "import diff",
+    {"prefix", 0, "PREFIX", ITEM, "role", "All keys that begin so; '' means all keys."},
+    {"exact", 0, "KEY", ITEM, "role", "Only this key."},
+    {"from", 0, "KEY", ITEM, "role", "All keys from this one on."},
+    {"to", 0, "KEY", ITEM, "role", "Ends the range of --from before this key."},
+    {"service", 0, "NAME", ITEM, "role", "Only this service."},
+    {"service-prefix", 0, "PREFIX", ITEM, "role", "All services whose names begin so."},
+    {"into", 0, "PREFIX", KIND_TEXT, OWN(import, into), "import diff",
      "The names of the file or directory lie below PREFIX."},
     {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
      FORMAT_NAMES ". Not needed if a file's name tells it."},
@@ -205,98 +217,95 @@ static const struct cli_option options[] = {
      "leases."},
     {"include-transient", 0, NULL, KIND_FLAG, AT(include_transient), "backup",
      "With --revision: keys whose lease has ended since then are restored as permanent keys."},
-    {"only-permanent", 0, NULL, KIND_FLAG, AT(only_permanent), "export",
+    {"only-permanent", 0, NULL, KIND_FLAG, OWN(list, only_permanent), "export",
      "With --format or --to: leave out and name keys with a lease, a lock or a TTL."},
     {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff rollback history",
      "Also print values that a rule marks as secret."},
-    {"for-release", 0, "RELEASE", KIND_ITEM, 0, "import diff",
+    {"for-release", 0, "RELEASE", ITEM, "import diff",
      "0.3 or 0.4: note the file's order, types and references exactly as that release does."},
-    {"in-steps", 0, NULL, KIND_FLAG, AT(in_steps), "import",
+    {"in-steps", 0, NULL, KIND_FLAG, OWN(import, in_steps), "import",
      "Allow several transactions. Readers then see a part of the changes."},
     {"to", 0, "DIR", KIND_TEXT, AT(to), "export",
      "Write one file for each key into this new or empty directory."},
     {"to", 0, "FILE", KIND_TEXT, AT(to), "render", "The file to write."},
-    {"template", 0, "FILE", KIND_TEXT, AT(template), "render",
+    {"template", 0, "FILE", KIND_TEXT, OWN(delivery, template), "render",
      "Fill in {{key}} and {{key:-default}}."},
     {"follow", 0, NULL, KIND_FLAG, AT(follow), "sync render exec",
      "Go on with every change, until you end the command."},
-    {"settle", 0, "TIME", KIND_WAIT, AT(settle_ms), "sync render exec",
+    {"settle", 0, "TIME", KIND_WAIT, OWN(delivery, settle_ms), "sync render exec",
      "With --follow: wait so long after the first change (200ms)."},
-    {"check", 0, "COMMAND", KIND_TEXT, AT(check_command), "sync render exec",
+    {"check", 0, "COMMAND", KIND_TEXT, OWN(delivery, check_command), "sync render exec",
      "Run this first, with the new state in $TIERKV_CANDIDATE. If it fails, the old state stays."},
-    {"reload", 0, "COMMAND", KIND_TEXT, AT(reload), "sync render exec",
+    {"reload", 0, "COMMAND", KIND_TEXT, OWN(delivery, reload), "sync render exec",
      "Run this after each switch."},
-    {"command-timeout", 0, "TIME", KIND_ITEM, 0, "sync render exec",
+    {"command-timeout", 0, "TIME", ITEM, "sync render exec",
      "Kill a check, a reload, or a command that ignores SIGTERM, after this time (30s)."},
-    {"instance", 0, "NAME", KIND_ITEM, 0, "sync render exec",
+    {"instance", 0, "NAME", ITEM, "sync render exec",
      "With --follow: the name under which /watchers shows the applied revision and the last "
      "failure; else the host name."},
-    {"cache", 0, "FILE", KIND_TEXT, AT(cache), "sync render exec",
+    {"cache", 0, "FILE", KIND_TEXT, OWN(delivery, cache), "sync render exec",
      "Keep the last good state here, and use it if no node can serve."},
-    {"min-uptime", 0, "TIME", KIND_ITEM, 0, "exec",
+    {"min-uptime", 0, "TIME", ITEM, "exec",
      "With --follow: cache a state once the command has lived so long with it (5s). 0: cache each "
      "state at once."},
-    {"mode", 0, "OCTAL", KIND_TEXT, AT(mode), "sync render",
+    {"mode", 0, "OCTAL", KIND_TEXT, OWN(delivery, mode), "sync render",
      "Permissions of the files. Without it, a file keeps its own, and a new one gets 0600."},
     {"allow-empty", 0, NULL, KIND_FLAG, AT(allow_empty), "import sync render exec",
      "Go on even if there is no key at all."},
-    {"signal", 0, "NAME", KIND_TEXT, AT(signal), "exec",
+    {"signal", 0, "NAME", KIND_TEXT, OWN(delivery, signal), "exec",
      "With --follow: send this signal instead of restarting the command."},
-    {"allow", 0, "NAME", KIND_ITEM, 0, "render exec",
+    {"allow", 0, "NAME", ITEM, "render exec",
      "Let a key set a variable that decides which code runs, such as PATH. May be repeated."},
-    {"keep-case", 0, NULL, KIND_ITEM, 0, "render exec",
+    {"keep-case", 0, NULL, ITEM, "render exec",
      "A name from .env with lower case gets no second variable in capitals."},
-    {"end-on-hup", 0, NULL, KIND_ITEM, 0, "sync render",
+    {"end-on-hup", 0, NULL, ITEM, "sync render",
      "With --follow: SIGHUP ends the command, instead of delivering again."},
-    {"dotted", 0, NULL, KIND_ITEM, 0, "render export",
+    {"dotted", 0, NULL, ITEM, "render export",
      "For properties: join nested names with dots, such as server.port."},
-    {"note", 0, "TEXT", KIND_ITEM, 0, "put patch del edit txn import rollback rollout",
+    {"note", 0, "TEXT", ITEM, "put patch del edit txn import rollback rollout",
      "Why the change is made, such as its commit (200 bytes). history shows it."},
-    {"by", 0, "NAME", KIND_ITEM, 0, "put patch del edit txn import rollback rollout",
+    {"by", 0, "NAME", ITEM, "put patch del edit txn import rollback rollout",
      "The author of the change (64 bytes). history shows it beside the user."},
-    {"rollout", 0, "STEPS", KIND_ITEM, 0, "import put",
+    {"rollout", 0, "STEPS", ITEM, "import put",
      "Give the change to more and more hosts, such as 1,10%,100%, and write it only if they stay "
      "healthy."},
-    {"bake", 0, "TIME", KIND_ITEM, 0, "import put",
+    {"bake", 0, "TIME", ITEM, "import put",
      "With --rollout: how long the hosts of each step must stay healthy (1m)."},
-    {"step-timeout", 0, "TIME", KIND_ITEM, 0, "import put",
+    {"step-timeout", 0, "TIME", ITEM, "import put",
      "With --rollout or --wait: how long a host may take to apply the change (2m)."},
-    {"gate", 0, "COMMAND", KIND_ITEM, 0, "import put",
+    {"gate", 0, "COMMAND", ITEM, "import put",
      "With --rollout: run this every 10s, and abort if it fails or hangs."},
-    {"tolerate", 0, "N|N%", KIND_ITEM, 0, "import put",
+    {"tolerate", 0, "N|N%", ITEM, "import put",
      "With --rollout: go on although so many of the chosen hosts fail (0)."},
-    {"hosts", 0, "NAMES", KIND_ITEM, 0, "import put",
+    {"hosts", 0, "NAMES", ITEM, "import put",
      "Give the change only to these hosts, with commas between them, and return. Then use tierkv "
      "rollout."},
-    {"hold", 0, "TIME", KIND_ITEM, 0, "import put",
+    {"hold", 0, "TIME", ITEM, "import put",
      "With --hosts: take the change back after this time, unless it is promoted (1h)."},
     {"wait", 0, NULL, KIND_FLAG, AT(wait), "import put",
      "Wait until all hosts that follow the keys have applied the change, and name the others."},
-    {"rollout", 0, NULL, KIND_ITEM, 0, "sync render exec",
-     "With --follow: take part in staged rollouts."},
-    {"health", 0, "COMMAND", KIND_ITEM, 0, "sync render exec",
+    {"rollout", 0, NULL, ITEM, "sync render exec", "With --follow: take part in staged rollouts."},
+    {"health", 0, "COMMAND", ITEM, "sync render exec",
      "With --rollout: run this regularly. After three failures in a row, the host drops a "
      "candidate."},
-    {"health-interval", 0, "TIME", KIND_ITEM, 0, "sync render exec",
+    {"health-interval", 0, "TIME", ITEM, "sync render exec",
      "The pause between two runs of --health (5s)."},
-    {"health-start", 0, "TIME", KIND_ITEM, 0, "sync render exec",
+    {"health-start", 0, "TIME", ITEM, "sync render exec",
      "After a switch, ignore failures of --health for so long, until it first succeeds (30s)."},
-    {"pointer", 0, "POINTER", KIND_TEXT, AT(pointer), "get",
+    {"pointer", 0, "POINTER", KIND_TEXT, OWN(key, pointer), "get",
      "Only this part of a JSON value, such as /db/port."},
-    {"if-revision", 0, "N", KIND_TEXT, AT(if_revision), "put patch",
+    {"if-revision", 0, "N", KIND_TEXT, OWN(key, if_revision), "put patch",
      "Only if the key is at this revision. For put, 0: only if it is new."},
-    {"suffix", 0, "SUFFIX", KIND_ITEM, 0, "rule", "Only keys that end so, such as .json."},
-    {"format", 0, "FORMAT", KIND_ITEM, 0, "rule", "Values must be " FORM_NAMES "."},
-    {"schema", 0, "FILE", KIND_ITEM, 0, "rule",
-     "Values must also fit this JSON Schema (draft-07)."},
-    {"bytes", 0, "SIZE", KIND_ITEM, 0, "rule", "Room for all keys and values, such as 1GiB."},
-    {"keys", 0, "N", KIND_ITEM, 0, "rule", "At most N keys."},
-    {"write-bytes-per-second", 0, "SIZE", KIND_ITEM, 0, "rule",
-     "Rate limit of writes, such as 1MiB."},
-    {"secret", 0, NULL, KIND_ITEM, 0, "rule",
+    {"suffix", 0, "SUFFIX", ITEM, "rule", "Only keys that end so, such as .json."},
+    {"format", 0, "FORMAT", ITEM, "rule", "Values must be " FORM_NAMES "."},
+    {"schema", 0, "FILE", ITEM, "rule", "Values must also fit this JSON Schema (draft-07)."},
+    {"bytes", 0, "SIZE", ITEM, "rule", "Room for all keys and values, such as 1GiB."},
+    {"keys", 0, "N", ITEM, "rule", "At most N keys."},
+    {"write-bytes-per-second", 0, "SIZE", ITEM, "rule", "Rate limit of writes, such as 1MiB."},
+    {"secret", 0, NULL, ITEM, "rule",
      "diff, history and the console mask values, and earlier ones need the right admin."},
-    {"no-secret", 0, NULL, KIND_ITEM, 0, "rule", "Undo --secret."},
-    {"name", 0, "NAME", KIND_ITEM, 0, "rule", "Name of the rule; else PREFIX, or PREFIX*SUFFIX."},
+    {"no-secret", 0, NULL, ITEM, "rule", "Undo --secret."},
+    {"name", 0, "NAME", ITEM, "rule", "Name of the rule; else PREFIX, or PREFIX*SUFFIX."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rule",
      "Set the rule although stored keys break it."},
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "rule",
@@ -368,7 +377,7 @@ static int value_error(const struct cli_option *option, const char *wanted, cons
 
 static int option_take(struct cli *cli, const struct cli_option *option, const char *text)
 {
-    void *to = (char *)cli + option->at;
+    void *to = option->own != NULL ? option->own : (char *)cli + option->at;
 
     switch (option->kind) {
     case KIND_TEXT:
@@ -409,12 +418,6 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         cli->json = strcmp(text, "json") == 0;
         return cli->json || strcmp(text, "text") == 0 ? 0
                                                       : value_error(option, "text or json", text);
-    case KIND_HELP:
-        cli->help = true;
-        return 0;
-    case KIND_VERSION:
-        cli->version = true;
-        return 0;
     }
     return CLI_FAILED;
 }
@@ -467,11 +470,11 @@ static bool taken_check(const struct cli_option *option, const struct cli_verb *
 static bool early_check(const struct cli_option *option, const struct cli_verb *verb)
 {
     for (size_t i = 0; i < OPTIONS_N; i++) {
-        const struct cli_option *own = &options[i];
-        if (strcmp(own->name, option->name) != 0 || !is_taken(own, verb)) {
+        const struct cli_option *row = &options[i];
+        if (strcmp(row->name, option->name) != 0 || !is_taken(row, verb)) {
             continue;
         }
-        if (own->kind == option->kind && own->at == option->at) {
+        if (row->kind == option->kind && row->own == option->own && row->at == option->at) {
             return true;
         }
         fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
@@ -488,7 +491,7 @@ bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb)
     static const char *const readers =
         "get list watch history diff status health tiers top login whoami complete";
     if (has_word(readers, verb->name) ||
-        (strcmp(verb->name, "export") == 0 && cli->to_etcd == NULL)) {
+        (strcmp(verb->name, "export") == 0 && copy_options.to_etcd == NULL)) {
         return true;
     }
     /* Release 0.1 had none of these, and nothing limits the keys that they change. */

@@ -25,9 +25,9 @@ void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t pr
                                       .prefix_len = prefix_len,
                                       .level = cli->level,
                                       .limit = (unsigned)cli->limit,
-                                      .keys_only = cli->keys || cli->details,
-                                      .details = cli->details,
-                                      .delimiter = cli->delimiter,
+                                      .keys_only = cli->keys || list_options.details,
+                                      .details = list_options.details,
+                                      .delimiter = list_options.delimiter,
                                       .revision = revision,
                                       .peek = 1}};
 }
@@ -162,7 +162,8 @@ int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
     while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
         if (row->key_len == 0 || row->key_len < skip) {
             rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
-        } else if (transients != NULL && transient_kind(row) != NULL && cli->only_permanent) {
+        } else if (transients != NULL && transient_kind(row) != NULL &&
+                   list_options.only_permanent) {
             transients_leave(transients, row);
         } else if (!is_folder_marker(row, skip)) {
             rows.status = row_to_setting(row, skip, settings) ? 0 : TIERKV_NO_MEMORY;

@@ -14,8 +14,9 @@
 /* Takes over the target, which has a query and may be NULL. An exit code; failures are reported. */
 static int page_ask(const struct cli *cli, char *target, json_t **ret_page)
 {
-    if (cli->node != NULL) {
-        target = endpoint_parameter_add(target, "node", cli->node, strlen(cli->node));
+    if (node_options.node != NULL) {
+        target =
+            endpoint_parameter_add(target, "node", node_options.node, strlen(node_options.node));
     }
     if (target == NULL) {
         return cli_no_memory();

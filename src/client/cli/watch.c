@@ -90,8 +90,8 @@ static int command_run(const char *command, const struct tierkv_row *row, const 
 static int event_tell(const struct cli *cli, const struct tierkv_row *row)
 {
     const char *event = row->deleted ? "delete" : "put";
-    if (cli->exec != NULL) {
-        return command_run(cli->exec, row, event);
+    if (watch_options.exec != NULL) {
+        return command_run(watch_options.exec, row, event);
     }
     if (cli->json) {
         if (!row_print(stdout, row, event)) {
@@ -147,13 +147,13 @@ int cli_run_watch(struct cli *cli, char **arguments, int n)
     struct tierkv_watch_options options = {.key = n > 0 ? arguments[0] : "",
                                            .key_len = n > 0 ? strlen(arguments[0]) : 0,
                                            .is_prefix = cli->prefix,
-                                           .after = cli->after};
+                                           .after = watch_options.after};
     if (n == 0 && !cli->prefix) {
         return cli_usage_error("watch needs a key, or --prefix", "");
     }
     signal(SIGPIPE, SIG_IGN);
     cli->client->rotation.is_patient = true;
-    if (cli->initial) {
+    if (watch_options.initial) {
         int code = initial_tell(cli, options.key, &options.after);
         if (code != CLI_OK) {
             return code;

@@ -35,7 +35,8 @@ struct tierkv_client {
     long status;         /* HTTP status of the last answer */
     long foreign_status; /* Of the last answer that was not from a node; 0: none in this call */
     char code[32];       /* Of the last error that a server answered */
-    char *change;        /* Answer to the last membership change; NULL if none */
+    char reason[24], place[24]; /* Its fields of these names; empty: it has none */
+    char *change;               /* Answer to the last membership change; NULL if none */
     /* The header that made all tries of the last call one request. `repeat`: the next call is that request
      * once more, and the server carries it out once. */
     char once[64];

@@ -145,7 +145,7 @@ static int authority_read(struct job *job)
 static int former_read(struct job *job)
 {
     const char *existing = pair_existing(&job->paths);
-    if (existing != NULL && !job->cli->renew) {
+    if (existing != NULL && !certificates_options.renew) {
         fprintf(stderr, "tierkv: %s exists; --renew replaces it\n", existing);
         return CLI_NO;
     }
@@ -270,7 +270,8 @@ static int job_finish(struct job *job, const struct key_pair *authority)
         fprintf(stderr, "tierkv: the certificate could not be made: %s\n", issue_error_text());
         return CLI_FAILED;
     }
-    const int code = pair_write(&job->paths, &job->made, authority != NULL && job->cli->renew);
+    const int code =
+        pair_write(&job->paths, &job->made, authority != NULL && certificates_options.renew);
     return code == CLI_OK ? result_print(job) : code;
 }
 
@@ -300,7 +301,9 @@ static int holder_paths_make(struct job *job)
         const char byte = job->order.name[i];
         job->file_name[i] = (char)(is_plain(job->order.kind, (unsigned char)byte) ? byte : '_');
     }
-    return code == CLI_OK ? pair_paths_make(job->cli->folder, job->file_name, &job->paths) : code;
+    return code == CLI_OK
+               ? pair_paths_make(certificates_options.folder, job->file_name, &job->paths)
+               : code;
 }
 
 static int holder_make(struct job *job, char **hosts, int n)
@@ -308,7 +311,7 @@ static int holder_make(struct job *job, char **hosts, int n)
     int code = holder_paths_make(job);
     code = code == CLI_OK ? authority_read(job) : code;
     code = code == CLI_OK ? former_read(job) : code;
-    if (code == CLI_OK && job->cli->renew && job->order.kind == ISSUE_NODE && n == 0 &&
+    if (code == CLI_OK && certificates_options.renew && job->order.kind == ISSUE_NODE && n == 0 &&
         job->former.certificate == NULL) {
         fprintf(stderr, "tierkv: there is no %s whose hosts --renew could keep: name each HOST\n",
                 job->paths.certificate);
@@ -358,7 +361,7 @@ int cli_run_certificates(struct cli *cli, char **arguments, int n)
 {
     struct job job = {.cli = cli, .order.days = HOLDER_DAYS};
     const bool revokes = strcmp(arguments[0], "revoke") == 0;
-    if (revokes && (cli->renew || cli->days != 0)) {
+    if (revokes && (certificates_options.renew || certificates_options.days != 0)) {
         return cli_usage_error("revoke takes neither --renew nor --days", "");
     }
     if (strcmp(arguments[0], "init") == 0 && n == 1) {
@@ -373,12 +376,13 @@ int cli_run_certificates(struct cli *cli, char **arguments, int n)
               stderr);
         return CLI_USAGE;
     }
-    if (cli->days > DAYS_MAX) {
+    if (certificates_options.days > DAYS_MAX) {
         return cli_usage_error("--days must be a number from 1 to 36500", "");
     }
-    job.order.days = cli->days != 0 ? (int)cli->days : job.order.days;
+    job.order.days =
+        certificates_options.days != 0 ? (int)certificates_options.days : job.order.days;
     job.order.name = n >= 2 ? arguments[1] : NULL;
-    int code = pair_paths_make(cli->folder, AUTHORITY_FILES, &job.authority_paths);
+    int code = pair_paths_make(certificates_options.folder, AUTHORITY_FILES, &job.authority_paths);
     if (code == CLI_OK) {
         code = revokes  ? holder_revoke(&job)
                : n == 1 ? authority_make(&job)

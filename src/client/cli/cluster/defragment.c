@@ -140,7 +140,7 @@ static void member_visit(struct tour *tour, const struct survey_member *member)
 {
     const char *name = row_text(member->row, "id");
 
-    if (tour->cli->node != NULL && strcmp(tour->cli->node, name) != 0) {
+    if (node_options.node != NULL && strcmp(node_options.node, name) != 0) {
         return;
     }
     if (member->node->error == 0 && !row_says(member->node->status, "id", name)) {
@@ -174,11 +174,11 @@ int cli_run_defragment(struct cli *cli, char **arguments, int n)
 {
     (void)arguments;
     (void)n;
-    if (cli->cluster && cli->node != NULL) {
+    if (node_options.cluster && node_options.node != NULL) {
         return cli_usage_error("defragment takes --cluster or --node, not both", "");
     }
     struct tour tour = {.cli = cli, .nodes = json_array()};
-    if (cli->cluster || cli->node != NULL) {
+    if (node_options.cluster || node_options.node != NULL) {
         members_visit(&tour);
     } else {
         first_visit(&tour);

@@ -52,7 +52,7 @@ int canary_open(struct canary *canary)
     if (canary->is_on && !canary->cli->follow) {
         return cli_usage_error("--rollout needs --follow", "");
     }
-    if (canary->is_on && canary->cli->signal != NULL) {
+    if (canary->is_on && delivery_options.signal != NULL) {
         return cli_usage_error("--rollout takes no --signal: the command would keep its variables, "
                                "and never test a change",
                                "");

@@ -95,7 +95,7 @@ static int stamp_write(const struct delivery *delivery)
 
 void delivery_mode_warn(struct output *output, mode_t mode)
 {
-    if (output->cli->mode == NULL && (mode & S_IROTH) != 0 && !output->has_warned) {
+    if (delivery_options.mode == NULL && (mode & S_IROTH) != 0 && !output->has_warned) {
         fprintf(stderr,
                 "tierkv: warning: %s keeps the mode %04o, so everybody may read it. Give "
                 "--mode 0600 to end that, or --mode %04o to confirm it\n",
@@ -174,7 +174,7 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
     char path[PATH_MAX]; /* nginx, for one, does not look for a relative path here */
     const bool has_path = output->path != NULL && realpath(output->candidate, path) != NULL;
     const struct hook check = {.option = "--check",
-                               .command = delivery->cli->check_command,
+                               .command = delivery_options.check_command,
                                .candidate = has_path ? path : output->candidate,
                                .variables = output->variables,
                                .timeout_ms = output->command_timeout_ms,
@@ -190,7 +190,7 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
 static int reload_run(struct delivery *delivery)
 {
     const struct hook reload = {.option = "--reload",
-                                .command = delivery->cli->reload,
+                                .command = delivery_options.reload,
                                 .timeout_ms = delivery->output->command_timeout_ms,
                                 .limit = "--command-timeout"};
     if (!delivery->owes_reload || reload.command == NULL) {
@@ -244,14 +244,14 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     /* A command that only gets --signal never lives with a later state. */
     const bool may_cache =
         delivery->revision_read != 0 && !is_candidate &&
-        (cli->signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
+        (delivery_options.signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
     if (code == CLI_OK && may_cache) {
         cache_prepare(&delivery->cache, snapshot, differs);
     }
     if (code == CLI_OK) {
         delivery->position = snapshot->position;
         const bool is_first_start = output->path == NULL && !output->has_state;
-        delivery->owes_reload |= differs && !is_first_start && cli->reload != NULL;
+        delivery->owes_reload |= differs && !is_first_start && delivery_options.reload != NULL;
         code = output_judge(delivery, stamp_write(delivery));
     }
     code = code == CLI_OK ? output_switch(delivery, differs, is_candidate) : code;
@@ -475,7 +475,7 @@ static int follow(struct delivery *delivery, int code)
         }
         /* A watch that fails after a long wait may have lost only its node: the others are asked at once. */
         pause_until(delivery, is_served && code == CLI_OK
-                                  ? cli_now_ms(CLOCK_MONOTONIC) + delivery->cli->settle_ms
+                                  ? cli_now_ms(CLOCK_MONOTONIC) + delivery_options.settle_ms
                                   : began_ms + OUTAGE_RETRY_MS);
         (void)chores_run(delivery, 0); /* Also if the rounds leave no pause */
         code = is_over(delivery, code) ? code : round_run(delivery, renewal_take(delivery));
@@ -493,13 +493,13 @@ static int follow(struct delivery *delivery, int code)
 
 static int options_read(struct output *output)
 {
-    const char *mode = output->cli->mode != NULL ? output->cli->mode : "600";
+    const char *mode = delivery_options.mode != NULL ? delivery_options.mode : "600";
     const char *timeout = cli_item(output->cli, "command-timeout");
     const unsigned long bits = strtoul(mode, NULL, 8);
     if (mode[strspn(mode, "01234567")] != '\0' || bits < 0400 || bits > 0777) {
         return cli_usage_error("--mode must be octal, from 0400 to 0777, not ", mode);
     }
-    const char *cache = output->cli->cache;
+    const char *cache = delivery_options.cache;
     if (cache != NULL && output->path != NULL && strcmp(cache, output->path) == 0) {
         return cli_usage_error("--cache needs a file of its own, not ", cache);
     }
@@ -516,8 +516,9 @@ static int cache_options_read(struct delivery *delivery)
 {
     const struct cli *cli = delivery->cli;
     const char *uptime = cli_item(cli, "min-uptime");
-    const bool has_trial = cli->follow && delivery->output->path == NULL && cli->cache != NULL;
-    delivery->cache = (struct cache){.path = cli->cache,
+    const bool has_trial =
+        cli->follow && delivery->output->path == NULL && delivery_options.cache != NULL;
+    delivery->cache = (struct cache){.path = delivery_options.cache,
                                      .prefixes = &delivery->prefixes,
                                      .trial_ms = has_trial ? MIN_UPTIME_MS : 0};
     if (uptime != NULL && !has_trial) {

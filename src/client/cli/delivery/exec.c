@@ -79,7 +79,7 @@ static int exec_prepare(struct output *output, const struct snapshot *snapshot, 
     int code = variables_make(output->cli, snapshot, &exec->next);
     code = code == CLI_OK ? size_check(exec) : code;
     *ret_differs = !output->has_state || !are_equal(&exec->present, &exec->next);
-    return code == CLI_OK && *ret_differs && output->cli->check_command != NULL
+    return code == CLI_OK && *ret_differs && delivery_options.check_command != NULL
                ? candidate_write(exec)
                : code;
 }
@@ -143,10 +143,12 @@ int cli_run_exec(struct cli *cli, char **arguments, int n)
                         .command = arguments + n_prefixes + 1,
                         .file = -1};
     exec.output.variables = &exec.next;
-    if (cli->signal != NULL && (exec.signal = signal_named(cli->signal)) == 0) {
-        return cli_usage_error("--signal must be a name such as HUP, not ", cli->signal);
+    if (delivery_options.signal != NULL &&
+        (exec.signal = signal_named(delivery_options.signal)) == 0) {
+        return cli_usage_error("--signal must be a name such as HUP, not ",
+                               delivery_options.signal);
     }
-    if (!cli->follow && (cli->signal != NULL || cli->reload != NULL)) {
+    if (!cli->follow && (delivery_options.signal != NULL || delivery_options.reload != NULL)) {
         return cli_usage_error("exec takes --signal and --reload only with --follow", "");
     }
     const int code = delivery_run(&exec.output, arguments, (size_t)n_prefixes);

@@ -57,7 +57,8 @@ static int text_write(struct render *render, const struct settings *settings, ch
     const struct cli *cli = render->output.cli;
     struct format_error error;
     if (render->template != NULL) {
-        return template_fill(cli->template, render->template, settings, ret_text, ret_n);
+        return template_fill(delivery_options.template, render->template, settings, ret_text,
+                             ret_n);
     }
     if (!format_write(render->format, settings, ret_text, ret_n, &error)) {
         fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
@@ -81,7 +82,7 @@ static bool candidate_write(const struct render *render, const char *text, size_
     return disk_create(output->candidate, text, n, output->mode) &&
            (!S_ISREG(render->old.st_mode) ||
             (disk_access_keep(output->candidate, output->path, &render->old,
-                              output->cli->mode == NULL) &&
+                              delivery_options.mode == NULL) &&
              file_path_sync(output->candidate) == 0));
 }
 
@@ -99,8 +100,9 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
     int code = layers_join(render, snapshot, &settings);
     code = code == CLI_OK ? text_write(render, &settings, &text, &n) : code;
     settings_free(&settings);
-    *ret_differs = code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
-                                                   output->cli->mode != NULL ? output->mode : 0);
+    *ret_differs =
+        code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
+                                        delivery_options.mode != NULL ? output->mode : 0);
     if (*ret_differs && !candidate_write(render, text, n)) {
         code = cli_report_errno(output->candidate);
     }
@@ -112,7 +114,7 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
 static void render_renew(struct output *output)
 {
     struct render *render = (struct render *)output;
-    const char *path = output->cli->template;
+    const char *path = delivery_options.template;
     struct stat status;
     if (path == NULL || strcmp(path, "-") == 0 ||
         (stat(path, &status) == 0 && !S_ISREG(status.st_mode))) {
@@ -152,10 +154,10 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                        .command = "render",
                                        .path = cli->to,
                                        .has_state = lstat(cli->to, &status) == 0},
-                            .format = cli->format != NULL     ? format_named(cli->format)
-                                      : cli->template == NULL ? format_of_path(cli->to)
-                                                              : NULL};
-    if (cli->template != NULL ? cli->format != NULL : render.format == NULL) {
+                            .format = cli->format != NULL ? format_named(cli->format)
+                                      : delivery_options.template == NULL ? format_of_path(cli->to)
+                                                                          : NULL};
+    if (delivery_options.template != NULL ? cli->format != NULL : render.format == NULL) {
         return cli_usage_error("render needs either --template FILE or --format ", FORMAT_NAMES);
     }
     if (cli_item(cli, "dotted") != NULL && render.format != format_named("properties")) {
@@ -166,14 +168,16 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                cli->to);
     }
     struct stat template;
-    if (render.output.has_state && cli->template != NULL && stat(cli->template, &template) == 0 &&
-        template.st_dev == status.st_dev && template.st_ino == status.st_ino) {
-        return cli_usage_error("--to would overwrite the template ", cli->template);
+    if (render.output.has_state && delivery_options.template != NULL &&
+        stat(delivery_options.template, &template) == 0 && template.st_dev == status.st_dev &&
+        template.st_ino == status.st_ino) {
+        return cli_usage_error("--to would overwrite the template ", delivery_options.template);
     }
     if (!disk_name_beside(cli->to, "new", render.output.candidate)) {
         return cli_report_errno(cli->to);
     }
-    if (cli->template != NULL && (render.template = template_read(cli->template)) == NULL) {
+    if (delivery_options.template != NULL &&
+        (render.template = template_read(delivery_options.template)) == NULL) {
         return CLI_FAILED;
     }
     const int code = delivery_run(&render.output, arguments, (size_t)n);

@@ -108,7 +108,7 @@ static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot
 
 static bool is_in(int tree, const struct setting *setting, const struct output *output)
 {
-    const mode_t mode = output->cli->mode != NULL ? output->mode : 0;
+    const mode_t mode = delivery_options.mode != NULL ? output->mode : 0;
     return tree >= 0 && disk_file_is(tree, setting->name, setting->value, setting->value_len, mode);
 }
 
@@ -204,7 +204,7 @@ static bool entry_inherit(const FTSENT *entry, const void *context)
 static void modes_warn(struct output *output, int tree, const struct settings *settings)
 {
     struct stat status;
-    if (output->cli->mode != NULL || tree < 0 || fstat(tree, &status) != 0 ||
+    if (delivery_options.mode != NULL || tree < 0 || fstat(tree, &status) != 0 ||
         (status.st_mode & S_IXOTH) == 0) {
         return;
     }
@@ -236,12 +236,12 @@ static int sync_prepare(struct output *output, const struct snapshot *snapshot, 
     }
     *ret_differs = present < 0 || n_same < settings->n || walk(path, NULL, NULL) != (ssize_t)n_same;
     int code = *ret_differs ? candidate_write(sync, snapshot, present) : CLI_OK;
-    if (code == CLI_OK && *ret_differs && present >= 0 && output->cli->mode == NULL &&
+    if (code == CLI_OK && *ret_differs && present >= 0 && delivery_options.mode == NULL &&
         walk(output->candidate, entry_inherit,
              &(struct heritage){path, strlen(output->candidate), &sync->seen}) < 0) {
         code = cli_report_errno(output->candidate);
     }
-    if (code == CLI_OK && output->cli->follow && output->cli->mode == NULL) {
+    if (code == CLI_OK && output->cli->follow && delivery_options.mode == NULL) {
         char *tree = *ret_differs ? output->candidate : path;
         settings_free(&sync->seen);
         (void)walk(tree, entry_remember, &(struct heritage){tree, strlen(tree), &sync->seen});

@@ -89,7 +89,7 @@ static int input_check(const struct cli *cli, const char *path, const struct inp
 static int differences_write(struct cli *cli, const char *path, const struct input *input,
                              struct changes *changes)
 {
-    struct plan plan = {.changes = changes, .in_steps = cli->in_steps};
+    struct plan plan = {.changes = changes, .in_steps = import_options.in_steps};
     cli->level = TIERKV_LEVEL_CONSISTENT; /* Nothing guards the keys that seem equal */
     cli->compares_ttls = true;
     int code = input_check(cli, path, input);
@@ -171,8 +171,8 @@ static int all_write(const struct input *input, struct changes *changes)
 
 static bool has_file_options(const struct cli *cli)
 {
-    return cli->into != NULL || cli->format != NULL || cli->dry_run || cli->in_steps ||
-           cli->allow_empty || rollout_is_asked(cli);
+    return import_options.into != NULL || cli->format != NULL || cli->dry_run ||
+           import_options.in_steps || cli->allow_empty || rollout_is_asked(cli);
 }
 
 static int file_import(struct cli *cli, const char *path)
@@ -197,31 +197,34 @@ static int file_import(struct cli *cli, const char *path)
 
 int cli_run_import(struct cli *cli, char **arguments, int n)
 {
-    const int n_sources = n + (cli->from_etcd != NULL) + (cli->from_consul != NULL);
-    if (cli->abort) {
+    const int n_sources = n + (copy_options.from_etcd != NULL) + (copy_options.from_consul != NULL);
+    if (copy_options.abort) {
         return n_sources == 0 && !cli->dry_run
                    ? revisions_abort(cli)
                    : cli_usage_error("--abort takes no source, and has no dry run", "");
     }
-    if (cli->revisions != NULL &&
-        (cli->from_etcd == NULL ||
-         (strcmp(cli->revisions, "keep") != 0 && strcmp(cli->revisions, "raise") != 0))) {
+    if (copy_options.revisions != NULL &&
+        (copy_options.from_etcd == NULL || (strcmp(copy_options.revisions, "keep") != 0 &&
+                                            strcmp(copy_options.revisions, "raise") != 0))) {
         return cli_usage_error("--revisions is keep or raise, and is for --from-etcd", "");
     }
     if (n_sources != 1) {
         return cli_usage_error("import needs one of FILE, --from-etcd and --from-consul", "");
     }
-    if (cli->from_etcd == NULL && (cli->etcd_user != NULL || cli->etcd_password_file != NULL)) {
+    if (copy_options.from_etcd == NULL &&
+        (copy_options.etcd_user != NULL || copy_options.etcd_password_file != NULL)) {
         return cli_usage_error("--etcd-user and --etcd-password-file are for --from-etcd", "");
     }
-    if (n == 0 && (cli->into != NULL || cli->format != NULL || cli->in_steps || cli->allow_empty)) {
+    if (n == 0 && (import_options.into != NULL || cli->format != NULL || import_options.in_steps ||
+                   cli->allow_empty)) {
         return cli_usage_error("--into, --format, --in-steps and --allow-empty need a file", "");
     }
-    if (n > 0 && (cli->follow || cli->skip || cli->overwrite || cli->only != NULL)) {
+    if (n > 0 &&
+        (cli->follow || copy_options.skip || copy_options.overwrite || copy_options.only != NULL)) {
         return cli_usage_error("--follow, --skip, --overwrite and --prefix are not for a file", "");
     }
-    if (n > 0 && (cli->source_gone || cli->no_raise || cli->no_ephemeral || cli->keys_only ||
-                  cli->replace_transient)) {
+    if (n > 0 && (copy_options.source_gone || copy_options.no_raise || copy_options.no_ephemeral ||
+                  copy_options.keys_only || copy_options.replace_transient)) {
         return cli_usage_error("--source-gone, --no-raise, --no-ephemeral, --keys-only and "
                                "--replace-transient are not for a file",
                                "");

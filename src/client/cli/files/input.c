@@ -277,7 +277,8 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     int code = path_read(cli, path, &settings, input);
     const bool is_dump = input->rows != NULL;
     if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
-        code = cli->into != NULL ? into_apply(path, cli->into, is_dump, input) : CLI_OK;
+        code = import_options.into != NULL ? into_apply(path, import_options.into, is_dump, input)
+                                           : CLI_OK;
         if (!input->has_shapes) { /* Settings are sorted, and their origins must stay beside them */
             qsort(input->rows, input->n, sizeof(*input->rows), by_key);
         }

@@ -14,9 +14,9 @@
 #define NAME_BYTES 128
 #define UNFINISHED "unfinished "
 
-static bool exports(const struct target *target)
+static bool exports(void)
 {
-    return target->cli->to_etcd != NULL;
+    return copy_options.to_etcd != NULL;
 }
 
 /* Returns the length. */
@@ -38,16 +38,16 @@ static void baseline_add(struct baselines *baselines, const struct target *targe
         return;
     }
     struct baseline baseline = {
-        .source_revision = row_number(copy, exports(target) ? "revision" : "other_revision"),
-        .target_revision = row_number(copy, exports(target) ? "other_revision" : "revision"),
+        .source_revision = row_number(copy, exports() ? "revision" : "other_revision"),
+        .target_revision = row_number(copy, exports() ? "other_revision" : "revision"),
         .time_ms = row_number(copy, "time_ms"),
-        .is_reverse = (strstr(name, " export") != NULL) != exports(target),
+        .is_reverse = (strstr(name, " export") != NULL) != exports(),
         .is_partial = strstr(name, " partial") != NULL};
     baseline.prefix_len = strtoull(name + n, &rest, 10);
     baseline.prefix_hash = strtoull(rest, NULL, 16);
     /* An etcd that was set up anew has its old id, but not its old revision. */
     if (baselines->n < BASELINES_MAX &&
-        (!exports(target) || baseline.target_revision <= target->scanned)) {
+        (!exports() || baseline.target_revision <= target->scanned)) {
         baselines->list[baselines->n++] = baseline;
     }
 }
@@ -63,7 +63,7 @@ int baselines_read(struct baselines *baselines, struct target *target)
     code = code == CLI_OK && status == NULL ? revisions_ask(target, "/whoami", &status) : code;
     const uint64_t id = strtoull(row_text(status, "cluster_id"), NULL, 16);
     const json_t *copies = json_object_get(status, "copies");
-    for (size_t i = 0; i < json_array_size(copies) && !target->cli->overwrite; i++) {
+    for (size_t i = 0; i < json_array_size(copies) && !copy_options.overwrite; i++) {
         baseline_add(baselines, target, json_array_get(copies, i));
     }
     json_decref(status);
@@ -71,7 +71,7 @@ int baselines_read(struct baselines *baselines, struct target *target)
         return code;
     }
     fprintf(stderr, "tierkv: %s names the cluster itself (id %016" PRIx64 "), not another store\n",
-            exports(target) ? "--to-etcd" : "--from-etcd", id);
+            exports() ? "--to-etcd" : "--from-etcd", id);
     return CLI_REFUSED;
 }
 
@@ -90,10 +90,10 @@ int baselines_note(struct baselines *baselines, struct target *target, bool is_o
     name_begin(baselines->other, start);
     snprintf(name, sizeof(name), "%s%s%zu %016" PRIx64 "%s%s", is_open ? "" : UNFINISHED, start,
              source->prefix_len, source_hash(source->prefix, source->prefix_len),
-             exports(target) ? " export" : "", target->n_skipped > 0 ? " partial" : "");
+             exports() ? " export" : "", target->n_skipped > 0 ? " partial" : "");
     const char *obstacle = NULL;
-    const int code = revisions_note(target, name, exports(target) ? source->revision : reached,
-                                    exports(target) ? reached : source->revision, &obstacle);
+    const int code = revisions_note(target, name, exports() ? source->revision : reached,
+                                    exports() ? reached : source->revision, &obstacle);
     baselines->cannot_note = obstacle != NULL;
     if (obstacle != NULL) {
         fprintf(stderr,
@@ -202,7 +202,7 @@ static int was_deleted(struct target *target, const struct baseline *baseline,
         code = target->type->presence_find(target, there, baseline->target_revision, &presence);
     }
     *ret_was = presence == PRESENCE_YES ||
-               (presence == PRESENCE_UNKNOWN && !baseline->is_reverse && !target->cli->skip);
+               (presence == PRESENCE_UNKNOWN && !baseline->is_reverse && !copy_options.skip);
     return code == CLI_OK && *ret_was ? absence_is_deliberate(target, baseline, there, ret_was)
                                       : code;
 }
@@ -220,8 +220,8 @@ static int was_written(struct target *target, const struct baseline *baseline,
                   (target->type->copies_expiry && here->expires_ms != 0);
     int code = CLI_OK;
     if (!is_own) { /* A run that did not finish may have written it */
-        code = exports(target) ? origin_in_history(target, here, baseline->source_revision, &is_own)
-                               : target->type->origin_find(target, here, &origin);
+        code = exports() ? origin_in_history(target, here, baseline->source_revision, &is_own)
+                         : target->type->origin_find(target, here, &origin);
     }
     *ret_was = !is_own && origin != ORIGIN_OWN;
     return code;

@@ -59,7 +59,7 @@ static json_t *get(struct reader *reader, const char *prefix, const char *name, 
     json_t *root =
         reader->fetch != NULL ? source_get(reader, path) : extras_get(reader->extras, path);
     /* Any of the endpoints may be down. */
-    for (const char *comma = reader->fetch != NULL ? reader->extras->cli->from_consul : "";
+    for (const char *comma = reader->fetch != NULL ? copy_options.from_consul : "";
          root == NULL && (comma = strchr(comma, ',')) != NULL; comma++) {
         fetch_elsewhere(reader->fetch);
         root = source_get(reader, path);
@@ -143,7 +143,7 @@ json_t *catalog_read_cluster(struct extras *extras)
 
 json_t *catalog_read_source(struct extras *extras)
 {
-    const struct fetch_options options = {.endpoints = extras->cli->from_consul,
+    const struct fetch_options options = {.endpoints = copy_options.from_consul,
                                           .port = "8500",
                                           .authority = source_variable("CONSUL_CACERT"),
                                           .certificate = source_variable("CONSUL_CLIENT_CERT"),

@@ -170,7 +170,7 @@ static const struct source_type type = {.name = "TierKV",
 
 int cluster_source_open(struct cli *cli, struct source **ret_source)
 {
-    const char *prefix = cli->only != NULL ? cli->only : "";
+    const char *prefix = copy_options.only != NULL ? copy_options.only : "";
     struct cluster_source *cluster = calloc(1, sizeof(*cluster));
     if (cluster == NULL) {
         return cli_no_memory();

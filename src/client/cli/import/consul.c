@@ -345,9 +345,9 @@ static int token_read(struct consul *consul)
 
 int consul_open(const struct cli *cli, struct source **ret_source)
 {
-    const char *prefix = cli->only != NULL ? cli->only : "";
+    const char *prefix = copy_options.only != NULL ? copy_options.only : "";
     prefix += strspn(prefix, "/"); /* No key begins so, and Consul's own command drops it, too */
-    const struct fetch_options options = {.endpoints = cli->from_consul,
+    const struct fetch_options options = {.endpoints = copy_options.from_consul,
                                           .port = "8500",
                                           .authority = source_variable("CONSUL_CACERT"),
                                           .certificate = source_variable("CONSUL_CLIENT_CERT"),
@@ -357,12 +357,13 @@ int consul_open(const struct cli *cli, struct source **ret_source)
     if (consul == NULL) {
         return cli_no_memory();
     }
-    consul->source = (struct source){.type = &type,
-                                     .prefix = prefix,
-                                     .prefix_len = strlen(prefix),
-                                     .id = source_hash(cli->from_consul, strlen(cli->from_consul))};
+    consul->source = (struct source){
+        .type = &type,
+        .prefix = prefix,
+        .prefix_len = strlen(prefix),
+        .id = source_hash(copy_options.from_consul, strlen(copy_options.from_consul))};
     consul->timeout_ms = cli->timeout_ms;
-    consul->omits_ephemeral = cli->no_ephemeral;
+    consul->omits_ephemeral = copy_options.no_ephemeral;
     const char *wrong = fetch_open(&options, &consul->fetch);
     wrong = wrong == NULL ? fetch_open(&options, &consul->side) : wrong;
     consul->target = endpoint_key_target("/v1/kv/", prefix, strlen(prefix), "?recurse&consistent");

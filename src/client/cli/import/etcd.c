@@ -260,23 +260,24 @@ static const struct source_type type = {.name = "etcd",
                                         .close = etcd_close};
 
 /* An exit code. */
-static int password_read(const struct cli *cli, struct etcd *etcd)
+static int password_read(struct etcd *etcd)
 {
     const char *given = getenv(PASSWORD_VARIABLE);
     size_t n;
-    etcd->user = cli->etcd_user;
-    etcd->password_file = cli->etcd_password_file;
-    if (cli->etcd_user == NULL) {
-        return cli->etcd_password_file == NULL
+    etcd->user = copy_options.etcd_user;
+    etcd->password_file = copy_options.etcd_password_file;
+    if (copy_options.etcd_user == NULL) {
+        return copy_options.etcd_password_file == NULL
                    ? CLI_OK
                    : source_open_fail("--etcd-password-file", "needs --etcd-user");
     }
-    if (strchr(cli->etcd_user, ':') != NULL) {
+    if (strchr(copy_options.etcd_user, ':') != NULL) {
         return source_open_fail("--etcd-user", "is only the name; the password belongs into "
                                                "the environment variable " PASSWORD_VARIABLE);
     }
-    if (cli->etcd_password_file != NULL) {
-        int code = cli_file_read(cli->etcd_password_file, PASSWORD_BYTES_MAX, &etcd->password, &n);
+    if (copy_options.etcd_password_file != NULL) {
+        int code =
+            cli_file_read(copy_options.etcd_password_file, PASSWORD_BYTES_MAX, &etcd->password, &n);
         if (code == CLI_OK) {
             etcd->password[strcspn(etcd->password, "\r\n")] = '\0';
         }
@@ -333,22 +334,22 @@ bool etcd_imitate(const struct etcd *model, struct etcd **twin)
 
 int etcd_open(const struct cli *cli, struct source **ret_source)
 {
-    const char *prefix = cli->only != NULL ? cli->only : "";
+    const char *prefix = copy_options.only != NULL ? copy_options.only : "";
     const struct fetch_options options =
-        options_make(cli->to_etcd != NULL ? cli->to_etcd : cli->from_etcd);
+        options_make(copy_options.to_etcd != NULL ? copy_options.to_etcd : copy_options.from_etcd);
     struct etcd *etcd = calloc(1, sizeof(*etcd));
     if (etcd == NULL) {
         return cli_no_memory();
     }
     etcd->source = (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
-    etcd->source.has_credentials = cli->etcd_user != NULL;
+    etcd->source.has_credentials = copy_options.etcd_user != NULL;
     etcd->timeout_ms = cli->timeout_ms;
     etcd->endpoints = options.endpoints;
-    int code = password_read(cli, etcd);
+    int code = password_read(etcd);
     const char *wrong = code == CLI_OK ? fetch_open(&options, &etcd->fetch) : NULL;
     wrong = code == CLI_OK && wrong == NULL ? fetch_open(&options, &etcd->watch) : wrong;
     code = wrong != NULL
-               ? source_open_fail(cli->to_etcd != NULL ? "--to-etcd" : "--from-etcd", wrong)
+               ? source_open_fail(copy_options.to_etcd != NULL ? "--to-etcd" : "--from-etcd", wrong)
                : code;
     if (code != CLI_OK) {
         etcd_close(&etcd->source);

@@ -48,7 +48,7 @@ static bool list_has(const json_t *list, const char *text)
 static json_t *source_ask(struct extras *extras, const char *path, json_t *request)
 {
     /* Briefly: the user may have stopped etcd. */
-    struct retry retry = retry_make("the source", extras->cli->from_etcd, 0);
+    struct retry retry = retry_make("the source", copy_options.from_etcd, 0);
     struct source *source = extras->source;
     char *body = json_dumps(request, JSON_COMPACT);
     json_t *root = NULL;

@@ -43,7 +43,7 @@ void finish_rights_tell(const struct copy *copy, bool is_last)
 static int target_end(struct copy *copy)
 {
     struct target *target = copy->target;
-    const bool is_gone = copy->source->is_gone, exports = copy->cli->to_etcd != NULL;
+    const bool is_gone = copy->source->is_gone, exports = copy_options.to_etcd != NULL;
     int code = forecast_judge(&copy->forecast, copy->cli);
     if (target->leases.crew != NULL && (target->leases.is_hidden || copy->source->prefix_len > 0)) {
         summary_omit("leases without copied keys");
@@ -59,7 +59,7 @@ static int target_end(struct copy *copy)
     }
     if (code == CLI_OK && !exports) {
         extras_copy(copy->cli, copy->source, true);
-        if (copy->cli->from_etcd != NULL) {
+        if (copy_options.from_etcd != NULL) {
             summary_omit("earlier versions");
         }
         finish_rights_tell(copy, true);
@@ -75,13 +75,13 @@ static int target_end(struct copy *copy)
 static int gone_end(struct copy *copy)
 {
     struct source *source = copy->source;
-    const bool exports = copy->cli->to_etcd != NULL;
+    const bool exports = copy_options.to_etcd != NULL;
     fprintf(stderr,
             "tierkv: %s%s does not answer, so %s may lack any change after its revision %" PRIu64
             "\n",
-            copy->cli->source_gone ? "warning: " : "", source->type->name, copy->target->type->name,
-            source->revision);
-    if (!copy->cli->source_gone) {
+            copy_options.source_gone ? "warning: " : "", source->type->name,
+            copy->target->type->name, source->revision);
+    if (!copy_options.source_gone) {
         fprintf(stderr,
                 "tierkv: the move is unfinished. Repeat this command when %s answers. If it is "
                 "gone for good, %s\n",
@@ -109,7 +109,7 @@ static int remains_take(struct copy *copy)
     }
     source->head = source->revision > source->head ? source->revision : source->head;
     source->revision = copy->whole_revision;
-    return copy->is_whole && copy->cli->to_etcd == NULL
+    return copy->is_whole && copy_options.to_etcd == NULL
                ? baselines_note(&copy->baselines, copy->target, !copy->target->keeps_revisions)
                : CLI_OK;
 }
@@ -118,15 +118,15 @@ int finish_earlier(struct copy *copy)
 {
     struct target *target = copy->target;
     bool has_note = false;
-    if (!copy->cli->source_gone) {
+    if (!copy_options.source_gone) {
         return CLI_UNAVAILABLE;
     }
-    int code = copy->cli->to_etcd == NULL ? baselines_recall(target, &has_note) : CLI_OK;
+    int code = copy_options.to_etcd == NULL ? baselines_recall(target, &has_note) : CLI_OK;
     if (code == CLI_OK && !has_note) {
         fprintf(stderr,
                 "tierkv: --source-gone finds no move of these keys that has caught up, so any key "
                 "may be missing%s\n",
-                copy->cli->to_etcd == NULL
+                copy_options.to_etcd == NULL
                     ? ". If the cluster is closed, open it with: tierkv import --abort"
                     : "");
         return CLI_UNAVAILABLE;
@@ -136,7 +136,7 @@ int finish_earlier(struct copy *copy)
                 "tierkv: warning: no endpoint of %s was reached in this run. It has tried %s. If "
                 "that is mistyped, %s may be alive and have later changes\n",
                 copy->source->type->name,
-                copy->cli->from_etcd != NULL ? copy->cli->from_etcd : copy->cli->from_consul,
+                copy_options.from_etcd != NULL ? copy_options.from_etcd : copy_options.from_consul,
                 copy->source->type->name);
     }
     copy->source->is_gone = true;
@@ -219,8 +219,8 @@ static int keys_compare(struct copy *copy)
     int code = TARGET_ANEW;
     if (copy->target->keeps_revisions && !copy->has_lost_watch) {
         code = revisions_compare(copy);
-    } else if (!copy->target->keeps_revisions && !copy->cli->overwrite &&
-               copy->cli->from_consul == NULL) {
+    } else if (!copy->target->keeps_revisions && !copy_options.overwrite &&
+               copy_options.from_consul == NULL) {
         code = writes_spare(copy);
         code = code == CLI_OK ? TARGET_ANEW : code;
     }
@@ -286,7 +286,7 @@ static int stillness_check(struct copy *copy)
                 ", and the copy ends at %" PRIu64 "\n",
                 source->type->name, source->head, source->revision);
     }
-    if (code == CLI_OK && (source->prefix_len == 0 || copy->cli->source_gone) &&
+    if (code == CLI_OK && (source->prefix_len == 0 || copy_options.source_gone) &&
         source->head > source->revision) {
         summary_omit("changes after revision %" PRIu64, source->revision);
     }
@@ -320,7 +320,7 @@ int finish_follow(struct copy *copy)
     code = code == CLI_OK && has_head ? head_reach(copy) : code;
     code = code == CLI_OK || code == TARGET_ANEW ? keys_compare(copy) : code;
     if (code == CLI_OK) {
-        code = copy->target->keeps_revisions && !copy->cli->source_gone
+        code = copy->target->keeps_revisions && !copy_options.source_gone
                    ? writers_refuse(copy, asked)
                    : stillness_check(copy);
     }

@@ -369,7 +369,7 @@ static int follow(struct copy *copy)
 static int sides_open(struct copy *copy, struct source *etcd, uint64_t most_ms)
 {
     struct cli *cli = copy->cli;
-    const bool exports = cli->to_etcd != NULL;
+    const bool exports = copy_options.to_etcd != NULL;
     copy->source = exports ? NULL : etcd;
     int code = exports        ? cluster_source_open(cli, &copy->source)
                : etcd == NULL ? consul_open(cli, &copy->source)
@@ -384,7 +384,9 @@ static int sides_open(struct copy *copy, struct source *etcd, uint64_t most_ms)
     copy->baselines.other = exports ? etcd : copy->source;
     target->cli = cli;
     target->source = copy->source;
-    const char *other = exports ? cli->to_etcd : etcd != NULL ? cli->from_etcd : cli->from_consul;
+    const char *other = exports        ? copy_options.to_etcd
+                        : etcd != NULL ? copy_options.from_etcd
+                                       : copy_options.from_consul;
     copy->retry = retry_make("the source", exports ? cli->endpoints : other, most_ms);
     target->retry = retry_make(target->type->name, exports ? other : cli->endpoints, most_ms);
     target->lease_retry =
@@ -404,11 +406,12 @@ static int sides_open(struct copy *copy, struct source *etcd, uint64_t most_ms)
 
 static int options_check(const struct cli *cli)
 {
-    if (cli->no_raise && cli->revisions != NULL) {
+    if (copy_options.no_raise && copy_options.revisions != NULL) {
         return cli_usage_error("--no-raise and --revisions contradict each other", "");
     }
-    return cli->source_gone && cli->dry_run ? cli_usage_error("--source-gone has no dry run", "")
-                                            : CLI_OK;
+    return copy_options.source_gone && cli->dry_run
+               ? cli_usage_error("--source-gone has no dry run", "")
+               : CLI_OK;
 }
 
 static int copy_run(struct copy *copy, bool follows)
@@ -420,7 +423,7 @@ static int copy_run(struct copy *copy, bool follows)
     }
     const int code = copy_compare(copy);
     const long foreign = cli->client->foreign_status;
-    if (code == CLI_UNAVAILABLE && cli->to_etcd == NULL && !copy->target->retry.met &&
+    if (code == CLI_UNAVAILABLE && copy_options.to_etcd == NULL && !copy->target->retry.met &&
         (foreign == 404 || foreign == 405)) {
         fprintf(stderr,
                 "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
@@ -448,13 +451,13 @@ int import_copy(struct cli *cli)
     const bool follows = cli->follow && !cli->dry_run;
     /* An export always deletes its copies: a lock that was released must not be held in etcd. */
     copy = (struct copy){.cli = cli,
-                         .deletes = cli->follow || cli->delete || cli->to_etcd != NULL,
+                         .deletes = cli->follow || cli->delete || copy_options.to_etcd != NULL,
                          .cleared = cli->delete   ? UINT64_MAX
                                     : cli->follow ? 0
                                                   : 1,
                          .current_ms = cli_now_ms(CLOCK_MONOTONIC)};
     int code = options_check(cli);
-    code = code == CLI_OK && cli->from_consul == NULL ? etcd_open(cli, &etcd) : code;
+    code = code == CLI_OK && copy_options.from_consul == NULL ? etcd_open(cli, &etcd) : code;
     code = code == CLI_OK ? sides_open(&copy, etcd, follows ? 0 : cli->timeout_ms) : code;
     code = code == CLI_OK ? copy_run(&copy, follows) : code;
     contenders_clear(&copy.contenders);
@@ -471,17 +474,17 @@ int import_copy(struct cli *cli)
 
 int export_copy(struct cli *cli, char **arguments, int n)
 {
-    if (cli->to_etcd == NULL) {
+    if (copy_options.to_etcd == NULL) {
         return cli_usage_error(
             "--follow, --prefix, --delete, --skip, --force, --overwrite, --dry-run and the "
             "user of etcd are for --to-etcd",
             "");
     }
     if (cli->format != NULL || cli->to != NULL || cli->revision != 0 ||
-        (n > 0 && cli->only != NULL)) {
+        (n > 0 && copy_options.only != NULL)) {
         return cli_usage_error("--to-etcd takes one prefix, and no --format, --to or --revision",
                                "");
     }
-    cli->only = n > 0 ? arguments[0] : cli->only;
+    copy_options.only = n > 0 ? arguments[0] : copy_options.only;
     return import_copy(cli);
 }

@@ -22,7 +22,7 @@ static int transient_is_copied(struct copy *copy, const struct tierkv_row *here,
 {
     struct target *target = copy->target;
     *ret_is =
-        copy->cli->replace_transient || (here->expires_ms != 0 && target->type->copies_expiry);
+        copy_options.replace_transient || (here->expires_ms != 0 && target->type->copies_expiry);
     if (*ret_is || here->holder != 0 || here->expires_ms != 0 || target->leases.crew == NULL) {
         return CLI_OK;
     }
@@ -42,7 +42,7 @@ static int transient_is_copied(struct copy *copy, const struct tierkv_row *here,
 static int change_forecast(struct copy *copy, const struct tierkv_row *before,
                            const struct tierkv_row *after)
 {
-    return copy->cli->dry_run && copy->cli->to_etcd == NULL
+    return copy->cli->dry_run && copy_options.to_etcd == NULL
                ? forecast_add(&copy->forecast, copy->cli, before, after)
                : CLI_OK;
 }

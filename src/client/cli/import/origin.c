@@ -121,7 +121,7 @@ int census_count(struct census *census, struct target *target, const struct tier
         code = stranger_count(&census->extra, target, here, &is_stranger);
         progress_clear();
         code = is_stranger ? target_leave(target, here, ORIGIN_STAYS) : code;
-    } else if (census->different.n == 0 && !target->cli->overwrite &&
+    } else if (census->different.n == 0 && !copy_options.overwrite &&
                (there->value_len != here->value_len ||
                 memcmp(there->value, here->value, here->value_len) != 0)) {
         code = stranger_count(&census->different, target, here, &is_stranger);
@@ -131,7 +131,7 @@ int census_count(struct census *census, struct target *target, const struct tier
 
 int census_judge(const struct census *census, const struct target *target)
 {
-    const bool exports = target->cli->to_etcd != NULL;
+    const bool exports = copy_options.to_etcd != NULL;
     if (census->extra.n == 0 || (census->different.n == 0 && !exports)) {
         return CLI_OK;
     }

@@ -139,14 +139,15 @@ static bool is_unused(struct target *target)
            list_is_empty(target, "/rules", "rules");
 }
 
-static bool is_asked(const struct cli *cli, const char *choice)
+static bool is_asked(const char *choice)
 {
-    return cli->revisions != NULL && strcmp(cli->revisions, choice) == 0;
+    return copy_options.revisions != NULL && strcmp(copy_options.revisions, choice) == 0;
 }
 
 bool revisions_may_be_kept(const struct cli *cli)
 {
-    return cli->from_etcd != NULL && cli->revisions == NULL && !cli->follow && !cli->no_raise;
+    return copy_options.from_etcd != NULL && copy_options.revisions == NULL && !cli->follow &&
+           !copy_options.no_raise;
 }
 
 /* Steps of earlier runs are refused afterwards. A TIERKV_ code. */
@@ -200,12 +201,13 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
 static int raising_begin(struct revisions *revisions, struct target *target)
 {
     const struct cli *cli = target->cli;
-    if (cli->no_raise) {
+    if (copy_options.no_raise) {
         return CLI_OK;
     }
     (void)step_send(cli->client, &target->retry, json_object(), NULL);
     const char *obstacle = obstacle_find(cli->client);
-    if (obstacle == NULL && cli->follow && cli->from_etcd != NULL && cli->revisions == NULL) {
+    if (obstacle == NULL && cli->follow && copy_options.from_etcd != NULL &&
+        copy_options.revisions == NULL) {
         fputs("tierkv: keys get new revisions, and the cluster stays open. An empty one can keep "
               "those of etcd: --revisions keep\n",
               stderr);
@@ -252,7 +254,7 @@ int revisions_look(struct revisions *revisions, struct target *target)
     revisions->kept_origin =
         strncmp(earlier, revisions->source, store_len) == 0 ? ORIGIN_OWN : ORIGIN_OTHER;
     if (revisions->was_running &&
-        (!is_same || is_asked(cli, "raise") || cli->no_raise || cli->dry_run)) {
+        (!is_same || is_asked("raise") || copy_options.no_raise || cli->dry_run)) {
         fprintf(stderr,
                 "tierkv: an import of %s is unfinished: repeat its command, or end it with: tierkv "
                 "import --abort\n",
@@ -266,7 +268,7 @@ int revisions_look(struct revisions *revisions, struct target *target)
 int revisions_begin(struct revisions *revisions, struct target *target)
 {
     const struct cli *cli = target->cli;
-    const bool must = revisions->was_running || is_asked(cli, "keep");
+    const bool must = revisions->was_running || is_asked("keep");
     const bool may = revisions_may_be_kept(cli);
     const bool keeps = must || (may && (revisions->was_aborted || is_unused(target)));
     if (target->source->is_gone && !revisions->was_running) {
@@ -278,9 +280,9 @@ int revisions_begin(struct revisions *revisions, struct target *target)
     }
     if (cli->dry_run) {
         const int code = raising_begin(revisions, target);
-        summary_note(revisions->are_lost || cli->no_raise ? "revisions would not be raised"
-                     : keeps                              ? "revisions would be kept"
-                                                          : "keys would get new revisions");
+        summary_note(revisions->are_lost || copy_options.no_raise ? "revisions would not be raised"
+                     : keeps                                      ? "revisions would be kept"
+                                                                  : "keys would get new revisions");
         return code;
     }
     return keeps ? keeping_begin(revisions, target, must) : raising_begin(revisions, target);
@@ -405,7 +407,7 @@ int revisions_end(struct revisions *revisions, struct target *target)
         return CLI_OK; /* A repetition must not end the watches that have moved */
     }
     const int status =
-        revisions->are_lost || cli->no_raise
+        revisions->are_lost || copy_options.no_raise
             ? 0
             : step_send(cli->client, &target->retry,
                         json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head),
@@ -417,7 +419,7 @@ int revisions_end(struct revisions *revisions, struct target *target)
     if (obstacle != NULL) {
         (void)revisions_lose(revisions, target, obstacle);
     }
-    if (revisions->are_lost || cli->no_raise) {
+    if (revisions->are_lost || copy_options.no_raise) {
         summary_note("revisions are neither kept nor raised");
     } else {
         summary_note("keys have new revisions, and the cluster is at %" PRIu64, revision);

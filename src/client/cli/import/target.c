@@ -67,7 +67,7 @@ static int key_skip(struct target *target, const void *key, size_t n, const char
 
 int target_refuse(struct target *target, const void *key, size_t n, const char *why)
 {
-    return key_skip(target, key, n, why, target->cli->skip);
+    return key_skip(target, key, n, why, copy_options.skip);
 }
 
 int target_leave(struct target *target, const struct tierkv_row *row, const char *why)

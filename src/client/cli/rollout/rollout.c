@@ -104,7 +104,8 @@ int rollout_options_read(const struct cli *cli, struct rollout_options *ret_opti
     if (cli_item(cli, "step-timeout") != NULL && !has_steps && !cli->wait) {
         return cli_usage_error("--step-timeout needs --rollout or --wait", "");
     }
-    if ((has_steps || has_hosts) && (cli->in_steps || cli->ttl_ms != 0 || cli->lease != 0)) {
+    if ((has_steps || has_hosts) &&
+        (import_options.in_steps || cli->ttl_ms != 0 || key_options.lease != 0)) {
         return cli_usage_error("a rollout writes permanent keys in one transaction: it takes no "
                                "--in-steps, --ttl or --lease",
                                "");

@@ -14,7 +14,7 @@
 static bool output_has_types(const struct cli *cli)
 {
     const struct format *format = cli->format != NULL ? format_named(cli->format)
-                                  : cli->to != NULL && cli->template == NULL
+                                  : cli->to != NULL && delivery_options.template == NULL
                                       ? format_of_path(cli->to)
                                       : NULL;
     return format != NULL && format != format_named("env");
