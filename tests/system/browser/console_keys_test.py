@@ -557,5 +557,135 @@ class KeysTest(KeysCase):
         self.assertFalse([url for url in self.requests() if "usage?prefix=wide/0101/" in url])
 
 
+class EditorTest(KeysCase):
+    def shows(self, value: str) -> None:
+        self.until(f"{EDITOR}?.getValue() === {json.dumps(value)}")
+
+    def place(self) -> Any:
+        """Returns focus, caret and scrolling, after CodeMirror has polled the browser's selection."""
+        self.browser.draw(150)
+        return self.browser.evaluate(f"""{{ const view = {EDITOR};
+            view && [view.hasFocus(), view.indexFromPos(view.getCursor()), view.getScrollInfo().top] }}""")
+
+    def test_publish_keeps_the_focus_the_caret_and_the_scrolling(self) -> None:
+        value = "".join(f"line {i}\n" for i in range(300))
+        self.put("focus/a", value.encode())
+        self.open("keys/focus/a")
+        self.replace("150", "a")
+        for use, letter, top in ((self.click, "b", "null"), (self.activate, "c", "500")):
+            self.browser.evaluate(f"{EDITOR}.scrollTo(0, {top})")
+            before = self.place()
+            use("Publish 1 key")
+            self.see("Published", ".review h2")
+            self.assertEqual(self.place(), before)
+            self.keep(f"published-{letter}")
+            self.browser.press(letter)
+            self.see("Publish 1 key")
+        self.publish()
+        self.assertEqual(self.value("focus/a"), value.replace("150", "abc").encode())
+
+    def test_a_new_key_takes_typing_during_and_after_a_slow_publish(self) -> None:
+        self.open("keys/slow/a")
+        self.click("Create it")
+        self.replace("", "a")
+        with self.publish_held("Response") as request:
+            self.browser.press("b")
+            self.shows("ab")
+            self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/key*"}])
+            self.browser.call("Fetch.continueRequest", requestId=request)
+            self.see("a", ".review .line.del")
+            self.browser.press("c")
+        self.assertEqual(self.value("slow/a"), b"a")
+        self.publish()
+        self.assertEqual(self.value("slow/a"), b"abc")
+
+    def test_an_undo_during_publish_becomes_a_draft(self) -> None:
+        self.put("regret/a", b"before")
+        self.open("keys/regret/a")
+        self.replace("before", "after")
+        with self.publish_held("Response"):
+            self.browser.click(".editor")
+            self.browser.press("Control+z")
+        self.see("after", ".review .line.del")
+        self.shows("before")
+
+    def test_typing_outlasts_a_failed_publish_and_does_not_hide_the_failure(self) -> None:
+        self.put("failed/a", b"old")
+        self.open("keys/failed/a")
+        self.replace("old", "a")
+        with self.publish_held("Request") as request:
+            self.browser.press("b")
+            self.browser.call("Fetch.fulfillRequest", requestId=request, responseCode=500, body="")
+        self.see("500", ".review [role=alert]")
+        self.browser.press("c")
+        self.see("abc", ".review")
+        self.see("500", ".review [role=alert]")
+        self.keep("publish-failed")
+        self.publish()
+        self.assertEqual(self.value("failed/a"), b"abc")
+
+    def test_an_indent_beyond_a_mebibyte_can_be_undone_and_redone(self) -> None:
+        value = "[" * 20 + ",\n".join([",".join("1" * 100)] * 260) + "]" * 20
+        indented = json.dumps(json.loads(value), indent=2)
+        self.assertGreater(len(indented), 2**20)
+        self.api("POST", "/key", {"indent/a": value, "indent/deep": "[" * 3000 + "]" * 3000})
+        self.open("keys/indent/a")
+        self.click("Edit")
+        self.click("Indent")
+        for _ in range(2):
+            self.see("exceeds 1 MiB", ".review:not([hidden])")
+            self.shows(indented)
+            self.keep("indented")
+            self.browser.press("Control+z")
+            self.gone(".review:not([hidden])")
+            self.shows(value)
+            self.browser.press("Control+y")
+        self.browser.press("Control+z")
+        self.go("keys/indent/deep")
+        self.click("Edit")
+        self.click("Indent")
+        self.see("would exceed 8 MiB")
+
+    def test_a_dropped_conflict_shows_their_value_without_a_poll(self) -> None:
+        self.put("taken/a", b"v0")
+        hold_timers(self.browser, 1000)
+        self.open("keys/taken/a")
+        for i, choice in enumerate(("Take theirs", "Discard this draft")):
+            self.shows(f"v{i}")
+            self.click("Edit")
+            self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/key\\?*"}])
+            self.put("taken/a", f"v{i + 1}".encode())
+            self.browser.press("x")
+            self.see("Conflict")
+            self.click(choice)
+        self.shows("v2")
+
+    def test_a_conflict_says_why_it_cannot_be_merged(self) -> None:
+        self.put("why/typed", b"one\ntwo\nthree")
+        self.open("keys/why/typed")
+        self.replace("three", "3")
+        self.put("why/typed", b"1\ntwo\nthree")
+        self.browser.press("x")
+        self.see("Merge both")
+        self.browser.press("Control+Home", "x")
+        self.click("Merge both")
+        self.see("Cannot merge: both of you changed line 1", ".conflict")
+        self.assert_accessible("no-merge")
+        self.shows("xone\ntwo\n3x")
+        for draft, theirs, cause in (
+                ({"base": "a\nb", "value": "A\nb"}, "a\nB", "the two changes touch at line 2"),
+                ({"base": "a", "value": "b"}, None, "they deleted the key"),
+                ({"base": "a", "value": None}, "b", "your draft deletes the key"),
+                ({"base": None, "value": "a"}, "b", "both of you created the key"),
+                ({"value": "a"}, "b", "your draft replaces the whole value"),
+                ({"base": "\udcff", "value": "a"}, "b", "the base is not UTF-8"),
+                ({"base": "a", "value": "b"}, "\udcff", "their value is not UTF-8"),
+                ({"base": "a", "value": "b" * 100001}, "c", "your value has a line above 100 KB"),
+                ({"base": "a", "value": "b\na" + "\nc" * 50000}, "d", "the changes are too large")):
+            self.assertIn(f"Cannot merge: {cause}", self.with_module("keys/conflict.js", f"""m =>
+                m.conflictView({{key: 'a', ...{json.dumps(draft)}}}, {json.dumps({"value": theirs})})
+                    .textContent"""))
+
+
 if __name__ == "__main__":
     main()

@@ -2,7 +2,7 @@
 import {h, keep} from '../dom.js';
 import {count} from '../format.js';
 import {veiled} from '../rules/secrets.js';
-import {warning} from '../widgets.js';
+import {announce, warning} from '../widgets.js';
 import {diffView, plainView} from './diff.js';
 import {draftOf, drafts} from './drafts.js';
 import {merge} from './hunks.js';
@@ -13,6 +13,24 @@ function pane(name, about, content) {
   return h('div', {role: 'group', 'aria-label': name}, h('h3', null, name, ' ', h('span.muted', null, about)),
     content && h('div.framed', {tabindex: 0}, content));
 }
+
+/**
+ * @param {string | null | undefined} base @param {string | null} theirs @param {string | null} mine
+ * @returns {ReturnType<merge>}
+ */
+function merged(base, theirs, mine) {
+  if (theirs === null) return {obstacle: 'they deleted the key'};
+  if (mine === null) return {obstacle: 'your draft deletes the key'};
+  if (base === null) return {obstacle: 'both of you created the key'};
+  if (base === undefined) return {obstacle: 'your draft replaces the whole value'};
+  for (const [name, value] of [['the base', base], ['their value', theirs], ['your value', mine]]) {
+    if (whyNotText(value)) return {obstacle: `${name} ${whyNotText(value)}`};
+  }
+  return merge(base, theirs, mine);
+}
+
+/** @param {ReturnType<merge>} result */
+const whyNoMerge = ({obstacle}) => obstacle && warning(`Cannot merge: ${obstacle}.`);
 
 /** @param {import('./drafts.js').Draft} draft @param {import('./store.js').Entry} theirs */
 export function conflictView(draft, theirs) {
@@ -28,12 +46,11 @@ export function conflictView(draft, theirs) {
     return keep(h('div.conflict', null, h('div.tools', null,
       warning('The key is already as you want it.'), choice('Drop the draft', () => choose(latest())))));
   }
-  /** @param {string | null} value */
-  const merged = value => base && value && theirs.value && !whyNotText(base) && merge(base, theirs.value, value);
+  const noMerge = whyNoMerge(merged(draft.base, theirs.value, mine));
   function mergeBoth() {
-    const value = merged(latest());
-    if (value) choose(value);
-    else drafts.commit();
+    const result = merged(draft.base, theirs.value, latest());
+    if (result.value === undefined) announce(whyNoMerge(result));
+    else choose(result.value);
   }
   return keep(h('div.conflict', null,
     h('p', null, warning(h('b', null, 'Conflict.'), ' This key has changed since your draft began.')),
@@ -42,6 +59,7 @@ export function conflictView(draft, theirs) {
       pane('Theirs', theirs.revision ? `revision ${count(theirs.revision)}` : 'deleted', diffView(base, theirs.value)),
       pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine)))),
     h('div.tools', null,
-      merged(mine) && choice('Merge both', mergeBoth), choice('Keep mine', () => choose(latest())),
-      choice('Take theirs', () => choose(theirs.value)))));
+      // If this button went away, "Keep mine" would slide under the pointer.
+      h('button', {click: mergeBoth, 'aria-disabled': Boolean(noMerge)}, 'Merge both'),
+      choice('Keep mine', () => choose(latest())), choice('Take theirs', () => choose(theirs.value)), noMerge)));
 }

@@ -38,10 +38,12 @@ export const draftOf = (entry, value) =>
 /** @param {Draft[]} some */
 export const lengthOf = some => some.reduce((sum, {value}) => sum + (value?.length ?? 0), 0);
 
-/** Sends the events `change` and `published`. */
+/** Sends the events `change`, `sending`, `published` and `stored`. */
 class Drafts extends EventTarget {
   /** @type {Map<string, Draft>} */
   #byKey = new Map();
+  /** The keys that are being published. Their base is about to change. @type {Set<string>} */
+  #sending = new Set();
   #item = '';
   #timer = 0;
   note = '';
@@ -93,7 +95,7 @@ class Drafts extends EventTarget {
 
   /** @param {Draft} draft */
   #put(draft) {
-    if (draft.value === draft.base && !draft.dropsTtl) this.#byKey.delete(draft.key);
+    if (draft.value === draft.base && !draft.dropsTtl && !this.#sending.has(draft.key)) this.#byKey.delete(draft.key);
     else this.#byKey.set(draft.key, draft);
   }
 
@@ -130,14 +132,33 @@ class Drafts extends EventTarget {
     this.commit();
   }
 
-  /** What the user has typed since they were sent stays a draft. @param {Draft[]} sent @param {number} revision */
-  published(sent, revision) {
-    for (const {key, value: base} of sent) {
+  /** Tells the views what the cluster has under a draft. @param {import('./store.js').Entry} entry */
+  stored(entry) {
+    this.dispatchEvent(new CustomEvent('stored', {detail: entry}));
+  }
+
+  /** Either `published` or `failed` follows. @param {Draft[]} sent */
+  sending(sent) {
+    this.#sending = new Set(sent.map(draft => draft.key));
+    this.dispatchEvent(new Event('sending'));
+  }
+
+  /** What the user has typed since they were sent stays a draft. @param {Draft[]} sent @param {number} written */
+  published(sent, written) {
+    this.#sending.clear();
+    for (const {key, value} of sent) {
+      const revision = value === null ? 0 : written;
       const draft = this.get(key);
-      if (draft) this.#put({key, revision: base === null ? 0 : revision, base, value: draft.value});
+      if (draft) this.#put({key, revision, base: value, value: draft.value});
+      this.stored({key, revision, value});
     }
     this.dispatchEvent(new Event('published'));
     this.commit();
+  }
+
+  failed() {
+    this.#sending.clear();
+    this.set(...this.all);
   }
 }
 

@@ -64,6 +64,8 @@ export class Editor {
     tabindex: 0,
     electricChars: false,
     dragDrop: false,
+    // Each colored token is an element, and a screen of minified JSON would take seconds to draw.
+    maxHighlightLength: 1000,
     specialChars: SPECIAL,
     specialCharPlaceholder: (/** @type {string} */ character) => h('span.control', null, spell(character)),
     extraKeys: {Tab: false, 'Shift-Tab': false, Enter: breakLine},
@@ -110,9 +112,21 @@ export class Editor {
     this.#marked = {base, value, lines};
   }
 
-  /** An edit that the user can undo. @param {(value: string) => string} change */
-  rewrite(change) {
-    this.#view.setValue(change(this.#value));
+  get value() {
+    return this.#value;
+  }
+
+  /** An edit that the user can undo. @param {string} value */
+  rewrite(value) {
+    this.#view.setValue(value);
+    this.focus();
+  }
+
+  /** Takes the focus back, and moves neither the caret nor the page. */
+  resume() {
+    this.#view.getInputField().focus({preventScroll: true});
+    // The browser has put its own caret into the first line that is drawn.
+    this.#view.refresh();
   }
 
   /** @param {number} [line] counted from 1, like the column */

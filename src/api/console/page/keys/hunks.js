@@ -1,6 +1,9 @@
 // Compares and merges values by lines. Only "\n" ends a line, so a CR is a character like any other.
 
-/** @typedef {{from: number, to: number, removed: string[], added: string[]}} Hunk at these old and new indexes */
+/**
+ * A change at these old and new indexes. A rough one may include unchanged lines.
+ * @typedef {{from: number, to: number, removed: string[], added: string[], rough?: boolean}} Hunk
+ */
 
 const COMPARE_MS_MAX = 100;
 const {diffArrays} = await import(new URL('../lib/diff.js', import.meta.url).href);
@@ -19,7 +22,8 @@ export function commonEnds(a, b) {
 
 /**
  * The algorithm is quadratic. When its time is up, everything counts as replaced.
- * @param {string[]} old @param {string[]} now @returns {{value: string[], added?: boolean, removed?: boolean}[]}
+ * @param {string[]} old @param {string[]} now
+ * @returns {{value: string[], added?: boolean, removed?: boolean, rough?: boolean}[]}
  */
 function compare(old, now) {
   const replaced = [{value: old, removed: true}, {value: now, added: true}].filter(part => part.value.length);
@@ -30,9 +34,10 @@ function compare(old, now) {
     return a === b;
   }
   try {
-    return replaced.length < 2 ? replaced : diffArrays(old, now, {comparator});
+    // Past the end of one side nothing is compared, and the deadline would pass unseen. So both get a last element.
+    return replaced.length < 2 ? replaced : diffArrays([...old, '\n'], [...now, '\n'], {comparator});
   } catch {
-    return replaced;
+    return replaced.map(part => ({...part, rough: true}));
   }
 }
 
@@ -41,7 +46,7 @@ export function hunksOf(old, now) {
   const [head, tail] = commonEnds(old, now);
   const parts = compare(old.slice(head, old.length - tail), now.slice(head, now.length - tail));
   /** @type {Hunk[]} */
-  const hunks = [{from: head, to: head, removed: [], added: []}];
+  const hunks = [{from: head, to: head, removed: [], added: [], rough: parts[0]?.rough}];
   let [from, to] = [head, head];
   for (const {value, added, removed} of parts) {
     const hunk = hunks[hunks.length - 1];
@@ -54,16 +59,23 @@ export function hunksOf(old, now) {
   return hunks.filter(({removed, added}) => removed.length || added.length);
 }
 
-/** Applies the edits of all versions, or returns null if they touch. @param {string} base @param {string[]} versions */
+/**
+ * Applies the edits of both versions, unless they touch.
+ * @param {string} base @param {[string, string]} versions @returns {{value?: string, obstacle?: string}}
+ */
 export function merge(base, ...versions) {
   const lines = linesOf(base);
   const hunks = versions.flatMap(version => hunksOf(lines, linesOf(version))).sort((a, b) => a.from - b.from);
   const pieces = [];
   let done = 0;
   for (const {from, removed, added} of hunks) {
-    if (pieces.length && from <= done) return null;
+    if (pieces.length && from <= done) {
+      if (hunks.some(hunk => hunk.rough)) return {obstacle: 'the changes are too large to compare'};
+      const line = Math.min(from + 1, lines.length);
+      return {obstacle: `${from < done ? 'both of you changed' : 'the two changes touch at'} line ${line} of the base`};
+    }
     pieces.push(lines.slice(done, from), added);
     done = from + removed.length;
   }
-  return [...pieces, lines.slice(done)].flat().join('\n');
+  return {value: [...pieces, lines.slice(done)].flat().join('\n')};
 }

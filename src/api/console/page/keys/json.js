@@ -5,6 +5,8 @@ const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/;
 const TOKEN = new RegExp(`(${STRING.source})|(${SCALAR.source})|(?!^\ufeff)[^ \t\r\n]`, 'g');
 /** The kinds of token that begin a value: string, other scalar, object and array. */
 const VALUE = ['string', 'scalar', '{', '['];
+/** Indentation grows with the square of the depth. */
+const INDENTED_MIB_MAX = 8;
 
 /** Returns the number of the first line with a mistake, or 0 for valid JSON. @param {string} text */
 export function faultyLine(text) {
@@ -52,7 +54,7 @@ export function offsetOf(text, names) {
   return offset;
 }
 
-/** Changes only the white space between the tokens. @param {string} text valid JSON */
+/** Changes only the white space between the tokens. Throws if that is too much. @param {string} text valid JSON */
 export function indent(text) {
   const newline = text.includes('\r\n') ? '\r\n' : '\n';
   let depth = 0;
@@ -64,5 +66,8 @@ export function indent(text) {
     if (opened !== closes || previous === ',') return newline + '  '.repeat(depth) + token;
     return previous === ':' ? ` ${token}` : token;
   });
+  if (pieces.reduce((sum, piece) => sum + piece.length, 0) > INDENTED_MIB_MAX << 20) {
+    throw new Error(`the indented value would exceed ${INDENTED_MIB_MAX} MiB`);
+  }
   return (text.startsWith('\ufeff') ? '\ufeff' : '') + pieces.join('') + text.slice(text.trimEnd().length);
 }

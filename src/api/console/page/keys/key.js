@@ -1,5 +1,5 @@
 // A key: its facts, its value, its watchers and its history.
-import {encode} from '../bytes.js';
+import {encode, sizeOf} from '../bytes.js';
 import {h, update} from '../dom.js';
 import {bytes, count, duration} from '../format.js';
 import {Source} from '../panel.js';
@@ -71,7 +71,13 @@ export function keyView(key, signal) {
     update(tools, source.data && actions(source.data));
     update(about, source.data && facts(source.data));
   });
-  drafts.addEventListener('published', () => source.reset(), {signal});
+  // When a draft ends, the editor needs the new value and its revision at once: the user may type on.
+  drafts.addEventListener('stored', event => {
+    const entry = /** @type {CustomEvent<Entry>} */ (event).detail;
+    if (entry.key !== key || entry.revision === source.data?.revision) return;
+    source.data &&= entry.value === null ? entry : {...source.data, ...entry, size: sizeOf(entry.value)};
+    source.refresh();
+  }, {signal});
   return {
     middle: [h('div.row.top', null, title(key), tools), about, rolloutNotice(key, signal),
       new ValueCard(source).element],

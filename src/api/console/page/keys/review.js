@@ -100,12 +100,15 @@ export class Review {
       const checked = session.leaderless ? [] : drafts.all;
       this.#check.everyMs = lengthOf(checked) > LARGE_LENGTH ? LARGE_CHECK_MS : CHECK_MS;
       const {refusal, conflicts} = await rehearse(checked, CONFLICTS_MAX, until);
-      return {checked, refusal, theirs: await Promise.all(conflicts.map(({key}) => readKey(key)))};
+      const theirs = await Promise.all(conflicts.map(({key}) => readKey(key)));
+      if (!until.aborted) for (const entry of theirs) drafts.stored(entry);
+      return {checked, refusal, theirs};
     }, CHECK_MS);
     this.#check.subscribe(() => this.#draw());
     onSession(['leaderless'], signal, () => this.#draw());
     drafts.addEventListener('change', () => {
-      this.#outcome = () => null;
+      // A user who types on may not have seen the outcome yet.
+      if (!drafts.all.length || !document.activeElement?.closest('.editor')) this.#outcome = () => null;
       this.#closeReceipt();
       this.#check.refresh();
     }, {signal});
@@ -153,12 +156,13 @@ export class Review {
       await this.#check.refresh();
       throw new Error('nothing was written, because a key has changed meanwhile');
     }
+    this.#outcome = () => null;
     drafts.published(sent, revision);
     const shown = new AbortController();
     const text = `Published ${plural(sent.length, 'key')} as revision ${count(revision)}`;
     const watchers = catchingUp(sent, revision, AbortSignal.any([shown.signal, this.#check.signal]));
     this.#receipt = {text, watchers, shown};
-    // The receipt takes the focus, unless it is not in view.
+    // Drafts hide the receipt.
     if (drafts.all.length || !this.element.isConnected) announce(success(text));
   }
 
@@ -171,11 +175,13 @@ export class Review {
     this.#publishing = true;
     this.#outcome = () => null;
     this.#draw();
+    drafts.sending(sent);
     try {
       await this.#send(sent);
     } catch (error) {
+      drafts.failed();
       this.#outcome = () => failure(error);
-      this.#check.refresh();
+      if (!drafts.all.length || !this.element.isConnected) announce(failure(error));
     }
     this.#publishing = false;
     this.#draw();
@@ -223,7 +229,7 @@ export class Review {
       h('div.drafts', null, all.slice(0, this.#limit).map(draft => this.#item(draft)), all.length > this.#limit
         && h('div.file', null, h('button.link', {click: showMore}, `Show more (${all.length - this.#limit} left)`))),
       h('p.notice', {role: 'alert'}, this.#outcome()),
-      h('p.notice', null, !this.#outcome() && (obstacle ? warning(obstacle) : error && failure(error))),
+      h('p.notice', null, obstacle ? warning(obstacle) : !this.#outcome() && error && failure(error)),
       h('p.notice', null, drafts.volatile && warning('The drafts exceed the browser’s storage: a reload loses them.')),
       h('p.notice', null, drafts.hasSecrets && 'The browser does not store drafts of secrets: a reload loses them.'),
       h('div.row.foot', null, this.#note, h('button', {click: discard, disabled: this.#publishing}, 'Discard'),
@@ -239,10 +245,11 @@ export class Review {
     const all = drafts.all.sort((a, b) => rank(a) - rank(b));
     const receipt = this.#receipt;
     if (this.#note.value !== drafts.note) this.#note.value = drafts.note;
+    this.#note.readOnly = this.#publishing;
     this.element.ariaLabel = receipt?.text ?? 'Review';
     this.element.hidden = !all.length && !receipt;
     update(this.element, all.length ? this.#review(all) : receipt && [
-      h('div.head', null, h('h2', null, success(receipt.text)),
+      h('div.head', null, h('h2', null, h('div', {role: 'alert'}, success(receipt.text))),
         h('button.plain.push', {'aria-label': 'Close', click: () => this.#closeReceipt()}, icon('close'))),
       receipt.watchers,
     ]);

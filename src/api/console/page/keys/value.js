@@ -5,7 +5,7 @@ import {panel} from '../panel.js';
 import {rules} from '../rules/known.js';
 import {isMasked, mask, masks, reveal} from '../rules/secrets.js';
 import {link, mayWrite} from '../session.js';
-import {icon, spelled, success, visible, warning} from '../widgets.js';
+import {attempt, icon, spelled, success, visible, warning} from '../widgets.js';
 import {download, upload} from './actions.js';
 import {draftOf, drafts} from './drafts.js';
 import {Editor, formatOf} from './editor.js';
@@ -55,6 +55,7 @@ function examine(key, value) {
 
 export class ValueCard {
   #editor = new Editor(value => this.#shown && this.#typed({...this.#shown, value}));
+  /** The user works in the editor. That lasts while it has a draft or the focus. */
   #editing = false;
   /** What the editor shows. An edit builds on this revision, whatever was loaded since. @type {Draft | undefined} */
   #shown;
@@ -69,12 +70,19 @@ export class ValueCard {
     this.element = h('section.card.sheet.value', {'aria-label': 'Value'},
       panel(source, 'read', entry => this.#render(entry)));
     drafts.addEventListener('change', () => {
-      // Typing the old value again ends the draft, but not the editing.
-      this.#editing = this.#editor.element.contains(document.activeElement);
+      this.#editing &&= this.#hasDraft() || this.#editor.element.contains(document.activeElement);
       source.redraw();
     }, {signal});
+    this.#editor.element.addEventListener('focusin', () => {
+      this.#editing ||= this.#hasDraft();
+    });
+    drafts.addEventListener('sending', () => this.#editing && this.#editor.resume(), {signal});
     masks.addEventListener('change', () => source.redraw(), {signal});
     places.addEventListener('wanted', () => source.redraw(), {signal});
+  }
+
+  #hasDraft() {
+    return Boolean(this.#shown && drafts.get(this.#shown.key));
   }
 
   /** The focus moves to the value, or back to its button. @param {string} key @param {boolean} shown */
@@ -110,7 +118,7 @@ export class ValueCard {
   #jsonTools(fault) {
     const editor = this.#editor;
     if (fault) return h('button.link', {click: () => editor.focus(fault)}, warning(`Not valid JSON: line ${fault}`));
-    const click = () => editor.rewrite(value => faultyLine(value) ? value : indent(value));
+    const click = attempt(() => faultyLine(editor.value) || editor.rewrite(indent(editor.value)));
     return [h('button.link', {click}, 'Indent'), success('Valid JSON')];
   }
 
@@ -121,18 +129,20 @@ export class ValueCard {
     const {key, value, base} = this.#shown;
     if (value === null) return this.#withoutValue(entry);
     const editable = this.#editing || Boolean(draft);
+    const heading = draft ? 'Draft' : editable ? 'Editing' : 'Value';
     const isBlankNewKey = base === null && value === '';
     const masked = isMasked(key) && !isBlankNewKey;
     const hide = rules.secretOf(key) && !masked && !isBlankNewKey
       && h('button', {'data-id': 'hide', click: () => this.#reveal(key, false)}, icon('lock'), 'Hide');
     /** @param {string} about @param {import('../dom.js').Child[]} tools */
-    const head = (about, ...tools) => h('div.head', null, h('h2', null, editable ? 'Draft' : 'Value'),
+    const head = (about, ...tools) => h('div.head', null, h('h2', null, heading),
       h('span.muted', null, about), h('div.push.tools', null, tools, hide));
     if (masked) return [head(''), h('div.blank', null, mask(() => this.#reveal(key, true)))];
     if (this.#examined?.value !== value) this.#examined = examine(key, value);
     const {format, obstacle, fault, traits} = this.#examined;
     const place = takePlace(key);
-    if (obstacle) {
+    // A value that has grown too large in the editor stays there, where the user can undo that.
+    if (obstacle && value !== this.#editor.value) {
       return [head(`A preview, because the value ${obstacle}`,
         h('button', {click: () => download(key, value)}, icon('down'), 'Download'),
         mayWrite(key) && h('button', {click: () => upload(entry)}, icon('up'), 'Upload…')), preview(value)];
