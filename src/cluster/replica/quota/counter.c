@@ -23,8 +23,9 @@ static void page_done(struct tiers_range *page, int status)
 static void page_begin(struct quota_counter *counter, struct tiers *tiers, struct ledger *ledger)
 {
     do {
-        counter->place = (counter->place + 1) % ledger->n;
-    } while (ledger->accounts[counter->place].is_counted);
+        counter->place = (counter->place + 1) % (2 * ledger->n);
+    } while (ledger->accounts[counter->place].is_counted ||
+             ledger->accounts[counter->place].is_dormant);
     counter->page = (struct tiers_range){.space = TIERS_SPACE_USER,
                                          .keys_max = PAGE_KEYS,
                                          .bytes_max = PAGE_BYTES,

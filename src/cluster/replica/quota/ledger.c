@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "base/text.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -37,13 +38,19 @@ static void filter_fill(struct ledger *ledger)
     }
 }
 
-bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_len)
+static bool filter_has(const struct ledger *ledger, const void *key, size_t key_len)
 {
     if (key_len < ledger->filter_len) {
         return false;
     }
     const size_t bit = filter_bit(ledger, key);
     return (ledger->filter[bit / 64] >> bit % 64 & 1) != 0;
+}
+
+bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_len)
+{
+    return filter_has(ledger, key, key_len) ||
+           (ledger->n > 0 && text_begins(key, key_len, FORM_STAGE));
 }
 
 /* ---- Accounts ---- */
@@ -77,7 +84,7 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
     for (size_t i = 0; i < rules->n; i++) {
         n += (rules->items[i]->kinds & RULE_ROOM) != 0;
     }
-    struct ledger *ledger = calloc(1, sizeof(*ledger) + n * sizeof(struct quota_account));
+    struct ledger *ledger = calloc(1, sizeof(*ledger) + 2 * n * sizeof(struct quota_account));
     if (ledger == NULL) {
         return NULL;
     }
@@ -89,9 +96,14 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
         }
         struct quota_account *account = &ledger->accounts[ledger->n];
         account->rule = ledger->rule_of[ledger->n++] = rules->items[i];
+        struct quota_account *staged = account + n;
+        staged->rule = account->rule;
+        staged->real = account;
         for (size_t old = 0; before != NULL && old < before->n; old++) {
+            account_inherit(staged, &before->accounts[before->n + old]);
             account_inherit(account, &before->accounts[old]);
         }
+        staged->is_dormant = !staged->is_counted;
         ledger->n_uncounted += !account->is_counted;
     }
     filter_fill(ledger);
@@ -107,8 +119,8 @@ void ledger_free(struct ledger *ledger)
     }
 }
 
-size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len,
-                    uint16_t ret_places[static RULES_MAX])
+static size_t places_find(const struct ledger *ledger, const void *key, size_t key_len,
+                          uint16_t ret_places[static RULES_MAX])
 {
     const struct rule *matches[RULES_MAX];
     const size_t n = rules_match(ledger->rules, RULE_ROOM, key, key_len, matches);
@@ -118,6 +130,24 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
             place++;
         }
         ret_places[i] = place;
+    }
+    return n;
+}
+
+size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len,
+                    uint16_t ret_places[static RULES_MAX])
+{
+    size_t n = places_find(ledger, key, key_len, ret_places);
+    if (text_begins(key, key_len, FORM_STAGE)) {
+        uint16_t places[RULES_MAX];
+        const size_t n_real = places_find(ledger, (const char *)key + FORM_STAGE_BYTES,
+                                          key_len - FORM_STAGE_BYTES, places);
+        for (size_t i = 0; i < n_real; i++) {
+            /* A rule that covers the key itself counts it only once. */
+            if (!text_begins(key, key_len, ledger->rule_of[places[i]]->prefix)) {
+                ret_places[n++] = (uint16_t)(ledger->n + places[i]);
+            }
+        }
     }
     return n;
 }
@@ -179,20 +209,28 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
 
 /* ---- Pages ---- */
 
+void ledger_wake(struct ledger *ledger, struct quota_account *account)
+{
+    ledger->n_uncounted += account->is_dormant;
+    account->is_dormant = false;
+}
+
 void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
                        struct tiers_range *range,
                        unsigned char end[static TIERS_LONG_KEY_BYTES_MAX])
 {
     const struct rule *rule = account->rule;
     assert(ledger->paging == NULL && !account->is_counted);
-    assert(rule->prefix_len <= TIERS_LONG_KEY_BYTES_MAX);
+    const size_t skip = account->real != NULL ? FORM_STAGE_BYTES : 0, len = skip + rule->prefix_len;
+    assert(len <= TIERS_LONG_KEY_BYTES_MAX);
     ledger->paging = account;
-    range->from = account->last_len > 0 ? (const void *)account->last : rule->prefix;
-    range->from_len = account->last_len > 0 ? account->last_len : rule->prefix_len;
-    range->to = memcpy(end, rule->prefix, rule->prefix_len);
-    range->to_len = rule->prefix_len;
-    if (rule->prefix_len > 0) {
-        end[rule->prefix_len - 1]++; /* UTF-8 has no byte 0xff */
+    memcpy(mempcpy(end, FORM_STAGE, skip), rule->prefix, rule->prefix_len);
+    range->from = account->last_len > 0 ? account->last : memcpy(account->last, end, len);
+    range->from_len = account->last_len > 0 ? account->last_len : len;
+    range->to = end;
+    range->to_len = len;
+    if (len > 0) {
+        end[len - 1]++; /* UTF-8 has no byte 0xff */
     }
 }
 

@@ -1,7 +1,10 @@
 /* How much room the keys of each rule take. Every member keeps a ledger, so a new leader knows it at once.
  *
  * The keys of a rule are counted once, page by page. Each change of a key that the count has passed is added when it is
- * applied. So the usage is exact from the last page on. Pure except for memory. */
+ * applied. So the usage is exact from the last page on. Pure except for memory.
+ *
+ * Each rule has a second account, for its keys below FORM_STAGE. So a rollout is bounded, but takes no room from the real keys.
+ * That account is counted only when a write needs it. */
 #ifndef TIERKV_CLUSTER_REPLICA_QUOTA_LEDGER_H
 #define TIERKV_CLUSTER_REPLICA_QUOTA_LEDGER_H
 
@@ -44,7 +47,9 @@ struct quota_bucket {
 
 struct quota_account {
     const struct rule *rule;
-    struct quota_amount used; /* Until it is counted: by the keys up to `last` */
+    struct quota_account *real; /* NULL, unless this is the rule's second account */
+    bool is_dormant;            /* Its count has not begun */
+    struct quota_amount used;   /* Until it is counted: by the keys up to `last` */
     bool is_counted;
     size_t last_len; /* 0: the count has passed no key */
     unsigned char last[TIERS_LONG_KEY_BYTES_MAX];
@@ -63,7 +68,7 @@ struct quota_account {
 struct ledger {
     const struct rules *rules;
     bool has_changed;             /* Some usage, since the owner has cleared this */
-    size_t n_uncounted;           /* Accounts */
+    size_t n_uncounted;           /* Accounts that are not dormant */
     struct quota_account *paging; /* Whose page is being read; or NULL */
     unsigned char *late;          /* Changes that this page may have missed */
     size_t late_bytes, late_capacity;
@@ -73,7 +78,7 @@ struct ledger {
     uint64_t filter[LEDGER_FILTER_WORDS];
     size_t n;
     const struct rule *rule_of[RULES_MAX]; /* Those of the accounts, close together for a search */
-    struct quota_account accounts[];       /* In the order of the rules */
+    struct quota_account accounts[]; /* `n` in the order of the rules, then their second ones */
 };
 
 /* Has an account for each rule about room, and a reference to `rules`. It takes over from `before`, which may be NULL,
@@ -92,6 +97,8 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
 void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size_t key_len,
                     size_t former_len, size_t value_len);
 
+/* Has the account counted, if it is dormant. */
+void ledger_wake(struct ledger *ledger, struct quota_account *account);
 /* Sets the bounds of the next page of an account that is not counted. They point into the account, its rule and `end`.
  * The page must have room for two keys. */
 void ledger_page_begin(struct ledger *ledger, struct quota_account *account,

@@ -87,7 +87,7 @@ static void parked_wake(struct quotas *quotas)
     queue_join(&quotas->parked, &quotas->fresh);
     queue_join(&quotas->fresh, &quotas->parked);
     quotas->parked_are_due = false;
-    for (size_t i = 0; i < quotas->ledger->n; i++) {
+    for (size_t i = 0; i < 2 * quotas->ledger->n; i++) {
         struct quota_account *account = &quotas->ledger->accounts[i];
         account->n_parked = account->parked_bytes = 0;
         account->has_parked_write = false;
@@ -129,7 +129,8 @@ static int write_refuse(struct replica *replica, struct replica_operation *opera
         return STAGE_PASS;
     }
     if (!operation->is_dry) {
-        refusal_note(verdict->account, verdict->cause);
+        refusal_note(verdict->account->real != NULL ? verdict->account->real : verdict->account,
+                     verdict->cause);
         replica->quotas.ledger->has_changed = true;
     }
     free(operation->refusal);
@@ -240,6 +241,7 @@ static int write_judge(struct replica *replica, struct replica_operation *operat
         return write_refuse(replica, operation, &verdict);
     }
     if (verdict.kind == VERDICT_UNCOUNTED) {
+        ledger_wake(replica->quotas.ledger, verdict.account);
         return write_park(replica, operation, verdict.account, REPLICA_BUSY);
     }
     if (operation->is_dry) {
@@ -415,6 +417,8 @@ void quotas_turn(struct replica *replica)
 uint64_t quotas_due_ms(const struct quotas *quotas)
 {
     const bool is_due = (quotas->fresh.first != NULL && !quotas->preloads) ||
-                        (quotas->parked.first != NULL && quotas->parked_are_due);
+                        (quotas->parked.first != NULL && quotas->parked_are_due) ||
+                        (quotas->parked.first != NULL && quotas->ledger->n_uncounted > 0 &&
+                         quotas->counter.due_ms == 0);
     return is_due ? 1 : quotas->counter.due_ms;
 }

@@ -4,6 +4,7 @@
 #include "base/key.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,8 @@
 #define BURST_NS  SECOND_NS
 /* A lock or a candidate with a longer value takes its tokens as a document does. */
 #define LOCK_BYTES_MAX 512
+/* Of a rollout's plan, without the names of its keys. */
+#define PLAN_BYTES 4096
 
 /* What a write asks of one account. */
 struct demand {
@@ -27,7 +30,7 @@ struct demand {
 
 struct demands {
     size_t n;
-    struct demand items[RULES_MAX];
+    struct demand items[2 * RULES_MAX];
 };
 
 /* ---- Demands ---- */
@@ -54,6 +57,13 @@ static enum quota_flow flow_of(const struct command_op *op, bool is_guarded)
                    (command_op_acquires(op, is_guarded) || is_of_mutex(op))
                ? QUOTA_LOCKS
                : QUOTA_DOCUMENTS;
+}
+
+/* The steps of a rollout must not wait for the debt of its candidates. */
+static bool is_plan(const struct quota_account *account, const struct command_op *op)
+{
+    return account->real != NULL && op->lease != 0 &&
+           ispunct(((const unsigned char *)op->key)[op->key_len - 1]);
 }
 
 /* Without `adds`, NULL if the account has none. */
@@ -89,7 +99,8 @@ static void demands_find(struct ledger *ledger, struct command_view command,
                 demand_of(ret_demands, &ledger->accounts[places[at]], &op, true);
             const struct quota_amount amount = quota_amount_of(op.key_len, op.value_len);
             quota_amount_add(&demand->most, 1, amount);
-            demand->flow_bytes[flow_of(&op, is_guarded)] += (uint64_t)amount.of[QUOTA_BYTES];
+            demand->flow_bytes[flow_of(&op, is_guarded)] +=
+                is_plan(demand->account, &op) ? 0 : (uint64_t)amount.of[QUOTA_BYTES];
             demand->puts = demand->puts || op.type != COMMAND_OP_UNLOCK;
         }
     }
@@ -165,16 +176,24 @@ static bool growth_find(struct ledger *ledger, struct command_view command,
 
 /* ---- Bytes and keys ---- */
 
-static uint64_t limit_of(const struct rule *rule, enum quota_measure measure)
+/* A change that fits the real keys must fit as a rollout, even if they are over their limit. Its plan names each candidate
+ * again, and each key that it deletes. */
+static uint64_t limit_of(const struct quota_account *account, enum quota_measure measure)
 {
-    return measure == QUOTA_BYTES ? rule->bytes_max : rule->keys_max;
+    const uint64_t limit =
+        measure == QUOTA_BYTES ? account->rule->bytes_max : account->rule->keys_max;
+    if (account->real == NULL || limit == 0 || limit > UINT64_MAX / 4) {
+        return limit;
+    }
+    const uint64_t used = (uint64_t)account->real->used.of[measure];
+    return 2 * (used > limit ? used : limit) + (measure == QUOTA_BYTES ? used + PLAN_BYTES : 0);
 }
 
 static enum verdict_kind room_judge(const struct demand *demand, enum quota_measure measure,
                                     bool has_sizes)
 {
     const struct quota_account *account = demand->account;
-    const uint64_t limit = limit_of(account->rule, measure);
+    const uint64_t limit = limit_of(account, measure);
     const int64_t used = account->used.of[measure], in_flight = account->in_flight.of[measure];
     const int64_t growth = (has_sizes ? demand->gross : demand->most).of[measure];
     const int64_t net = demand->net.of[measure];
@@ -333,9 +352,10 @@ struct rule_refusal *verdict_refusal(const struct quota_verdict *verdict)
         const enum quota_measure measure =
             verdict->cause == RULE_OVER_BYTES ? QUOTA_BYTES : QUOTA_KEYS;
         snprintf(message, sizeof(refusal->fault.message),
-                 "%" PRId64 " of %" PRIu64 " %s are used, and the write needs %" PRId64 " more",
-                 verdict->account->used.of[measure], limit_of(rule, measure),
-                 measure == QUOTA_BYTES ? "bytes" : "keys", verdict->needed);
+                 "%" PRId64 " of %" PRIu64 " %s are used%s, and the write needs %" PRId64 " more",
+                 verdict->account->used.of[measure], limit_of(verdict->account, measure),
+                 measure == QUOTA_BYTES ? "bytes" : "keys",
+                 verdict->account->real != NULL ? " by rollouts" : "", verdict->needed);
     }
     return refusal;
 }
