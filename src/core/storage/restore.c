@@ -88,6 +88,10 @@ int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t
     if (error != 0) {
         return error;
     }
+    if ((error = rollback_rollouts(tiers)) != 0) {
+        (void)tiers_close(tiers);
+        return error;
+    }
     uint64_t last;
     (void)bump_revision_choose(revision, &last); /* The replica chooses again, and warns */
     bump_revision(tiers, last);

@@ -14,7 +14,8 @@ typedef int (*storage_rollback_next)(void *context, struct backup_former *ret_ke
 int storage_rollback(const char *warm_path, const char *cold_path, storage_rollback_next next,
                      void *context);
 /* Leaves out revisions after the state's last one, `revision`. Returns the state's position then, and the serial of its
- * last erasure. 0 or a TIERS_ code. */
+ * last erasure. 0 or a TIERS_ code.
+ * It also ends all rollouts. */
 int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision,
                           struct tiers_position *ret_position, uint64_t *ret_erased);
 

@@ -1,6 +1,8 @@
 /* See restore.h. */
 #include "state/machine/restore.h"
 
+#include "base/form/marker.h"
+
 #include <time.h>
 
 /* In the year 2223. JavaScript counts exactly up to 2^53, which leaves 10^15 revisions. */
@@ -94,4 +96,30 @@ int rollback_put(struct store *store, uint64_t index, const struct rollback_key 
     }
     tiers_apply_end(store->tiers);
     return error == 0 && ends ? ROLLBACK_ENDED : error;
+}
+
+static int leased_add(void *keys, const struct tiers_row *row)
+{
+    return row->claims.lease != 0 ? store_keys_add(keys, row->key, row->key_len) : 0;
+}
+
+int rollback_rollouts(struct tiers *tiers)
+{
+    char end[] = FORM_STAGE;
+    struct store_keys keys = {0};
+    struct tiers_position position;
+    struct store store;
+    end[FORM_STAGE_BYTES - 1]++;
+    tiers_position_applied(tiers, &position);
+    int error = tiers_scan_keys(tiers, TIERS_SPACE_USER, FORM_STAGE, FORM_STAGE_BYTES, end,
+                                FORM_STAGE_BYTES, leased_add, &keys);
+    error = error == 0 && keys.n > 0 ? rollback_open(tiers, &store) : error;
+    for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
+        struct rollback_key absent = {0};
+        absent.key = store_keys_next(&keys, &at, &absent.key_len);
+        error = rollback_put(&store, ++position.index, &absent);
+        error = error == 0 && !tiers_apply_ready(tiers) ? tiers_flush(tiers) : error;
+    }
+    store_keys_free(&keys);
+    return error;
 }

@@ -40,4 +40,8 @@ int rollback_open(struct tiers *tiers, struct store *ret_store);
  * store's, or a size is out of its range; or another TIERS_ code. */
 int rollback_put(struct store *store, uint64_t index, const struct rollback_key *earlier);
 
+/* Deletes the plans and candidates of rollouts, which may have been aborted since the backup. Permanent keys in their folder are the
+ * user's. Each counts as a log entry. 0 or a TIERS_ code. */
+int rollback_rollouts(struct tiers *tiers);
+
 #endif
