@@ -258,7 +258,8 @@ static void exec_sets_variables_and_refuses_unfit_ones(void **state)
         "-c 'echo $DB_HOST $MAX_AGE $0; exit 7' --help");
     run(127, "No such file", TIERKV "exec base --follow -- ./absent");
     run(2, "-- COMMAND", TIERKV "exec base true");
-    run(1, "no key below \"typo/\"", TIERKV "exec base typo --follow -- true");
+    run(1, "no key below \"typo/\"", TIERKV "exec typo base --follow -- true");
+    run(0, "overrides nothing", TIERKV "exec base typo --follow -- true");
     run(1, "collide", TIERKV "put top/db.host x; " TIERKV "exec top -- true");
     run(1, "NUL", "printf 'a\\0b' | " TIERKV "put nul/a; " TIERKV "exec nul -- true");
     put("shell/bash.env", "$(touch marker)");

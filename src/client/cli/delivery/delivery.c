@@ -162,8 +162,12 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
 {
     struct output *output = delivery->output;
     delivery->is_rejected = false;
-    for (size_t i = 0; i < delivery->prefixes.n; i++) {
-        if (snapshot->layers[i].n == 0 && !delivery->cli->allow_empty) {
+    for (size_t i = 0; i < delivery->prefixes.n && !delivery->cli->allow_empty; i++) {
+        if (snapshot->layers[i].n == 0 && i > 0 &&
+            delivery->n_lookouts == 0) { /* It may be a typo */
+            fprintf(stderr, "tierkv: note: there is no key below \"%s\", so it overrides nothing\n",
+                    delivery->prefixes.texts[i]);
+        } else if (snapshot->layers[i].n == 0 && i == 0) {
             fprintf(stderr, "tierkv: there is no key below \"%s\"; --allow-empty accepts that\n",
                     delivery->prefixes.texts[i]);
             standing_fail(&delivery->standing, delivery->revision_tried, "a prefix has no keys");
@@ -323,6 +327,18 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
     return code;
 }
 
+/* Copies the last reading, if the host has kept it as a base. So a step of a rollout downloads no keys. */
+static void reading_recall(const struct delivery *delivery, struct snapshot *snapshot)
+{
+    for (enum canary_base base = 0; base < CANARY_BASES && snapshot->position.revision == 0;
+         base++) {
+        const struct snapshot *kept = &delivery->canary.bases[base];
+        if (kept->position.revision == delivery->revision_read && !kept->is_cached) {
+            (void)canary_base_get(&delivery->canary, base, snapshot);
+        }
+    }
+}
+
 static int round_run(struct delivery *delivery, bool may_use_cache)
 {
     const char *cache = delivery->cache.path;
@@ -333,6 +349,9 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
         has_cache = false;
     } else if (has_cache) {
         delivery->position = cached.position;
+    }
+    if (!may_use_cache) { /* After SIGHUP all is read anew */
+        reading_recall(delivery, &live);
     }
     int code = keys_read(delivery, &live);
     /* Only a node's word that this host lacks the rights bars the cache. */
@@ -604,6 +623,12 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
     code = code == CLI_OK ? canary_open(&delivery.canary) : code;
     if (code == CLI_OK && output->path != NULL) {
         code = stamp_open(&delivery);
+    }
+    if (code == CLI_OK && output->path != NULL && delivery.canary.is_on &&
+        delivery.cache.path == NULL) {
+        fputs("tierkv: warning: without --cache, a host that crashes during a rollout keeps the "
+              "candidate until the cluster answers\n",
+              stderr);
     }
     if (code == CLI_OK) {
         code = supervised_run(&delivery);

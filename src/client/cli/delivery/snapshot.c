@@ -2,6 +2,7 @@
 #include "client/cli/delivery/snapshot.h"
 
 #include "base/file.h"
+#include "base/number.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/rollout/stage.h"
@@ -18,6 +19,8 @@
 #include <unistd.h>
 
 #define START_PAUSE_MS 250
+#define LAG_PAUSE_MS   50
+#define LAG_TRIES      10
 #define CACHE_PATTERN  "{\"cluster_id\":\"+([0-9a-f])\",\"revision\":+([0-9]),\"layers\":*"
 
 bool position_is_before(struct position a, struct position b)
@@ -64,17 +67,63 @@ static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
     return status;
 }
 
+/* Up to which revision no key has changed after this one. 0: some key has, or the node cannot tell. */
+static uint64_t quiet_until(struct cli *cli, const struct prefixes *prefixes, uint64_t after)
+{
+    uint64_t until = UINT64_MAX;
+    char query[64];
+    snprintf(query, sizeof(query), "&values=false&wait=0ms&after=%" PRIu64, after);
+    for (size_t i = 0; i < prefixes->n && until != 0; i++) {
+        char *target = endpoint_key_target("/watch?prefix=", prefixes->texts[i],
+                                           strlen(prefixes->texts[i]), query);
+        json_t *root = NULL;
+        const bool is_quiet =
+            target != NULL &&
+            call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) ==
+                0 &&
+            json_array_size(json_object_get(root, "events")) == 0;
+        until = is_quiet ? number_least(until, row_number(root, "revision")) : 0;
+        json_decref(root);
+        free(target);
+    }
+    return until;
+}
+
+/* Whether the keys are the same at the revision `least` or a later one, which it then takes. A node's watches may lag a little. */
+static bool snapshot_advance(struct cli *cli, const struct prefixes *prefixes, uint64_t least,
+                             struct snapshot *snapshot)
+{
+    uint64_t *revision = &snapshot->position.revision;
+    for (int i = 0; i < LAG_TRIES && *revision != 0 && *revision <= least; i++) {
+        *revision = quiet_until(cli, prefixes, *revision);
+        if (*revision >= least) {
+            return true;
+        }
+        if (*revision != 0) {
+            call_sleep(cli->client, LAG_PAUSE_MS);
+        }
+    }
+    return false;
+}
+
 /* The id is read first: a new cluster's id with an old cluster's revision could bar all later states. */
-static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
+static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64_t least,
+                        struct snapshot *snapshot)
 {
     json_t *self = NULL;
     int status =
         call_write(cli->client, &(struct call){.method = "GET", .target = "/whoami"}, &self);
-    snapshot->position.cluster_id = cluster_id_of(self);
+    const uint64_t cluster_id = cluster_id_of(self);
     json_decref(self);
     if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL) {
         status = 0; /* The user anonymous may read keys, but has no /whoami */
     }
+    if (status == 0 && cluster_id == snapshot->position.cluster_id &&
+        snapshot_advance(cli, prefixes, least, snapshot)) {
+        return 0;
+    }
+    snapshot_free(snapshot);
+    snapshot->position.cluster_id = cluster_id;
     for (size_t i = 0; i < prefixes->n && status == 0; i++) {
         status =
             layer_read(cli, prefixes->texts[i], &snapshot->position.revision, &snapshot->layers[i]);
@@ -87,10 +136,9 @@ int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_pre
 {
     const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms;
     for (;;) {
-        snapshot_free(snapshot);
         uint64_t least = 0;
         int status = prelude(context, &least);
-        status = status != 0 ? status : snapshot_try(cli, prefixes, snapshot);
+        status = status != 0 ? status : snapshot_try(cli, prefixes, least, snapshot);
         status = status == 0 && snapshot->position.revision < least ? TIERKV_GONE : status;
         /* The history may drop the revision between two pages. At boot, the nodes may not listen yet. */
         const bool may_pass =
@@ -98,6 +146,7 @@ int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_pre
         if (!may_pass || exchange_now_ms() + START_PAUSE_MS >= until_ms) {
             return status == TIERKV_GONE ? TIERKV_UNAVAILABLE : status;
         }
+        snapshot_free(snapshot);
         call_sleep(cli->client, START_PAUSE_MS);
     }
 }

@@ -29,7 +29,8 @@ bool position_is_before(struct position a, struct position b);
 
 /* Runs before each reading of the keys, which must then be at least at *ret_revision. Returns 0 or a TIERKV_ code. */
 typedef int (*snapshot_prelude)(void *context, uint64_t *ret_revision);
-/* Returns 0 or a TIERKV_ code, and reports nothing. */
+/* Returns 0 or a TIERKV_ code, and reports nothing. If the snapshot has an earlier reading, and none of its keys has changed,
+ * only its position moves. */
 int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_prelude prelude,
                   void *context, struct snapshot *snapshot);
 /* False: the file is absent, or it is unusable, which is reported. */
