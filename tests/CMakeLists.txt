@@ -329,6 +329,7 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(clients/examples clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server} -k edit)
   tierkv_test(clients/rollout clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rollouts)
   tierkv_test(clients/rollout_return clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Returns)
+  tierkv_test(clients/rollout_rivals clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rivals)
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:settings_page>)

@@ -4,6 +4,7 @@
 #include "client/cli/files/notes.h"
 #include "client/cli/options.h"
 #include "client/cli/past.h"
+#include "client/cli/rollout/rivals.h"
 #include "client/cli/rules/document.h"
 
 #include <string.h>
@@ -51,6 +52,12 @@ static int file_diff(struct cli *cli, const char *path, struct diff *diff)
         document_marks_drop(cli, &diff->input); /* As an import does */
         code = input_compare(cli, &diff->input, file_print, diff);
     }
+    struct rivals rivals = {.cli = cli,
+                            .scope = {diff->input.rows, diff->input.n, diff->input.prefix}};
+    if (code == CLI_OK && rivals_read(&rivals) == CLI_OK) {
+        rivals_mention(&rivals, &(struct plan){0});
+    }
+    rivals_free(&rivals);
     input_free(&diff->input);
     return code;
 }

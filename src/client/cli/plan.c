@@ -2,6 +2,7 @@
 #include "client/cli/plan.h"
 
 #include "base/array.h"
+#include "base/key.h"
 #include "base/progress.h"
 #include "client/cli/files/input.h"
 #include "client/cli/options.h"
@@ -70,6 +71,19 @@ size_t plan_step_end(const struct plan *plan, size_t first)
         bytes += plan->operations[end].key_len + plan->operations[end].value_len;
     }
     return end;
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const struct tierkv_operation *first = a, *second = b;
+    return key_compare(first->key, first->key_len, second->key, second->key_len);
+}
+
+bool plan_has(const struct plan *plan, const void *key, size_t key_len)
+{
+    const struct tierkv_operation wanted = {.key = key, .key_len = key_len};
+    return plan->n > 0 &&
+           bsearch(&wanted, plan->operations, plan->n, sizeof(wanted), by_key) != NULL;
 }
 
 bool plan_has_deletes(const struct plan *plan)
@@ -158,4 +172,16 @@ int plan_write(const struct plan *plan)
     return status == TIERKV_REFUSED && (answer == 413 || answer == 422)
                ? refusal_explain(plan, status)
                : changes_fail(cli, status, plan->operations, plan->n);
+}
+
+int plan_rehearse(const struct plan *plan)
+{
+    struct cli *cli = plan->changes->cli;
+    const bool is_dry = cli->dry_run;
+    cli->need_write |= !is_dry;
+    cli->dry_run = true;
+    const int code = plan_write(plan);
+    cli->dry_run = is_dry;
+    plan->changes->total = plan->changes->revision = 0;
+    return code;
 }

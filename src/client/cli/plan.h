@@ -25,11 +25,14 @@ void plan_change_print(struct cli *cli, const struct tierkv_row *stored,
                        const struct tierkv_row *wanted, const struct tierkv_operation *operation);
 /* Where the step ends that begins with this operation. */
 size_t plan_step_end(const struct plan *plan, size_t first);
+bool plan_has(const struct plan *plan, const void *key, size_t key_len);
 bool plan_has_deletes(const struct plan *plan);
 /* 0 or 1. All steps of round 0 are written first. */
 int plan_round(const struct plan *plan, size_t i);
 /* Steps are rehearsed before the first is written. With --dry-run the server only checks the changes. */
 int plan_write(const struct plan *plan);
+/* The server checks rights, rules and quotas. Nothing is written. */
+int plan_rehearse(const struct plan *plan);
 void plan_free(struct plan *plan);
 
 #endif

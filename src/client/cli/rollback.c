@@ -5,6 +5,7 @@
 #include "client/cli/past.h"
 #include "client/cli/plan.h"
 #include "client/cli/rehearsal.h"
+#include "client/cli/rollout/rivals.h"
 #include "client/cli/rows.h"
 
 #include "client/library/call.h"
@@ -61,9 +62,12 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
     changes = (struct changes){.cli = cli};
     struct plan plan = {.changes = &changes, .in_steps = true, .copies_values = true};
     const struct past_range range = {.prefix = prefix, .revision = revision};
-    int code = past_compare(cli, &range, difference_undo, &plan);
+    struct rivals rivals = {.cli = cli, .scope.prefix = prefix};
+    int code = rivals_read(&rivals);
+    code = code == CLI_OK ? past_compare(cli, &range, difference_undo, &plan) : code;
     code = code == CLI_OK ? plan_confirm(&plan, prefix) : code;
-    code = code == CLI_OK ? plan_write(&plan) : code;
+    code = code == CLI_OK ? rivals_overrule(&rivals, &plan) : code;
+    rivals_free(&rivals);
     plan_free(&plan);
     changes_close(&changes);
     if (code == CLI_OK && cli->dry_run) {
@@ -177,6 +181,10 @@ int cli_run_rollback(struct cli *cli, char **arguments, int n)
     if (transients_options_check(cli) != CLI_OK) {
         return CLI_USAGE;
     }
-    return cli->prefix ? prefix_rollback(cli, arguments[0], revision)
-                       : key_rollback(cli, arguments[0], revision);
+    int code;
+    do {
+        code = cli->prefix ? prefix_rollback(cli, arguments[0], revision)
+                           : key_rollback(cli, arguments[0], revision);
+    } while (code == RIVALS_AGAIN);
+    return code;
 }

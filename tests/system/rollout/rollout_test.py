@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 import unittest
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -57,8 +57,9 @@ class Host:
 
 
 @contextmanager
-def relay(stage: Stage, to: str) -> Iterator[tuple[str, threading.Event]]:
-    """An address that leads to another. While the event is set, it passes nothing on."""
+def relay(stage: Stage, to: str,
+          see: Callable[[bytes], object] = len) -> Iterator[tuple[str, threading.Event]]:
+    """An address that leads to another. `see` gets all data. While the event is set, none passes."""
     is_cut, is_over = threading.Event(), threading.Event()
 
     def run() -> None:
@@ -71,6 +72,7 @@ def relay(stage: Stage, to: str) -> Iterator[tuple[str, threading.Event]]:
                 elif ready in peers:
                     with suppress(OSError):
                         if data := ready.recv(65536):
+                            see(data)
                             peers[ready].sendall(b"" if is_cut.is_set() else data)
                             continue
                     for end in (ready, peers[ready]):
@@ -146,6 +148,13 @@ class Fixture(unittest.TestCase):
     def row(self, key: str) -> Any:
         return json.loads(self.tierkv(0, "", "get", key, "--json"))
 
+    def user(self, name: str, *grants: tuple[str, str]) -> str:
+        self.node.api("PUT", f"/roles/{name}", {"grants": [{"prefix": prefix, "allow": rights.split()}
+                                                           for prefix, rights in grants]})
+        self.node.api("PUT", f"/users/{name}", {"roles": [name]})
+        self.node.api("POST", f"/users/{name}/tokens", {"secret": f"{name}-{ROOT_TOKEN}", "label": "tests"})
+        return f"{name}-{ROOT_TOKEN}"
+
     def gate(self, prefix: str) -> str:
         """Hangs at each call, until the test has removed the file `waits`."""
         waits = self.stage.folder / prefix / "waits"
@@ -157,6 +166,131 @@ class Fixture(unittest.TestCase):
         while wait(lambda: waits.exists() or driver.poll() is not None) and driver.poll() is None:
             yield
             waits.unlink()
+
+
+class Rivals(Fixture):
+    """The last import wins, and of two rollouts the first."""
+
+    def load(self, code: int, pattern: str, into: str, settings: Any, *options: str,
+             token: str = ROOT_TOKEN) -> None:
+        file = self.stage.write("rival.json", settings)
+        self.tierkv(code, pattern, "import", file, f"--into={into}", *options, token=token)
+
+    def hold(self, key: str) -> None:
+        self.tierkv(0, "held", "put", key, "new", "--hosts=h0")
+
+    def runs(self, prefix: str) -> bool:
+        return self.node.request("GET", f"/key/.rollout/{prefix}/")[0] == 200
+
+    def test_an_import_ends_the_rollout_that_would_undo_it(self) -> None:
+        self.fleet("up/mid", 1)
+        base = {"v": "old", "sub": {"w": "old"}}
+        self.load(0, "", "up/mid/", base)
+        for key, into, settings, options in (
+                ("v", "up/mid/", base, []), ("v", "up/mid/", base, ["--rollout=1"]),
+                ("added", "up/mid/", base, ["--delete", "--in-steps"]), ("v", "up/", {"mid": base}, []),
+                ("sub/w", "up/mid/sub/", {"w": "old"}, []), ("v", "up/mid/", {"v": "fix"}, [])):
+            self.hold(f"up/mid/{key}")
+            self.load(0, "would abort the rollout of up/mid/", into, settings, *options, "--dry-run")
+            self.load(0, "aborted the rollout of up/mid/", into, settings, *options)
+            self.assertFalse(self.runs("up/mid"))
+        self.hold("up/mid/v")
+        self.tierkv(1, "would abort", "diff", "rival.json", "--into=up/mid/")
+        self.tierkv(0, "aborted", "rollback", "--prefix", "up/", str(self.row("up/mid/v")["mod_revision"]))
+
+    def test_an_import_that_fails_lacks_rights_or_has_other_keys_ends_none(self) -> None:
+        self.fleet("stay", 1)
+        self.load(0, "", "stay/", {"v": "old"})
+        self.hold("stay/v")
+        own, plans = ("stay/", "read write"), ".rollout/stay/"
+        self.load(0, "^0 keys", "stay/", {"v": "old"}, token=self.user("blind", own))
+        self.load(0, "cannot abort", "stay/", {"v": "old"}, token=self.user("sees", own, (plans, "read")))
+        self.load(4, "", "stay/", {"v": "old", "w": 1},
+                  token=self.user("fails", ("stay/", "read"), (plans, "read write")))
+        self.load(0, "^1 key", "stay/", {"w": 1})
+        self.assertTrue(self.runs("stay"))
+
+    def test_an_import_that_a_promotion_overtakes_compares_again(self) -> None:
+        self.fleet("race", 1)
+        self.load(0, "", "race/", {"v": "old"})
+        self.hold("race/v")
+
+        def promote(data: bytes) -> None:
+            if b'"delete":".rollout/race/"' in data and self.runs("race"):
+                self.tierkv(0, "", "rollout", "promote", "race", "--force")
+
+        with relay(self.stage, self.node.address, promote) as (address, _):
+            self.load(0, "1 key", "race/", {"v": "old"}, f"--endpoints={address}")
+        self.assertEqual(self.row("race/v")["value"], "old")
+
+    def test_a_rollout_does_not_start_from_an_outdated_comparison(self) -> None:
+        self.fleet("stale", 1)
+        self.load(4, "has just changed", "stale/", {"v": "new"}, "--delete", "--rollout=1", "--bake=0",
+                  f"--gate=TIERKV_TOKEN={ROOT_TOKEN} {TIERKV} -e {self.node.address} put stale/w 1")
+
+    def test_no_mix_breaks_the_schema(self) -> None:
+        self.fleet("mix", 1)
+        schema = {"properties": {name: {"type": "string"} for name in "vab"}, "not": {"required": ["a", "b"]}}
+        self.tierkv(0, "", "rule", "set", "mix/", "--format=yaml", "--schema",
+                    self.stage.write("mix.json", schema))
+        self.hold("mix/a")
+        self.tierkv(0, "", "put", "mix/b", "hotfix")
+        self.tierkv(4, "breaks a schema", "rollout", "promote", "mix", "--force")
+        self.tierkv(0, "", "del", "mix/b")
+        self.load(0, "aborted .* breaks a schema", "mix/", {"b": "x"})
+
+    def test_of_two_rollouts_the_first_gets_the_host(self) -> None:
+        self.tierkv(0, "", "put", "low/v", "old")
+        host = Host(self, "low", "h0", "--rollout", "top")  # An empty overlay
+        for prefix in ("low", "top"):
+            self.await_hosts(prefix, 1)
+        lease = self.tierkv(0, "", "lease", "grant", "1h").split()[-1]
+        plan = {"format": 1, "id": "1", "ttl_ms": 3600000, "steps": ["1"],
+                "changes": [{"name": "v", "base": 0}]}
+
+        def begin_first(data: bytes) -> None:
+            if b'"put":".rollout/low/"' in data and not self.runs("top"):
+                self.tierkv(0, "", "put", ".rollout/top/v", "first", f"--lease={lease}")
+                self.tierkv(0, "", "put", ".rollout/top/", json.dumps(plan), f"--lease={lease}")
+
+        with relay(self.stage, self.node.address, begin_first) as (address, _):
+            self.tierkv(4, "top/ has a rollout already, on the same hosts", "put", "low/v", "second",
+                        "--rollout=1", "--bake=0", f"--endpoints={address}")
+        self.hold("low/v")
+        wait(lambda: host.has("new"))
+
+    def test_a_step_downloads_no_keys(self) -> None:
+        passed: list[bytes] = []
+        for key, value in (("lean/v", "old"), ("lean/w", "ballast")):
+            self.tierkv(0, "", "put", key, value)
+        with relay(self.stage, self.node.address, passed.append) as (address, _):
+            host = Host(self, "lean", "h0", "--rollout", endpoints=address)
+            self.await_hosts("lean", 1)
+            self.hold("lean/v")
+            wait(lambda: host.has("new"))
+            self.tierkv(0, "", "rollout", "abort", "lean")
+            wait(lambda: host.has("old"))
+        self.assertEqual(b"".join(passed).count(b"ballast"), 1)
+
+    def test_a_quota_bounds_candidates_but_stops_no_change_that_fits(self) -> None:
+        self.fleet("full", 1)
+        self.tierkv(0, "", "put", ".rollout/full/early", "x" * 9000)
+        self.tierkv(0, "", "rule", "set", "full/", "--bytes=5000", "--keys=1")
+        self.tierkv(4, "used by rollouts", "put", ".rollout/full/late", "x" * 9000)
+        self.tierkv(0, "", "del", ".rollout/full/early")
+        self.tierkv(0, "held", "put", "full/v", "x" * 4950, "--hosts=h0")
+        self.tierkv(0, "1 key", "rollout", "promote", "full", "--force")
+
+    def test_a_restore_revives_no_rollout(self) -> None:
+        self.fleet("night", 1)
+        self.hold("night/v")
+        self.tierkv(0, "", "put", ".rollout/night/own", "permanent")
+        self.tierkv(0, "", "backup", "night.tierkv", "--history")
+        node, = Cluster(self.stage, TIERKVD, f"--restore={self.stage.folder}/night.tierkv",
+                        names=["restored"]).nodes
+        self.addCleanup(node.kill)
+        rows = node.api("GET", "/key?prefix=.rollout/night/", token=ROOT_TOKEN)["keys"]
+        self.assertEqual([row["key"] for row in rows], [".rollout/night/own"])
 
 
 class Returns(Fixture):
@@ -423,13 +557,6 @@ class Rollouts(Fixture):
             self.assertIn(b'"value":"' + base64.b64encode(b"new"), events)
             self.assertEqual(events.count(b'"value"'), 1)
         wait(lambda: plain.values() == ["old", "new"])
-
-    def user(self, name: str, *grants: tuple[str, str]) -> str:
-        self.node.api("PUT", f"/roles/{name}", {"grants": [{"prefix": prefix, "allow": rights.split()}
-                                                           for prefix, rights in grants]})
-        self.node.api("PUT", f"/users/{name}", {"roles": [name]})
-        self.node.api("POST", f"/users/{name}/tokens", {"secret": f"{name}-{ROOT_TOKEN}", "label": "tests"})
-        return f"{name}-{ROOT_TOKEN}"
 
     def test_rights_and_secrets(self) -> None:
         self.fleet("safe", 1)

@@ -92,14 +92,19 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
     struct plan plan = {.changes = changes, .in_steps = import_options.in_steps};
     cli->level = TIERKV_LEVEL_CONSISTENT; /* Nothing guards the keys that seem equal */
     cli->compares_ttls = true;
+    struct rollout_outset outset = {
+        .rivals = {.cli = cli,
+                   .scope = {input->rows, input->n, cli->delete ? input->prefix : NULL}}};
     int code = input_check(cli, path, input);
+    code = code == CLI_OK ? rollout_outset_read(&outset) : code;
     code = code == CLI_OK ? document_check(cli, input) : code;
     code = code == CLI_OK
                ? input_compare(cli, input, difference_plan, &(struct comparison){input, &plan})
                : code;
     code =
         code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
-    code = code == CLI_OK ? rollout_write(&plan, input->prefix) : code;
+    code = code == CLI_OK ? rollout_write(&plan, &outset, input->prefix) : code;
+    rivals_free(&outset.rivals);
     if (changes->breaks_rule) {
         document_explain(input);
     }
@@ -179,9 +184,9 @@ static int file_import(struct cli *cli, const char *path)
 {
     static struct changes changes;
     struct input input;
-    changes.cli = cli;
     int code = input_read(cli, path, &input);
-    if (code == CLI_OK) {
+    for (bool is_due = code == CLI_OK; is_due; is_due = code == RIVALS_AGAIN) {
+        changes = (struct changes){.cli = cli};
         code = input.is_export && !has_file_options(cli) && !cli->delete
                    ? all_write(&input, &changes)
                    : differences_write(cli, path, &input, &changes);

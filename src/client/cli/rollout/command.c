@@ -209,8 +209,7 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
     identity_remarks_set(cli->client, row_text(stage->plan, "by"), row_text(stage->plan, "note"));
     identity_remarks_set(cli->client, cli_item(cli, "by"), cli_item(cli, "note"));
     int status = stage_changes(cli, prefix, stage, &plan);
-    status =
-        status != 0 ? status : stage_promote(cli->client, prefix, stage, &plan, &changes.revision);
+    status = status != 0 ? status : stage_promote(cli, prefix, stage, &plan, &changes.revision);
     changes.cli = cli;
     changes.total = plan.n;
     plan_free(&plan);

@@ -183,8 +183,8 @@ static int step_end(struct driver *driver)
         return driver_step_choose(driver) ? RUNNING : abort_for(driver, "out of memory");
     }
     driver->may_be_promoted = true;
-    const int status = stage_promote(driver->cli->client, driver->prefix, &driver->stage,
-                                     driver->changes, &driver->changes->changes->revision);
+    const int status = stage_promote(driver->cli, driver->prefix, &driver->stage, driver->changes,
+                                     &driver->changes->changes->revision);
     if (status == 0) {
         (void)tierkv_lease_end(driver->cli->client, driver->stage.lease); /* It has no keys left */
     }

@@ -132,14 +132,24 @@ int rollout_options_read(const struct cli *cli, struct rollout_options *ret_opti
     return CLI_OK;
 }
 
-int rollout_write(const struct plan *plan, const char *into)
+int rollout_outset_read(struct rollout_outset *outset)
+{
+    struct cli *cli = outset->rivals.cli;
+    const int code = rivals_read(&outset->rivals);
+    return code == CLI_OK && rollout_is_asked(cli) && !cli->wait
+               ? scope_digest(cli, &outset->rivals.scope, &outset->digest)
+               : code;
+}
+
+int rollout_write(const struct plan *plan, struct rollout_outset *outset, const char *into)
 {
     struct cli *cli = plan->changes->cli;
     struct rollout_options options;
     if (!rollout_is_asked(cli)) {
-        return plan_write(plan);
+        return rivals_overrule(&outset->rivals, plan);
     }
     int code = rollout_options_read(cli, &options);
+    options.outset = outset;
     const char *first = plan->n > 0 ? plan->operations[0].key : into != NULL ? into : "";
     size_t n = strlen(first);
     for (size_t i = 1; i < plan->n; i++) {
@@ -151,7 +161,7 @@ int rollout_write(const struct plan *plan, const char *into)
            : common == NULL ? cli_no_memory()
            : cli->wait      ? rollout_wait(plan, &options, common)
            : plan->n > 0    ? rollout_drive(plan, &options, into, common)
-                            : CLI_OK;
+                            : rivals_overrule(&outset->rivals, plan);
     free(common);
     return code;
 }
@@ -182,7 +192,10 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
     }
     changes.transients.n_kept =
         !cli->wait && transient_kind(row) != NULL; /* The driver refuses that */
-    code = code == CLI_OK ? rollout_write(&plan, NULL) : code;
+    /* A put always writes its key, and so overtakes a rollout by itself. */
+    struct rollout_outset outset = {.rivals = {.cli = cli, .are_hidden = true}};
+    code = code == CLI_OK ? rollout_write(&plan, &outset, NULL) : code;
+    rivals_free(&outset.rivals);
     tierkv_row_free(row);
     plan_free(&plan);
     return code != CLI_OK       ? code

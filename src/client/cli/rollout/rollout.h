@@ -2,7 +2,7 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 
-#include "client/cli/plan.h"
+#include "client/cli/rollout/rivals.h"
 
 #define ROLLOUT_STEPS_MAX 32
 
@@ -12,7 +12,14 @@ struct rollout_share {
     bool is_percent;
 };
 
+/* What a command has seen before it compared the keys. */
+struct rollout_outset {
+    struct rivals rivals;
+    uint64_t digest; /* Of their scope; only for a rollout */
+};
+
 struct rollout_options {
+    struct rollout_outset *outset;
     const char *steps_text, *hosts, *gate; /* Each may be NULL */
     struct rollout_share steps[ROLLOUT_STEPS_MAX], tolerated;
     size_t n_steps;
@@ -24,9 +31,11 @@ bool rollout_is_asked(const struct cli *cli);
 int rollout_options_read(const struct cli *cli, struct rollout_options *ret_options);
 /* Refuses a blank command, as from an unset variable: it would always pass. */
 int rollout_command_check(const struct cli *cli, const char *option);
-/* As plan_write(), by these options. `into`: the folder that the user has named; may be NULL. CLI_NO: the rollout was aborted,
+/* Set the rivals up first, and free them in any case. */
+int rollout_outset_read(struct rollout_outset *outset);
+/* As rivals_overrule(), by these options. `into`: the folder that the user has named; may be NULL. CLI_NO: the rollout was aborted,
  * or some host has not applied the change. */
-int rollout_write(const struct plan *plan, const char *into);
+int rollout_write(const struct plan *plan, struct rollout_outset *outset, const char *into);
 
 /* The same for put. `present` may be NULL. */
 int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64_t *present);

@@ -2,6 +2,7 @@
 #include "client/cli/rollout/stage.h"
 
 #include "client/cli/identity.h"
+#include "client/cli/rollout/whole.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -36,7 +37,8 @@ int stage_read(struct tierkv_client *client, const char *prefix, struct stage *s
     const struct tierkv_row *row = status == 0 && page->n > 0 ? page->rows : NULL;
     if (row != NULL && row->key_len == options.prefix_len) {
         json_t *plan = row_json_load(row->value, row->value_len);
-        *stage = (struct stage){plan != NULL ? plan : json_null(), row->revision, row->lease, 0};
+        *stage = (struct stage){plan != NULL ? plan : json_null(), row->revision, row->created,
+                                row->lease, 0};
     }
     stage->read = status == 0 ? page->revision : 0;
     tierkv_rows_free(page);
@@ -243,13 +245,30 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
     return ending == TIERKV_NOT_FOUND ? 0 : ending;
 }
 
-int stage_promote(struct tierkv_client *client, const char *prefix, const struct stage *stage,
+/* A put may leave the whole broken, so only a change that has fitted at its start must still fit. Plans of release 0.5 do not tell. */
+static int mix_check(struct cli *cli, const struct stage *stage, const struct plan *changes)
+{
+    const json_t *fits = json_object_get(stage->plan, "fits");
+    enum whole_verdict verdict = WHOLE_FITS;
+    const int status = json_is_false(fits) ? 0 : whole_judge(cli, NULL, changes, &verdict);
+    return status == 0 && verdict >= (fits != NULL ? WHOLE_STAYS_BROKEN : WHOLE_BREAKS)
+               ? call_fail(
+                     cli->client, TIERKV_REFUSED,
+                     "the change breaks a schema together with what was written since its start")
+               : status;
+}
+
+int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage,
                   const struct plan *changes, uint64_t *ret_revision)
 {
+    const int status = mix_check(cli, stage, changes);
+    if (status != 0) {
+        return status;
+    }
     const struct tierkv_operation end = {
         .change = TIERKV_CHANGE_DELETE, .key = prefix, .key_len = strlen(prefix)};
     struct plan txn = {0};
     const bool is_complete = real_add(&txn, changes) && staged_add(&txn, end, stage->revision) &&
                              candidates_add(&txn, changes, TIERKV_CHANGE_DELETE, 0);
-    return txn_send(client, &txn, is_complete, changes->n + 1, txn.n, 0, ret_revision);
+    return txn_send(cli->client, &txn, is_complete, changes->n + 1, txn.n, 0, ret_revision);
 }

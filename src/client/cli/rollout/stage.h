@@ -19,9 +19,9 @@
 
 /* Begins as zeros. Free it after a failure, too. */
 struct stage {
-    json_t *plan;             /* NULL: there is no rollout */
-    uint64_t revision, lease; /* Of the plan's key */
-    uint64_t read;            /* The store's revision at the reading */
+    json_t *plan;                      /* NULL: there is no rollout */
+    uint64_t revision, created, lease; /* Of the plan's key */
+    uint64_t read;                     /* The store's revision at the reading */
 };
 
 /* The key of the plan, from malloc. NULL: out of memory. */
@@ -46,8 +46,9 @@ int stage_update(struct tierkv_client *client, const char *prefix, struct stage 
  * `cause` becomes the note of that revision. All readers of the plan see it, so it must hold no value. */
 int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage,
                 const char *cause);
-/* Writes the real keys and deletes the rollout in one revision, under both conditions. */
-int stage_promote(struct tierkv_client *client, const char *prefix, const struct stage *stage,
+/* Writes the real keys and deletes the rollout in one revision, under both conditions. TIERKV_REFUSED also if
+ * the changes break a schema together with what was written since the start. */
+int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage,
                   const struct plan *changes, uint64_t *ret_revision);
 
 #endif

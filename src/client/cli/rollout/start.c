@@ -5,6 +5,7 @@
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
 #include "client/cli/rollout/driver.h"
+#include "client/cli/rollout/whole.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -159,13 +160,8 @@ static int changes_check(const struct driver *driver)
             return refuse("a rollout cannot keep the TTL or the lease of a key");
         }
     }
-    /* The server checks rights, rules and quotas of the real keys. */
     struct cli *cli = driver->cli;
-    const bool is_dry = cli->dry_run;
-    cli->need_write |= !is_dry;
-    cli->dry_run = true;
-    const int code = plan_write(changes);
-    cli->dry_run = is_dry;
+    const int code = plan_rehearse(changes);
     return code == CLI_REFUSED && tierkv_client_status(cli->client) == 403
                ? refuse("a rollout needs the right write on %s", driver->prefix)
                : code;
@@ -279,17 +275,87 @@ static int stage_start(struct driver *driver)
     return code;
 }
 
+/* Only rollouts in steps go on to further hosts. Without the right to see its hosts, they settle it: see canary.h. */
+static bool shares_hosts(const struct driver *driver, const struct rival *rival)
+{
+    struct fleet other = {.client = driver->fleet.client};
+    bool shares = false;
+    if (driver->options->hosts == NULL && json_object_get(rival->stage.plan, "steps") != NULL &&
+        fleet_look_staged(&other, rival->prefix) == 0) {
+        for (size_t i = 0; i < other.n; i++) {
+            shares |= !fleet_host_is_silent(&other.hosts[i]) &&
+                      fleet_find(&driver->fleet, &other.hosts[i]) != NULL;
+        }
+    }
+    fleet_free(&other);
+    return shares;
+}
+
+/* Refuses if a rollout from before that revision is in the way, or if the comparison is outdated. */
+static int precedence_check(const struct driver *driver, uint64_t revision)
+{
+    struct rollout_outset *outset = driver->options->outset;
+    struct rivals *rivals = &outset->rivals;
+    uint64_t digest = 0;
+    int code = rivals_read(rivals);
+    for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
+        const struct rival *rival = &rivals->list[i];
+        enum rivalry rivalry;
+        if (rival->stage.created >= revision) {
+            continue;
+        }
+        const int status = rivals_judge(rivals, rival, driver->changes, &rivalry);
+        if (status == 0 && (rivalry != RIVALRY_NONE || shares_hosts(driver, rival))) {
+            return refuse("%s has a rollout already, %s: see tierkv rollout status", rival->prefix,
+                          rivalry == RIVALRY_NONE     ? "on the same hosts"
+                          : rivalry == RIVALRY_SCHEMA ? "and both together break a schema"
+                                                      : "of some of these keys");
+        }
+        code = status == 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(driver->cli, status);
+    }
+    code = code == CLI_OK ? scope_digest(driver->cli, &rivals->scope, &digest) : code;
+    return code == CLI_OK && digest != outset->digest
+               ? refuse("another client has just changed one of the keys")
+               : code;
+}
+
+/* Of two that start at the same moment, the later one sees the other in its second check. */
+static int turn_take(struct driver *driver)
+{
+    int code = precedence_check(driver, UINT64_MAX);
+    code = code == CLI_OK ? stage_start(driver) : code;
+    if (code == CLI_OK && !driver->cli->dry_run &&
+        (code = precedence_check(driver, driver->stage.revision)) != CLI_OK) {
+        (void)stage_abort(driver->cli->client, driver->prefix, &driver->stage,
+                          code == CLI_REFUSED ? "another change has come first"
+                                              : "its start has failed");
+    }
+    return code;
+}
+
+/* For stage_promote(). An import has checked the whole already, but a put has not. */
+static int fit_note(struct driver *driver)
+{
+    enum whole_verdict verdict;
+    const int status = whole_judge(driver->cli, NULL, driver->changes, &verdict);
+    return status != 0 ? cli_report(driver->cli, status)
+           : json_object_set_new(driver->stage.plan, "fits", json_boolean(verdict == WHOLE_FITS)) ==
+                   0
+               ? CLI_OK
+               : cli_no_memory();
+}
+
 static int driver_run(struct driver *driver, const char *into, const char *common)
 {
     int code = prefix_find(driver, into, common);
     code = code == CLI_OK ? changes_check(driver) : code;
     code = code == CLI_OK ? plan_make(driver) : code;
+    code = code == CLI_OK ? fit_note(driver) : code;
     code = code == CLI_OK ? hosts_check(driver) : code;
     if (code == CLI_OK && !driver->cli->dry_run && !driver_gate_passes(driver)) {
         return refuse("--gate fails already");
     }
-    code = code == CLI_OK ? stage_start(driver) : code;
-    driver->changes->changes->total = 0;
+    code = code == CLI_OK ? turn_take(driver) : code;
     if (code != CLI_OK || driver->cli->dry_run) {
         return code;
     }

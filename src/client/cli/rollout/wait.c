@@ -125,7 +125,7 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
                 plan->n > 1 ? "the changed keys" : common);
         code = CLI_REFUSED;
     }
-    code = code == CLI_OK ? plan_write(plan) : code;
+    code = code == CLI_OK ? rivals_overrule(&options->outset->rivals, plan) : code;
     if (code == CLI_OK && !cli->dry_run) {
         code = hosts_await(cli, &fleet, common, plan->changes->revision, options->step_timeout_ms);
     }

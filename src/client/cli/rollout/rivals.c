@@ -1,0 +1,233 @@
+/* See rivals.h. */
+#include "client/cli/rollout/rivals.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "client/cli/rollout/whole.h"
+#include "client/cli/rows.h"
+#include "client/library/row.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- Scopes ---- */
+
+static int by_key(const void *a, const void *b)
+{
+    return row_compare(a, b);
+}
+
+static bool scope_has(const struct scope *scope, const struct tierkv_row *row)
+{
+    return (scope->prefix != NULL && text_begins(row->key, row->key_len, scope->prefix)) ||
+           (scope->n > 0 && bsearch(row, scope->rows, scope->n, sizeof(*row), by_key) != NULL);
+}
+
+int scope_digest(struct cli *cli, const struct scope *scope, uint64_t *ret_digest)
+{
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    int code;
+    *ret_digest = 0;
+    if (scope->prefix != NULL) {
+        rows_open(&rows, cli, scope->prefix, strlen(scope->prefix), 0);
+    } else if (scope->n > 0) {
+        const struct tierkv_row *first = scope->rows, *last = first + scope->n - 1;
+        rows_open(&rows, cli, first->key,
+                  key_shared(first->key, last->key, number_least(first->key_len, last->key_len)),
+                  0);
+    } else {
+        return CLI_OK;
+    }
+    rows.options.keys_only = 1;
+    while ((code = rows_next(&rows, &row)) == CLI_OK && row != NULL) {
+        if (transient_kind(row) == NULL && scope_has(scope, row)) {
+            *ret_digest = *ret_digest * UINT64_C(0x100000001b3) + row->revision;
+        }
+    }
+    rows_close(&rows);
+    return code;
+}
+
+/* ---- Finding them ---- */
+
+void rivals_free(struct rivals *rivals)
+{
+    for (size_t i = 0; i < rivals->n; i++) {
+        free(rivals->list[i].prefix);
+        stage_free(&rivals->list[i].stage);
+    }
+    free(rivals->list);
+    *rivals = (struct rivals){.cli = rivals->cli, .scope = rivals->scope};
+}
+
+static int rival_add(struct rivals *rivals, const char *prefix)
+{
+    if (!array_reserve(&rivals->list, &rivals->capacity, rivals->n + 1)) {
+        return TIERKV_NO_MEMORY;
+    }
+    struct rival *rival = &rivals->list[rivals->n++];
+    *rival = (struct rival){.prefix = strdup(prefix)};
+    return rival->prefix != NULL ? stage_read(rivals->cli->client, prefix, &rival->stage)
+                                 : TIERKV_NO_MEMORY;
+}
+
+/* The key of a plan ends like a folder. */
+int rivals_read(struct rivals *rivals)
+{
+    const size_t skip = strlen(STAGE_FOLDER);
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    int status = 0;
+    rivals_free(rivals);
+    rows_open(&rows, rivals->cli, STAGE_FOLDER, skip, 0);
+    rows.silent = true;
+    rows.options.keys_only = 1;
+    while (status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
+        if (row->lease != 0 && row->key_len > skip &&
+            ispunct((unsigned char)row->key[row->key_len - 1])) {
+            status = rival_add(rivals, row->key + skip);
+        }
+    }
+    status = status != 0 ? status : rows.status;
+    rows_close(&rows);
+    rivals->are_hidden =
+        status == TIERKV_REFUSED && tierkv_client_status(rivals->cli->client) == 403;
+    return status == 0 || rivals->are_hidden ? CLI_OK : cli_report(rivals->cli, status);
+}
+
+int rivals_judge(const struct rivals *rivals, const struct rival *rival, const struct plan *plan,
+                 enum rivalry *ret_rivalry)
+{
+    const json_t *changes = json_object_get(rival->stage.plan, "changes");
+    const size_t skip = strlen(rival->prefix);
+    *ret_rivalry = RIVALRY_NONE;
+    for (size_t i = 0; i < json_array_size(changes) && *ret_rivalry != RIVALRY_KEY; i++) {
+        char key[TIERKV_LONG_KEY_BYTES_MAX], *name = NULL;
+        size_t n = 0;
+        if (row_bytes_read(json_array_get(changes, i), "name", &name, &n) == TIERKV_NO_MEMORY) {
+            return TIERKV_NO_MEMORY;
+        }
+        if (name != NULL && skip + n <= sizeof(key)) {
+            const struct tierkv_row row = {.key = key, .key_len = skip + n};
+            memcpy(mempcpy(key, rival->prefix, skip), name, n);
+            *ret_rivalry = plan_has(plan, key, row.key_len)  ? RIVALRY_KEY
+                           : scope_has(&rivals->scope, &row) ? RIVALRY_SCOPE
+                                                             : *ret_rivalry;
+        }
+        free(name);
+    }
+    if (*ret_rivalry != RIVALRY_NONE || changes == NULL ||
+        json_is_false(json_object_get(rival->stage.plan, "fits")) ||
+        !whole_is_shared(rivals->cli, plan, rival->prefix)) {
+        return 0;
+    }
+    struct plan candidate = {.copies_values = true};
+    struct stage present = {0};
+    enum whole_verdict verdict = WHOLE_FITS;
+    int status = stage_changes(rivals->cli, rival->prefix, &rival->stage, &candidate);
+    status = status != 0 ? status : whole_judge(rivals->cli, plan, &candidate, &verdict);
+    /* The verdict holds only if the stored keys were still without the candidate. A plan that has lost candidates is harmless. */
+    if (status == 0 || status == TIERKV_CHANGED) {
+        status = stage_read(rivals->cli->client, rival->prefix, &present);
+    }
+    status = status == 0 && present.lease != rival->stage.lease ? TIERKV_CHANGED : status;
+    *ret_rivalry = verdict == WHOLE_BREAKS ? RIVALRY_SCHEMA : RIVALRY_NONE;
+    stage_free(&present);
+    plan_free(&candidate);
+    return status;
+}
+
+/* ---- Ending them ---- */
+
+static void rival_tell(const char *before, const struct rival *rival, enum rivalry rivalry,
+                       const char *after)
+{
+    fprintf(stderr, "tierkv: %s the rollout of ", before);
+    cli_write_line(stderr, rival->prefix, strlen(rival->prefix), SIZE_MAX);
+    fprintf(stderr, ", which %s%s\n",
+            rivalry == RIVALRY_SCHEMA ? "breaks a schema together with this change"
+                                      : "changes some of these keys",
+            after);
+}
+
+void rivals_mention(const struct rivals *rivals, const struct plan *plan)
+{
+    for (size_t i = 0; i < rivals->n; i++) {
+        enum rivalry rivalry;
+        if (rivals_judge(rivals, &rivals->list[i], plan, &rivalry) == 0 &&
+            rivalry != RIVALRY_NONE) {
+            rival_tell("note: writing this would abort", &rivals->list[i], rivalry, "");
+        }
+    }
+}
+
+static int rival_end(struct cli *cli, const struct rival *rival, enum rivalry rivalry)
+{
+    const int status = stage_abort(
+        cli->client, rival->prefix, &rival->stage,
+        rivalry == RIVALRY_SCHEMA ? "it breaks a schema together with a later import or rollback"
+                                  : "a later import or rollback has replaced the change");
+    if (status == 0) {
+        rival_tell("aborted", rival, rivalry, "");
+    } else if (status == TIERKV_REFUSED && tierkv_client_status(cli->client) == 403) {
+        rival_tell("warning: cannot abort", rival, rivalry,
+                   ". That needs the right write on its keys in " STAGE_FOLDER);
+        return 0;
+    }
+    return status;
+}
+
+/* Ends the rivals that the write has overtaken, and those that have started since the first look. The write stands, whatever fails. */
+static void rest_end(struct rivals *rivals, const struct plan *plan, uint64_t known)
+{
+    int code = rivals_read(rivals);
+    for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
+        const struct rival *rival = &rivals->list[i];
+        enum rivalry rivalry = RIVALRY_NONE;
+        int status = rival->stage.created < plan->changes->revision
+                         ? rivals_judge(rivals, rival, plan, &rivalry)
+                         : 0;
+        if (status == 0 &&
+            (rivalry == RIVALRY_KEY || (rivalry != RIVALRY_NONE && rival->stage.created > known))) {
+            status = rival_end(rivals->cli, rival, rivalry);
+        }
+        code = status == 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(rivals->cli, status);
+    }
+    if (code != CLI_OK) {
+        fputs("tierkv: warning: the keys are written, but a rollout may still run\n", stderr);
+    }
+}
+
+int rivals_overrule(struct rivals *rivals, const struct plan *plan)
+{
+    struct cli *cli = rivals->cli;
+    uint64_t known = 0;
+    int code = CLI_OK;
+    if (cli->dry_run) {
+        rivals_mention(rivals, plan);
+        return plan_write(plan);
+    }
+    for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
+        const struct rival *rival = &rivals->list[i];
+        enum rivalry rivalry;
+        int status = rivals_judge(rivals, rival, plan, &rivalry);
+        known = number_most(known, rival->stage.created);
+        /* With a shared key the write comes first, so that the canaries switch only once. */
+        if (status == 0 && rivalry != RIVALRY_NONE && rivalry != RIVALRY_KEY &&
+            (code = plan_rehearse(plan)) == CLI_OK) {
+            status = rival_end(cli, rival, rivalry);
+        }
+        code = status == 0                ? code
+               : status == TIERKV_CHANGED ? RIVALS_AGAIN
+                                          : cli_report(cli, status);
+    }
+    code = code == CLI_OK ? plan_write(plan) : code;
+    if (code == CLI_OK && plan->n > 0 && !rivals->are_hidden) {
+        rest_end(rivals, plan, known);
+    }
+    return code;
+}
