@@ -13,11 +13,23 @@ import time
 import unittest
 from pathlib import Path
 
-from harness import ROOT, TIMES, WAIT_S_MAX, Cluster, Node, Refused, Stage, ask, wait
+from harness import ROOT, ROOT_TOKEN, TIMES, WAIT_S_MAX, Cluster, Node, Refused, Stage, ask, wait
 
 GUIDES = ROOT / "docs/guides"
 EXAMPLES = ("node config.mjs", "python3 config.py", "./config-go")
 TIERKVD = sys.argv.pop(1)
+# Runs each command of the page as the user whose job it is.
+AS_USER = f"""#!/bin/sh
+case " $* " in
+*" render web/ hosts/"*) user=${{PWD##*/}}- ;;
+*" render web/ "* | *" exec web/ "*) user=web1- ;;
+*" rollout status "*) user=viewer- ;;
+*" rule set "*) user= ;;
+*" web/"*) user=CI- ;;
+*) user= ;;
+esac
+TIERKV_TOKEN=${{user}}{ROOT_TOKEN} exec '{shutil.which("tierkv")}' "$@"
+"""
 
 
 def end(process: subprocess.Popen[str]) -> None:
@@ -60,8 +72,8 @@ class Guide(unittest.TestCase):
 
     def start(self, command: str) -> subprocess.Popen[str]:
         patient = f'tierkv() {{ command tierkv --timeout {WAIT_S_MAX}s "$@"; }}'  # For a busy machine
-        variables = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "TIERKV_ENDPOINTS": self.endpoints,
-                     "GOCACHE": os.environ["GOCACHE"]}
+        variables = {"PATH": f"{self.folder}/bin:{os.environ['PATH']}", "HOME": str(self.folder),
+                     "TIERKV_ENDPOINTS": self.endpoints, "GOCACHE": os.environ["GOCACHE"]}
         process = subprocess.Popen(["bash", "-c", f"{patient}; {command}"], cwd=self.folder, env=variables,
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                                    start_new_session=True)
@@ -126,12 +138,31 @@ class Guide(unittest.TestCase):
             if "revision" in expected:
                 revisions[expected.split()[-1]] = output.split()[-1]
 
+    def user_add(self, name: str, grants: list[dict[str, object]]) -> None:
+        node = self.cluster.leader()
+        node.api("PUT", f"/roles/{name}", {"grants": grants})
+        node.api("PUT", f"/users/{name}", {"roles": [name]})
+
+    def rights_give(self, page: str) -> None:
+        """Turns RBAC on, with exactly the rights in the page's table."""
+        self.cluster.add_root()
+        for name in ("CI", "viewer", *self.hosts):
+            rows = re.findall(rf"(?m)^\| {'host' if name in self.hosts else name} .*?\|(.*)\|(.*)\|$", page)
+            self.user_add(name, [{"prefix": prefix.replace("NAME", name), "allow": rights.split("`")[1::2]}
+                                 for rights, prefixes in rows for prefix in prefixes.split("`")[1::2]])
+            self.cluster.leader().api("POST", f"/users/{name}/tokens",
+                                      {"secret": f"{name}-{ROOT_TOKEN}", "label": "tests"})
+        (self.folder / "bin").mkdir()
+        (self.folder / "bin/tierkv").write_text(AS_USER)
+        (self.folder / "bin/tierkv").chmod(0o700)
+
     def test_the_page(self) -> None:
         address = self.cluster.stage.free_address()
         page = (GUIDES / "app-config.md").read_text().replace("127.0.0.1:8080", address)
         self.hosts = {f"web{n}": self.cluster.stage.free_address() for n in (1, 2, 3)}
         for name, address in self.hosts.items():
             page = page.replace(f"127.0.0.1:808{name[-1]}", address)
+        self.rights_give(page)
         revisions: dict[str, str] = {}
         for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
             if language != "sh":  # A file, whose first line has its name
@@ -139,6 +170,8 @@ class Guide(unittest.TestCase):
                 file.parent.mkdir(exist_ok=True)
                 file.write_text(block)
                 continue
+            if "config.mjs" in block:  # The examples know no users
+                self.user_add("anonymous", [{"prefix": "", "allow": ["read", "write", "watch"]}])
             if "tierkv rollback" in block:
                 self.cluster.leader().kill()
             for line in block.replace("\\\n", "").splitlines():
