@@ -22,6 +22,7 @@ struct watcher_list {
     struct text text;
     size_t total;
     unsigned long part, n_parts; /* The part counts from 1 */
+    bool is_parted;              /* The caller wants all hosts, and so also those that have left */
 };
 
 static void word_write(struct text *text, const char *name, const char *word)
@@ -51,6 +52,11 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
         word_write(text, "candidate", delivery->candidate);
         word_write(text, "rejected", delivery->rejected);
         word_write(text, "health", delivery->health);
+        if (*delivery->previewed != '\0') {
+            json_put_string(text, "previewed", delivery->previewed);
+            json_put_u64(text, "failed_checks", delivery->failed_checks);
+            json_put_u64(text, "healthy_ms", delivery->healthy_ms);
+        }
         if (delivery->is_unaffected) {
             json_put_bool(text, "unaffected", true);
         }
@@ -124,6 +130,7 @@ static bool part_read(struct parameter_text given, struct watcher_list *list)
     char text[16], *end;
 
     snprintf(text, sizeof(text), "%.*s", (int)given.n, given.bytes);
+    list->is_parted = true;
     list->part = strtoul(text, &end, 10);
     list->n_parts = *end == '/' ? strtoul(end + 1, &end, 10) : 0;
     return end == text + given.n && list->part >= 1 && list->part <= list->n_parts &&
@@ -140,6 +147,13 @@ static void list_send(struct report *report, const struct range_keys *keys,
     json_array_end(&list.text);
     json_put_u64(&list.text, "total", list.total);
     members_write(&list.text, report->loop->server->options.replica);
+    if (list.is_parted) {
+        list.total = 0;
+        json_array_begin(&list.text, "left");
+        audience_visit_left(report->loop->server->audience, keys, watcher_write, &list);
+        json_array_end(&list.text);
+        json_put_u64(&list.text, "left_total", list.total);
+    }
     json_object_end(&list.text);
     report_text(report, &list.text);
 }

@@ -132,11 +132,16 @@ static void seat_free(struct seat *seat)
     free(seat);
 }
 
+static bool is_last(const struct seat *seat)
+{
+    return seat->delivery != NULL && seat->delivery->is_last;
+}
+
 /* The newest seat of the same spectator; with `of_run`, also of the same process. NULL: there is none. */
 static struct seat *former_find(const struct seats *seats, const struct seat *seat, bool of_run)
 {
     struct seat *former = TAILQ_FIRST(seats);
-    while (former != NULL && (former->hash != seat->hash ||
+    while (former != NULL && (former->hash != seat->hash || is_last(former) ||
                               (of_run && (former->delivery == NULL ||
                                           former->delivery->run != seat->delivery->run)))) {
         former = TAILQ_NEXT(former, link);
@@ -208,8 +213,7 @@ void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_m
     struct row *row = &audience->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     TAILQ_REMOVE(&row->taken, seat, link);
-    if (seat->polls && now_ms != 0 && !seat->is_replaced &&
-        (seat->delivery == NULL || !seat->delivery->is_last)) {
+    if (seat->polls && now_ms != 0 && (!seat->is_replaced || is_last(seat))) {
         seat->left_ms = now_ms;
         TAILQ_INSERT_HEAD(&row->vacant, seat, link);
         atomic_fetch_add(&audience->vacant_bytes, seat->bytes);
@@ -233,7 +237,7 @@ void audience_dismiss(struct audience *audience, const char *user,
         }
         for (struct seat *seat = TAILQ_FIRST(&row->vacant), *next; seat != NULL; seat = next) {
             next = TAILQ_NEXT(seat, link);
-            if (seat->process == process) {
+            if (seat->process == process && !is_last(seat)) {
                 vacant_free(audience, row, seat);
             }
         }
@@ -255,13 +259,14 @@ static bool begins_before_end(const struct range_keys *a, const struct range_key
     return b->to_len == 0 || key_compare(a->from, a->from_len, b->to, b->to_len) < 0;
 }
 
-static void seats_visit(const struct seats *seats, const struct range_keys *keys,
+static void seats_visit(const struct seats *seats, const struct range_keys *keys, bool have_left,
                         void (*visit)(void *, const struct spectator *, uint64_t), void *context)
 {
     for (struct seat *seat = TAILQ_FIRST(seats); seat != NULL; seat = TAILQ_NEXT(seat, link)) {
         const struct range_keys own = {seat->texts, seat->texts + seat->from_len, seat->from_len,
                                        seat->to_len};
-        if (!seat->is_replaced && begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
+        if ((is_last(seat) ? have_left : !have_left && !seat->is_replaced) &&
+            begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
             const char *client = (const char *)own.to + own.to_len;
             const struct spectator spectator = {client,         client + strlen(client) + 1,
                                                 seat->source,   seat->api,
@@ -278,8 +283,19 @@ void audience_visit(struct audience *audience, const struct range_keys *keys,
 {
     for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
         pthread_mutex_lock(&row->mutex);
-        seats_visit(&row->taken, keys, visit, context);
-        seats_visit(&row->vacant, keys, visit, context);
+        seats_visit(&row->taken, keys, false, visit, context);
+        seats_visit(&row->vacant, keys, false, visit, context);
+        pthread_mutex_unlock(&row->mutex);
+    }
+}
+
+void audience_visit_left(struct audience *audience, const struct range_keys *keys,
+                         void (*visit)(void *context, const struct spectator *, uint64_t revision),
+                         void *context)
+{
+    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        seats_visit(&row->vacant, keys, true, visit, context);
         pthread_mutex_unlock(&row->mutex);
     }
 }

@@ -32,11 +32,12 @@ struct delivery_report {
     uint64_t failed_ms;             /* Unix time, by the clock of its host */
     char host[AUDIENCE_HOST_BYTES_MAX + 1];
     char failure[AUDIENCE_FAILURE_BYTES_MAX + 1]; /* Empty: there was none */
-    bool is_last;                                 /* The process ends, so its seat does not stay */
+    bool is_last;                                 /* The process ends: see audience_visit_left() */
     bool is_unaffected;                           /* Its candidate has not changed its output */
-    bool in_rollouts; /* It takes part in them. Each of the next three may be empty */
+    bool in_rollouts; /* It takes part in them. Each of the next four may be empty */
     char candidate[AUDIENCE_WORD_BYTES_MAX + 1], rejected[AUDIENCE_WORD_BYTES_MAX + 1],
-        health[AUDIENCE_WORD_BYTES_MAX + 1];
+        previewed[AUDIENCE_WORD_BYTES_MAX + 1], health[AUDIENCE_WORD_BYTES_MAX + 1];
+    uint64_t failed_checks, healthy_ms; /* With the previewed candidate */
 };
 
 struct spectator {
@@ -70,5 +71,9 @@ void audience_sweep(struct audience *audience, uint64_t now_ms);
 void audience_visit(struct audience *audience, const struct range_keys *keys,
                     void (*visit)(void *context, const struct spectator *, uint64_t revision),
                     void *context);
+/* The same for the last reports of processes that have ended in order. They stay as long as vacant seats. */
+void audience_visit_left(struct audience *audience, const struct range_keys *keys,
+                         void (*visit)(void *context, const struct spectator *, uint64_t revision),
+                         void *context);
 
 #endif

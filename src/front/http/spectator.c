@@ -101,6 +101,9 @@ const struct delivery_report *spectator_delivery(h2o_req_t *req)
     if (report->in_rollouts) {
         part_read(header, "candidate", report->candidate, AUDIENCE_WORD_BYTES_MAX);
         part_read(header, "rejected", report->rejected, AUDIENCE_WORD_BYTES_MAX);
+        part_read(header, "previewed", report->previewed, AUDIENCE_WORD_BYTES_MAX);
+        report->failed_checks = number_read(header, "failed_checks", INT64_MAX);
+        report->healthy_ms = number_read(header, "healthy_ms", INT64_MAX);
         part_read(header, "health", report->health, AUDIENCE_WORD_BYTES_MAX);
     }
     return report;

@@ -112,6 +112,24 @@ static void a_dismissed_process_is_not_listed(void **state)
     audience_free(audience);
 }
 
+static void a_last_report_outlives_its_dismissal_and_a_restart(void **state)
+{
+    struct audience *audience = audience_new();
+    struct delivery_report report = {.command = "sync", .host = "web", .run = 1, .is_last = true};
+    const struct spectator spectator = {
+        .client = "", .user = "", .polls = true, .keys = KEYS("b", "d"), .delivery = &report};
+    struct tally left = {0};
+    audience_dismiss(audience, "", &report);
+    audience_leave(audience, audience_enter(audience, &spectator, 1), 1);
+    audience_dismiss(audience, "", &report);
+    report = (struct delivery_report){.command = "sync", .host = "web", .run = 2};
+    audience_leave(audience, audience_enter(audience, &spectator, 10), 1);
+    audience_visit_left(audience, &KEYS("", ""), count, &left);
+    assert_int_equal(left.revisions, 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 10);
+    audience_free(audience);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +137,7 @@ int main(void)
         cmocka_unit_test(ended_polls_and_their_names_are_bounded),
         cmocka_unit_test(a_delivery_replaces_only_its_own_report),
         cmocka_unit_test(a_dismissed_process_is_not_listed),
+        cmocka_unit_test(a_last_report_outlives_its_dismissal_and_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
