@@ -85,7 +85,9 @@ void canary_close(struct canary *canary)
 void canary_reject(struct canary *canary, const struct offer *offer)
 {
     memcpy(canary->rejected[offer->layer], offer->id, STAGE_ID_BYTES);
-    standing_word_set(canary->standing, canary->standing->rejected, offer->id);
+    if (!supervisor_is_leaving()) { /* Else the command was only not restarted */
+        standing_word_set(canary->standing, canary->standing->rejected, offer->id);
+    }
     canary->is_urgent = true;
     *canary->offered.id = '\0';
 }
@@ -107,8 +109,15 @@ static int stage_weigh(struct canary *canary, size_t layer, const struct stage *
         return 0;
     }
     const bool is_taken = strcmp(offer.id, canary->taken.id) == 0;
-    if (!is_taken && (*canary->offered.id != '\0' || canary->n_failures > 0 ||
-                      !stage_selects(stage->plan, canary->standing->host))) {
+    const bool is_wanted =
+        is_taken || (canary->n_failures == 0 && stage_selects(stage->plan, canary->standing->host));
+    if ((!is_taken && *canary->offered.id != '\0') ||
+        (!is_wanted && *canary->weighed.id != '\0' &&
+         json_object_get(stage->plan, "steps") == NULL)) {
+        return 0;
+    }
+    if (!is_wanted && strcmp(offer.id, canary->loaded) == 0) {
+        canary->weighed = offer;
         return 0;
     }
     plan_free(&canary->changes);
@@ -120,8 +129,10 @@ static int stage_weigh(struct canary *canary, size_t layer, const struct stage *
     status = status != 0
                  ? status
                  : typing_read(canary->cli, canary->prefixes->texts[layer], &canary->typing);
-    canary->offered = status == 0 ? offer : (struct offer){0};
-    return status == TIERKV_CHANGED ? 0 : status;
+    canary->weighed = status == 0 ? offer : (struct offer){0};
+    canary->offered = is_wanted ? canary->weighed : (struct offer){0};
+    memcpy(canary->loaded, canary->weighed.id, STAGE_ID_BYTES);
+    return status == TIERKV_CHANGED || !is_wanted ? 0 : status;
 }
 
 int canary_read(void *context, uint64_t *ret_revision)
@@ -129,7 +140,7 @@ int canary_read(void *context, uint64_t *ret_revision)
     struct canary *canary = context;
     struct stage stage = {0};
     int status = 0;
-    *canary->offered.id = '\0';
+    *canary->offered.id = *canary->weighed.id = '\0';
     for (size_t i = 0; canary->is_on && i < canary->prefixes->n && status == 0; i++) {
         status = stage_read(canary->cli->client, canary->prefixes->texts[i], &stage);
         *ret_revision = canary->read[i] = stage.read;
@@ -196,6 +207,22 @@ bool canary_merge(const struct canary *canary, const struct snapshot *base, stru
            snapshot_merge(canary, canary->offered.layer, base, merged);
 }
 
+void canary_preview(struct canary *canary, struct output *output, const struct snapshot *base)
+{
+    struct standing_trial trial = canary->standing->trial;
+    struct snapshot merged = {0};
+    if (*canary->weighed.id != '\0' &&
+        snapshot_merge(canary, canary->weighed.layer, base, &merged)) {
+        if (strcmp(trial.id, canary->weighed.id) != 0) {
+            trial = (struct standing_trial){0};
+            memcpy(trial.id, canary->weighed.id, STAGE_ID_BYTES);
+        }
+        trial.is_unaffected = output->is_same(output, base, &merged);
+        standing_trial_set(canary->standing, &trial);
+    }
+    snapshot_free(&merged);
+}
+
 void canary_base_keep(struct canary *canary, enum canary_base base, const struct snapshot *snapshot)
 {
     if (canary->is_on) {
@@ -211,9 +238,9 @@ bool canary_base_get(const struct canary *canary, enum canary_base base, struct 
 
 void canary_delivered(struct canary *canary, bool is_candidate, bool differs)
 {
-    const bool is_new = strcmp(canary->taken.id, canary->offered.id) != 0;
-    canary->standing->is_unaffected =
-        is_candidate && (is_new ? !differs : canary->standing->is_unaffected);
+    if (strcmp(canary->taken.id, canary->offered.id) != 0) {
+        canary->passing_since_ms = 0;
+    }
     canary->taken = is_candidate ? canary->offered : (struct offer){0};
     if (canary->health != NULL && (differs || canary->health_due_ms == 0)) {
         const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -236,21 +263,46 @@ void canary_alarm(struct canary *canary)
 
 /* ---- Health ---- */
 
+static int check_run(const struct canary *canary)
+{
+    return supervisor_hook(&(struct hook){.option = "--health",
+                                          .command = canary->health,
+                                          .timeout_ms = HEALTH_TIMEOUT_MS,
+                                          .limit = "5 s",
+                                          .is_quiet = canary->n_failures >= HEALTH_FAILURES_MAX});
+}
+
+/* The driver sees only some reports, so each one sums up all checks of the candidate. */
+static void check_note(struct canary *canary, bool has_passed)
+{
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    struct standing_trial trial = canary->standing->trial;
+    if (!has_passed || canary->passing_since_ms == 0) {
+        canary->passing_since_ms = has_passed ? now_ms : 0;
+    }
+    trial.failed_checks += !has_passed;
+    trial.healthy_ms = has_passed ? now_ms - canary->passing_since_ms : 0;
+    standing_trial_set(canary->standing, &trial);
+}
+
+void canary_farewell(struct canary *canary)
+{
+    if (canary->health != NULL && *canary->taken.id != '\0') {
+        check_note(canary, check_run(canary) == CLI_OK);
+    }
+}
+
 enum canary_health canary_health_run(struct canary *canary)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
     if (canary->health_due_ms == 0 || now_ms < canary->health_due_ms) {
         return CANARY_SAME;
     }
-    const struct hook hook = {.option = "--health",
-                              .command = canary->health,
-                              .timeout_ms = HEALTH_TIMEOUT_MS,
-                              .limit = "5 s",
-                              .is_quiet = canary->n_failures >= HEALTH_FAILURES_MAX};
     const bool was_failing = canary->n_failures > 0;
-    const int verdict = supervisor_hook(&hook);
+    const int verdict = check_run(canary);
     canary->health_due_ms = cli_now_ms(CLOCK_MONOTONIC) + canary->health_interval_ms;
-    if (verdict != CLI_OK && now_ms < canary->starting_until_ms) {
+    const bool is_ending = supervisor_end() >= 0 || supervisor_is_leaving();
+    if (verdict != CLI_OK && (is_ending || now_ms < canary->starting_until_ms)) {
         return CANARY_SAME;
     }
     canary->starting_until_ms = 0;
@@ -260,11 +312,12 @@ enum canary_health canary_health_run(struct canary *canary)
     if (*canary->taken.id == '\0') {
         return was_failing && verdict == CLI_OK ? CANARY_RECOVERED : CANARY_SAME;
     }
+    check_note(canary, verdict == CLI_OK);
     if (canary->n_failures < HEALTH_FAILURES_MAX) {
         canary->is_urgent |= canary->n_failures == 1;
         return CANARY_SAME;
     }
-    standing_hook_fail(canary->standing, canary->taken.revision, hook.option,
+    standing_hook_fail(canary->standing, canary->taken.revision, "--health",
                        verdict == CLI_NO ? supervisor_hook_code() : 0);
     return CANARY_FAILED;
 }

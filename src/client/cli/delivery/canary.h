@@ -4,12 +4,12 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 
-#include "client/cli/delivery/snapshot.h"
+#include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/standing.h"
 #include "client/cli/rollout/stage.h"
 #include "client/cli/rules/typing.h"
 
-/* A candidate that selects this host. */
+/* A candidate. */
 struct offer {
     char id[STAGE_ID_BYTES]; /* Empty: there is none */
     size_t layer;
@@ -31,13 +31,16 @@ struct canary {
     char *keys[PREFIXES_MAX];    /* Of the plans */
     uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */
     char rejected[PREFIXES_MAX][STAGE_ID_BYTES];
-    struct offer offered, taken;
+    struct offer offered, taken; /* Both select this host */
+    struct offer weighed;        /* The offered one, or else one that may select it later */
+    char loaded[STAGE_ID_BYTES]; /* Whose changes these are: */
     struct typing typing; /* So that a candidate is rendered as it will be after its promotion */
-    struct plan changes;  /* Of the offered one */
+    struct plan changes;
 
     const char *health; /* The command; NULL: none */
     uint64_t health_interval_ms, health_start_ms;
     uint64_t health_due_ms, starting_until_ms; /* The second is 0 after a success */
+    uint64_t passing_since_ms;                 /* With the candidate; 0: it is not */
     unsigned n_failures;
 };
 
@@ -51,6 +54,8 @@ int canary_read(void *context, uint64_t *ret_revision);
 /* Makes the base with the offered changes. False: there is no offer, or a hotfix has overtaken it. */
 bool canary_merge(const struct canary *canary, const struct snapshot *base,
                   struct snapshot *merged);
+/* Reports whether the weighed candidate changes the output. The driver then chooses only hosts that can test it. */
+void canary_preview(struct canary *canary, struct output *output, const struct snapshot *base);
 /* Both copy the snapshot. False: there is none. */
 void canary_base_keep(struct canary *canary, enum canary_base base,
                       const struct snapshot *snapshot);
@@ -69,5 +74,7 @@ enum canary_health {
 };
 /* Runs --health if it is due. */
 enum canary_health canary_health_run(struct canary *canary);
+/* Runs --health once more before the host ends with a candidate, which may be why it is stopped. */
+void canary_farewell(struct canary *canary);
 
 #endif

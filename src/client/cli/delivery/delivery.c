@@ -304,6 +304,7 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
 {
     struct canary *canary = &delivery->canary;
     struct snapshot merged = {0};
+    canary_preview(canary, delivery->output, live);
     const bool is_offered = canary_merge(canary, live, &merged);
     int code = CLI_NO;
     if (is_offered) {
@@ -589,6 +590,7 @@ static int supervised_run(struct delivery *delivery)
     if (delivery->output->path != NULL && delivery->has_candidate) {
         fputs("tierkv: returning to the base before the end\n", stderr);
         supervisor_linger();
+        canary_farewell(&delivery->canary);
         base_return(delivery, CANARY_BASE_NEWEST);
     }
     /* A host that was asked to end must not be waited for. One that has failed stays listed for a minute. */

@@ -12,6 +12,8 @@
 struct output {
     /* Builds the candidate, unless the result is in place. CLI_NO: these keys will never do. */
     int (*prepare)(struct output *output, const struct snapshot *snapshot, bool *ret_differs);
+    /* Whether both give the same result. Writes nothing. False also if one of them will not do. */
+    bool (*is_same)(struct output *output, const struct snapshot *a, const struct snapshot *b);
     /* Switches to the candidate. */
     int (*commit)(struct output *output);
     /* Ends each attempt, whatever became of the candidate. */

@@ -73,6 +73,17 @@ static int candidate_write(struct exec *exec)
     return code;
 }
 
+static bool exec_is_same(struct output *output, const struct snapshot *a, const struct snapshot *b)
+{
+    struct settings first = {0}, second = {0};
+    const bool is_same = variables_make(output->cli, a, &first) == CLI_OK &&
+                         variables_make(output->cli, b, &second) == CLI_OK &&
+                         are_equal(&first, &second);
+    settings_free(&first);
+    settings_free(&second);
+    return is_same;
+}
+
 static int exec_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
 {
     struct exec *exec = (struct exec *)output;
@@ -136,6 +147,7 @@ int cli_run_exec(struct cli *cli, char **arguments, int n)
         return cli_usage_error("exec needs PREFIX... -- COMMAND", "");
     }
     struct exec exec = {.output = {.prepare = exec_prepare,
+                                   .is_same = exec_is_same,
                                    .commit = exec_commit,
                                    .clean = exec_clean,
                                    .cli = cli,

@@ -127,6 +127,11 @@ bool lookout_close(struct lookout *lookout, const struct cli *cli)
         snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
         is_told = cli != NULL &&
                   lookout_tell(cli, url, lookout->prefix, lookout->is_key, lookout->standing);
+        /* In a rollout, a host that leaves without a word counts as failed. */
+        if (cli != NULL && !is_told && *lookout->standing->trial.id != '\0') {
+            is_told = lookout_tell(cli, cli->endpoints, lookout->prefix, lookout->is_key,
+                                   lookout->standing);
+        }
         tierkv_client_close(lookout->client);
         free(lookout);
     }

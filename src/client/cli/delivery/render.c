@@ -75,6 +75,16 @@ static int text_write(struct render *render, const struct settings *settings, ch
     return CLI_OK;
 }
 
+static int text_make(struct render *render, const struct snapshot *snapshot, char **ret_text,
+                     size_t *ret_n)
+{
+    struct settings settings = {0};
+    int code = layers_join(render, snapshot, &settings);
+    code = code == CLI_OK ? text_write(render, &settings, ret_text, ret_n) : code;
+    settings_free(&settings);
+    return code;
+}
+
 /* The service that reads the file may depend on its owner, group and mode. */
 static bool candidate_write(const struct render *render, const char *text, size_t n)
 {
@@ -84,6 +94,21 @@ static bool candidate_write(const struct render *render, const char *text, size_
             (disk_access_keep(output->candidate, output->path, &render->old,
                               delivery_options.mode == NULL) &&
              file_path_sync(output->candidate) == 0));
+}
+
+static bool render_is_same(struct output *output, const struct snapshot *a,
+                           const struct snapshot *b)
+{
+    struct render *render = (struct render *)output;
+    char *first = NULL, *second = NULL;
+    size_t first_len = 0, second_len = 0;
+    const bool is_same = text_make(render, a, &first, &first_len) == CLI_OK &&
+                         text_make(render, b, &second, &second_len) == CLI_OK &&
+                         first_len == second_len &&
+                         (first_len == 0 || memcmp(first, second, first_len) == 0);
+    free(first);
+    free(second);
+    return is_same;
 }
 
 static int render_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
@@ -96,10 +121,7 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
     delivery_mode_warn(output, render->old.st_mode);
     char *text = NULL;
     size_t n = 0;
-    struct settings settings = {0};
-    int code = layers_join(render, snapshot, &settings);
-    code = code == CLI_OK ? text_write(render, &settings, &text, &n) : code;
-    settings_free(&settings);
+    int code = text_make(render, snapshot, &text, &n);
     *ret_differs =
         code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
                                         delivery_options.mode != NULL ? output->mode : 0);
@@ -147,6 +169,7 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
     }
     struct stat status;
     struct render render = {.output = {.prepare = render_prepare,
+                                       .is_same = render_is_same,
                                        .commit = render_commit,
                                        .clean = render_clean,
                                        .renew = render_renew,

@@ -11,19 +11,28 @@
 #define STANDING_HOST_BYTES_MAX 64
 #define STANDING_WORD_BYTES     17
 
+/* What a candidate does to this host, or would do. */
+struct standing_trial {
+    char id[STANDING_WORD_BYTES];
+    bool is_unaffected;
+    uint64_t failed_checks;
+    uint64_t healthy_ms; /* From the first to the last passed check, with no failed one since */
+};
+
 struct standing {
     const char *command;
     char host[STANDING_HOST_BYTES_MAX + 1];
     uint64_t run; /* Random: tells this process from others of its host */
     bool in_rollouts;
-    atomic_bool is_unaffected, is_last; /* By its candidate; the process ends */
-    pthread_mutex_t mutex;              /* For the rest */
-    uint64_t serial;                    /* Counts the changes */
-    uint64_t applied;                   /* 0: nothing yet */
+    atomic_bool is_last;   /* The process ends */
+    pthread_mutex_t mutex; /* For the rest */
+    uint64_t serial;       /* Counts the changes */
+    uint64_t applied;      /* 0: nothing yet */
     uint64_t failed, failed_ms;
     char failure[80]; /* Empty: there was none */
     char candidate[STANDING_WORD_BYTES], rejected[STANDING_WORD_BYTES],
         health[STANDING_WORD_BYTES]; /* See canary.h */
+    struct standing_trial trial;
 };
 
 /* Follows --instance. An exit code. Close it after a failure, too. */
@@ -39,6 +48,7 @@ void standing_fail(struct standing *standing, uint64_t revision, const char *for
 void standing_hook_fail(struct standing *standing, uint64_t revision, const char *option, int code);
 /* `word` is one of the standing's three. */
 void standing_word_set(struct standing *standing, char *word, const char *text);
+void standing_trial_set(struct standing *standing, const struct standing_trial *trial);
 
 /* The header of a poll after the revision `read`, from malloc. NULL: out of memory. */
 char *standing_header(struct standing *standing, uint64_t read);

@@ -216,6 +216,18 @@ static void modes_warn(struct output *output, int tree, const struct settings *s
     }
 }
 
+static bool sync_is_same(struct output *output, const struct snapshot *a, const struct snapshot *b)
+{
+    (void)output;
+    bool is_same = a->layers[0].n == b->layers[0].n;
+    for (size_t i = 0; is_same && i < a->layers[0].n; i++) {
+        const struct setting *first = &a->layers[0].list[i], *second = &b->layers[0].list[i];
+        is_same = strcmp(first->name, second->name) == 0 && first->value_len == second->value_len &&
+                  memcmp(first->value, second->value, first->value_len) == 0;
+    }
+    return is_same;
+}
+
 static int sync_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
 {
     struct sync *sync = (struct sync *)output;
@@ -309,6 +321,7 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
         return cli_usage_error("DIR becomes a symbolic link, so it cannot be ", path);
     }
     struct sync sync = {.output = {.prepare = sync_prepare,
+                                   .is_same = sync_is_same,
                                    .commit = sync_commit,
                                    .clean = sync_clean,
                                    .cli = cli,

@@ -188,6 +188,12 @@ static int evidence_await(struct cli *cli, const char *prefix, const json_t *pla
             call_sleep(cli->client, LOOK_MS);
         }
     }
+    if (code == CLI_OK && fleet_is_untried(&fleet, plan)) {
+        fputs("tierkv: not promoted without --force: the change affects other hosts, but none of "
+              "the chosen ones\n",
+              stderr);
+        code = CLI_NO;
+    }
     fleet_free(&fleet);
     return code;
 }

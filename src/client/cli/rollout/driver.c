@@ -5,6 +5,7 @@
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
 #include "client/library/call.h"
+#include "client/library/row.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -47,16 +48,47 @@ bool driver_gate_passes(struct driver *driver)
 
 /* ---- The end ---- */
 
-/* Of the chosen hosts that are not silent: those that still have the candidate, or the others. */
-static size_t back_count(const struct driver *driver, bool are_back)
+/* Why the host is not back; NULL: it is. A host polls again only after its reload. */
+static const char *absence_of(const struct fleet_host *host)
 {
-    size_t n = 0;
-    for (const struct fleet_host *host = driver->fleet.hosts;
-         host < driver->fleet.hosts + driver->fleet.n; host++) {
-        n += host->notes.is_followed && driver_has_reached(driver, host) != are_back &&
-             !fleet_host_is_silent(host);
+    return host->failed > host->applied            ? host->failure
+           : host->has_left                        ? "it has stopped"
+           : fleet_host_is_silent(host)            ? "it is silent"
+           : host->idle_ms >= LOOK_MS              ? "it is still reloading, or silent"
+           : strcmp(host->health, "failing") == 0  ? "--health fails"
+           : strcmp(host->health, "starting") == 0 ? "--health has not succeeded yet"
+                                                   : NULL;
+}
+
+struct returns {
+    size_t n, n_back, n_awaited;
+};
+
+/* Of the hosts that the candidate may have changed. A host that has restarted counts by its new process. */
+static struct returns returns_count(struct driver *driver, bool prints)
+{
+    struct returns returns = {0};
+    for (size_t i = 0; i < driver->fleet.n; i++) {
+        struct fleet_host *host = &driver->fleet.hosts[i];
+        struct judge_host *judged = &host->notes.judged;
+        const bool has_candidate = row_says(driver->stage.plan, "id", host->candidate);
+        judged->is_chosen |= has_candidate || row_says(driver->stage.plan, "id", host->rejected);
+        if (!judged->is_chosen || fleet_host_is_replaced(&driver->fleet, host) ||
+            (judged->fault == JUDGE_NO_FAULT &&
+             (host->has_left || judged->effect == JUDGE_EFFECT_NONE))) {
+            continue;
+        }
+        const char *absence = absence_of(host);
+        absence = absence == NULL && has_candidate ? "it still has the change" : absence;
+        returns.n++;
+        returns.n_back += absence == NULL;
+        returns.n_awaited += absence != NULL && !fleet_host_is_silent(host);
+        if (prints && absence != NULL) {
+            driver_say(driver, "not back: ");
+            fleet_host_print(driver->out, host, absence);
+        }
     }
-    return n;
+    return returns;
 }
 
 /* For a plan that is gone. 0: each key has left its base, and is as the change wants it. TIERKV_CHANGED: not so. */
@@ -87,27 +119,31 @@ static int promotion_check(const struct driver *driver)
 static int return_await(struct driver *driver)
 {
     const uint64_t until_ms = now_ms() + RETURN_MS;
+    int status;
     /* A host may be about to take the candidate, so the first look comes after a pause. */
     do {
-        supervisor_sleep(now_ms() + RETURN_PAUSE_MS);
-    } while (fleet_look_staged(&driver->fleet, driver->prefix) == 0 &&
-             back_count(driver, false) > 0 && now_ms() < until_ms);
-    driver_say(driver, "aborted; ");
-    if (supervisor_end() < 0) {
-        driver_say(driver, "%zu of %zu hosts are back; ", back_count(driver, true),
-                   driver_chosen_count(driver, false));
+        call_sleep(driver->fleet.client, RETURN_PAUSE_MS);
+        status = fleet_look_staged(&driver->fleet, driver->prefix);
+    } while (status == 0 && returns_count(driver, false).n_awaited > 0 && now_ms() < until_ms);
+    if (status == 0 && supervisor_end() < 0) {
+        const struct returns returns = returns_count(driver, true);
+        driver_say(driver, "aborted; %zu of %zu hosts are back; ", returns.n_back, returns.n);
     } else {
-        driver_say(driver, "the hosts are returning; ");
+        driver_say(driver, "aborted; the hosts are returning; ");
     }
     driver_say(driver, "nothing was written to %s\n", driver->prefix);
     return CLI_NO;
 }
 
-/* `cause` may be NULL. A promotion, by another client or without an answer, may have come first. */
+/* `cause` NULL: hosts have failed, and are named already. A promotion, by another client or without an answer, may have come first. */
 static int abort_for(struct driver *driver, const char *cause)
 {
     char copy[512];
-    snprintf(copy, sizeof(copy), "%s", cause != NULL ? cause : "");
+    snprintf(copy, sizeof(copy), "%s", cause != NULL ? cause : driver->first_fault);
+    if (cause == NULL && driver->n_failed > 1) {
+        snprintf(copy, sizeof(copy), "%s (and %zu more)", driver->first_fault,
+                 driver->n_failed - 1);
+    }
     int status = stage_abort(driver->cli->client, driver->prefix, &driver->stage, copy);
     if (status == TIERKV_CHANGED && (status = promotion_check(driver)) == 0) {
         return CLI_OK;
@@ -158,25 +194,36 @@ static int stage_check(struct driver *driver)
     return status;
 }
 
-static int step_end(struct driver *driver)
+static void step_print(const struct driver *driver)
 {
     const char *bake = cli_item(driver->cli, "bake");
     size_t n_unaffected = 0;
     for (size_t i = 0; i < driver->fleet.n; i++) {
-        n_unaffected +=
-            driver->fleet.hosts[i].notes.is_followed && driver->fleet.hosts[i].is_unaffected;
+        const struct judge_host *host = &driver->fleet.hosts[i].notes.judged;
+        n_unaffected += !host->is_gone && host->effect == JUDGE_EFFECT_NONE;
     }
-    if (!driver->may_be_promoted && n_unaffected > 0) {
+    if (n_unaffected > 0) {
         fprintf(stderr,
                 "tierkv: warning: the change has left the output of %zu of these hosts as it was, "
                 "so they have not tested it\n",
                 n_unaffected);
     }
-    if (!driver->may_be_promoted) {
+    if (driver->verdict == JUDGE_UNAFFECTED) {
+        driver_say(driver,
+                   "step %zu: not tested, since the change affects no host that takes part\n",
+                   driver->step + 1);
+    } else {
         driver_say(driver, "step %zu: %zu of %zu hosts healthy for %s%s\n", driver->step + 1,
-                   driver_chosen_count(driver, true) - driver->n_failed,
-                   driver_eligible_count(driver), bake != NULL ? bake : "1m",
+                   driver->judge.step.n_witnesses, driver_eligible_count(driver),
+                   bake != NULL ? bake : "1m",
                    bake != NULL && isdigit((unsigned char)bake[strlen(bake) - 1]) ? "s" : "");
+    }
+}
+
+static int step_end(struct driver *driver)
+{
+    if (!driver->may_be_promoted) {
+        step_print(driver);
     }
     if (driver->step + 1 < driver->options->n_steps) {
         driver->step++;
@@ -207,14 +254,19 @@ static int round_run(struct driver *driver)
     }
     const bool is_served = status == 0 && fleet_look_staged(&driver->fleet, driver->prefix) == 0;
     const uint64_t ms = is_served && driver->looked_ms != 0 ? now_ms() - driver->looked_ms : 0;
-    bool is_lost = false;
     driver->looked_ms = is_served ? now_ms() : 0;
-    const bool has_passed = is_served && driver_hosts_judge(driver, ms, &is_lost),
-               was_gated = driver->is_gated;
-    driver->is_gated = has_passed && !was_gated;
-    if (is_lost) {
+    if (is_served && !driver_hosts_judge(driver, ms)) {
+        return abort_for(driver, "out of memory");
+    }
+    if (driver->verdict == JUDGE_FAILED) {
         return abort_for(driver, NULL);
     }
+    if (driver->verdict == JUDGE_DESERTED) {
+        return abort_for(driver, "too few healthy hosts have stayed to test the change");
+    }
+    const bool has_passed = is_served && driver->verdict != JUDGE_WAIT,
+               was_gated = driver->is_gated;
+    driver->is_gated = has_passed && !was_gated;
     /* The gate takes time, so the hosts have the last word. */
     if (has_passed && (was_gated || driver->options->gate == NULL)) {
         return step_end(driver);

@@ -1,4 +1,4 @@
-/* The driver of a rollout, for its three files. start.c checks and starts one, judge.c chooses and judges the hosts, and driver.c
+/* The driver of a rollout, for its three files. start.c checks and starts one, step.c asks the judge about the hosts, and driver.c
  * runs the steps, and promotes or aborts. Main thread.
  *
  * Only promotion writes the real keys. All else lives on a lease, so the death of the driver is an abort. */
@@ -21,24 +21,22 @@ struct driver {
     FILE *out;
     size_t step; /* From 0 */
     uint64_t renewed_ms, gated_ms, looked_ms;
-    uint64_t served_ms, baked_ms; /* The first is the clock of the judgement */
+    struct judge judge;
+    enum judge_verdict verdict; /* Of the last look */
     size_t n_failed;
+    char first_fault[200];
     bool is_gated; /* The gate has passed after the bake, and the hosts have been healthy since */
     bool may_be_promoted; /* A promotion has had no answer */
 };
 
-/* In judge.c. */
-/* Whether the host has the candidate. */
-bool driver_has_reached(const struct driver *driver, const struct fleet_host *host);
+/* In step.c. */
 /* A host that is unhealthy already takes no candidate. */
 bool driver_may_choose(const struct driver *driver, const struct fleet_host *host);
 size_t driver_eligible_count(const struct driver *driver);
-/* `with_replaced`: also processes that have been restarted. */
-size_t driver_chosen_count(const struct driver *driver, bool with_replaced);
-/* Sets step and threshold in the plan. The threshold never falls, so later steps keep earlier hosts. False: out of memory. */
+/* Begins the step, and sets step and threshold in the plan. False: out of memory. */
 bool driver_step_choose(struct driver *driver);
-/* Whether the step has passed. `ms` have gone by since the last look. Sets *ret_is_lost if too many hosts have failed. */
-bool driver_hosts_judge(struct driver *driver, uint64_t ms, bool *ret_is_lost);
+/* Sets the verdict, and may raise the plan's threshold. `ms` have gone by since the last look. False: out of memory. */
+bool driver_hosts_judge(struct driver *driver, uint64_t ms);
 
 /* In driver.c. */
 void driver_say(const struct driver *driver, const char *format, ...)

@@ -14,6 +14,8 @@
 /* A member that is down must not hold up the look at the others. */
 #define MEMBER_MS 1500
 #define PARTS_MAX 1024
+/* After a failed check, for a plan that has no bake. */
+#define STEADY_MS 60000
 
 static int hosts_compare(const void *a, const void *b)
 {
@@ -34,7 +36,7 @@ static bool host_add(struct fleet *fleet, const struct fleet_host *host)
 #define TEXT_TAKE(member, object, name)                                                            \
     snprintf(member, sizeof(member), "%s", row_text(object, name))
 
-static bool watcher_add(struct fleet *fleet, const json_t *watcher)
+static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_left)
 {
     const json_t *delivery = json_object_get(watcher, "delivery"),
                  *failure = json_object_get(delivery, "failure"),
@@ -45,6 +47,9 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher)
                               .applied = row_number(delivery, "applied"),
                               .failed = row_number(failure, "revision"),
                               .idle_ms = row_number(watcher, "idle_ms"),
+                              .failed_checks = row_number(rollout, "failed_checks"),
+                              .healthy_ms = row_number(rollout, "healthy_ms"),
+                              .has_left = has_left,
                               .in_rollouts = rollout != NULL};
     /* Release 0.4 does not tell how far it has read. But it polls only when it has dealt with all earlier changes. */
     if (host.read == 0 && json_object_get(watcher, "idle_ms") == NULL) {
@@ -55,6 +60,7 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher)
     TEXT_TAKE(host.failure, failure, "message");
     TEXT_TAKE(host.candidate, rollout, "candidate");
     TEXT_TAKE(host.rejected, rollout, "rejected");
+    TEXT_TAKE(host.previewed, rollout, "previewed");
     TEXT_TAKE(host.health, rollout, "health");
     fleet->n_others += delivery == NULL;
     return delivery == NULL || host_add(fleet, &host);
@@ -97,12 +103,17 @@ static int member_look(struct fleet *fleet, const char *key, bool is_prefix, con
     for (unsigned part = 1; part <= fleet->n_parts && status == 0; part++) {
         json_t *root = NULL;
         status = part_ask(fleet->client, key, is_prefix, member, part, fleet->n_parts, &root);
-        const json_t *watchers = json_object_get(root, "watchers");
-        const uint64_t total = row_number(root, "total");
-        for (size_t i = 0; i < json_array_size(watchers) && status == 0; i++) {
-            status = watcher_add(fleet, json_array_get(watchers, i)) ? 0 : TIERKV_NO_MEMORY;
+        const json_t *watchers = json_object_get(root, "watchers"),
+                     *left = json_object_get(root, "left");
+        const uint64_t total = row_number(root, "total") + row_number(root, "left_total");
+        const size_t n_present = json_array_size(watchers),
+                     n_listed = n_present + json_array_size(left);
+        for (size_t i = 0; i < n_listed && status == 0; i++) {
+            const json_t *watcher =
+                i < n_present ? json_array_get(watchers, i) : json_array_get(left, i - n_present);
+            status = watcher_add(fleet, watcher, i >= n_present) ? 0 : TIERKV_NO_MEMORY;
         }
-        if (total > json_array_size(watchers) && fleet->n_parts < PARTS_MAX) {
+        if (total > n_listed && fleet->n_parts < PARTS_MAX) {
             fleet->n_parts = (unsigned)number_least(fleet->n_parts * (total / 750 + 1), PARTS_MAX);
             fleet->n = n;
             fleet->n_others = n_others;
@@ -132,8 +143,9 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
             const struct fleet_host *other = &fresh->hosts[--n];
             const uint64_t read = number_least(host.read, other->read),
                            idle_ms = number_least(host.idle_ms, other->idle_ms);
-            if (other->serial != host.serial ? other->serial > host.serial
-                                             : other->idle_ms < host.idle_ms) {
+            if (other->has_left != host.has_left ? other->has_left
+                : other->serial != host.serial   ? other->serial > host.serial
+                                                 : other->idle_ms < host.idle_ms) {
                 host = *other;
             }
             host.read = read;
@@ -141,9 +153,15 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
         }
         const struct fleet_host *known = fleet_find(old, &host);
         host.notes = known != NULL ? known->notes : host.notes;
+        host.idle_ms = host.has_left ? UINT64_MAX : host.idle_ms;
         fresh->hosts[n++] = host;
     }
-    fresh->n = n;
+    fresh->n = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (!fresh->hosts[i].has_left || fresh->hosts[i].notes.is_followed) {
+            fresh->hosts[fresh->n++] = fresh->hosts[i];
+        }
+    }
 }
 
 int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
@@ -208,9 +226,25 @@ size_t fleet_folder_length(const char *key, size_t n)
 
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan)
 {
+    const uint64_t steady_ms =
+        json_object_get(plan, "bake_ms") != NULL ? row_number(plan, "bake_ms") : STEADY_MS;
     return row_says(plan, "id", host->candidate) && !row_says(plan, "id", host->rejected) &&
            host->idle_ms < FLEET_FRESH_MS &&
+           (host->failed_checks == 0 || host->healthy_ms >= steady_ms) &&
            (*host->health == '\0' || strcmp(host->health, "passing") == 0);
+}
+
+bool fleet_is_untried(const struct fleet *fleet, const json_t *plan)
+{
+    bool affects_some = false;
+    for (size_t i = 0; i < fleet->n; i++) {
+        const struct fleet_host *host = &fleet->hosts[i];
+        if (!host->is_unaffected && fleet_host_vouches(host, plan)) {
+            return false;
+        }
+        affects_some |= !host->is_unaffected && row_says(plan, "id", host->previewed);
+    }
+    return affects_some;
 }
 
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host)

@@ -3,25 +3,24 @@
 #define TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
 
 #include "client/cli/delivery/standing.h"
+#include "client/cli/rollout/judge.h"
 #include "client/cli/rollout/stage.h"
 
-/* A host that has not polled for so long is silent. */
-#define FLEET_SILENCE_MS 10000
-/* After so long it is no evidence of health any more. */
-#define FLEET_FRESH_MS 3000
+#define FLEET_SILENCE_MS JUDGE_SILENCE_MS
+#define FLEET_FRESH_MS   JUDGE_FRESH_MS
 
 struct fleet_host {
     char name[STANDING_HOST_BYTES_MAX + 1], run[17];
-    uint64_t serial, read, applied, failed, idle_ms;
+    uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms;
     char failure[128];
     bool in_rollouts, is_unaffected;
-    char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], health[16];
+    bool has_left; /* It has signed off. Only a host that the caller follows is listed then */
+    char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], previewed[STAGE_ID_BYTES], health[16];
 
     /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
     struct fleet_notes {
-        bool is_followed, has_applied, is_bystander;
-        uint64_t since_ms, silent_ms;
-        const char *verdict; /* Why it has failed, static; else NULL */
+        bool is_followed, has_applied, is_bystander, was_heard, is_named;
+        struct judge_host judged;
     } notes;
 };
 
@@ -52,8 +51,10 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
 
 /* The same process in this list. NULL: it is not there. */
 const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
-/* Whether the host has this plan's candidate, has polled just now, and passes its --health. */
+/* Whether the host has this plan's candidate, has polled just now, and passes its --health steadily. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
+/* Whether the candidate would change the output of some host, but has changed that of none that vouches for it. */
+bool fleet_is_untried(const struct fleet *fleet, const json_t *plan);
 /* Whether the host is silent, and another process reports under its name. */
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);
 /* Prints "NAME: TEXT" as a line. Both come from the host. */

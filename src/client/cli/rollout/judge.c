@@ -1,154 +1,295 @@
-/* Chooses the hosts of each step, and judges their reports. See driver.h. No requests.
- *
- * Missing evidence never passes: a step bakes only while each of its hosts reports the candidate and is healthy. */
+/* See judge.h. A look judges each host, fills the step's free places, and counts the witnesses. */
+#include "client/cli/rollout/judge.h"
+
 #include "base/number.h"
-#include "client/cli/rollout/driver.h"
-#include "client/library/row.h"
 
-#include <stdlib.h>
-#include <string.h>
+/* A share is one of the affected hosts, so it waits this long for their previews. */
+#define SURVEY_MS 5000
+/* While its hosts keep leaving, a step may take this many bakes and timeouts. */
+#define CHURN_ROUNDS 10
+/* For each place of the step. A candidate that stops its hosts must not go through the whole fleet. */
+#define UNPROVEN_MAX 3
 
-bool driver_has_reached(const struct driver *driver, const struct fleet_host *host)
+struct look {
+    struct judge *judge;
+    struct judge_host *const *hosts;
+    size_t n;
+    uint64_t ms, silence_ms;
+};
+
+bool judge_may_choose(const struct judge_report *report)
 {
-    return row_says(driver->stage.plan, "id", host->candidate);
+    return report->has_candidate || report->has_rejected ||
+           (report->idle_ms < JUDGE_FRESH_MS && report->health != JUDGE_FAILING);
 }
 
-bool driver_may_choose(const struct driver *driver, const struct fleet_host *host)
+void judge_step_begin(struct judge *judge, struct judge_share share,
+                      struct judge_host *const *hosts, size_t n)
 {
-    return host->notes.is_followed || driver_has_reached(driver, host) ||
-           row_says(driver->stage.plan, "id", host->rejected) ||
-           (host->idle_ms < FLEET_FRESH_MS && strcmp(host->health, "failing") != 0);
-}
-
-size_t driver_eligible_count(const struct driver *driver)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < driver->fleet.n; i++) {
-        n += driver_may_choose(driver, &driver->fleet.hosts[i]);
+    judge->step = (struct judge_step){.share = share, .n_healthy = judge->step.n_healthy};
+    for (size_t i = 0; i < n; i++) {
+        hosts[i]->is_witness = false;
+        hosts[i]->baked_ms = hosts[i]->steady_by_ms = 0;
     }
-    return n;
+}
+
+/* ---- One host ---- */
+
+static enum judge_effect effect_of(const struct look *look, const struct judge_host *host)
+{
+    const struct judge_report *report = &host->report;
+    if (!report->has_previewed &&
+        (!report->has_candidate || host->effect != JUDGE_EFFECT_UNKNOWN)) {
+        return host->effect;
+    }
+    if (report->has_previewed || host->is_known) {
+        return report->is_unaffected ? JUDGE_EFFECT_NONE : JUDGE_EFFECT_CHANGED;
+    }
+    for (size_t i = 0; i < look->n; i++) { /* It may have restarted */
+        const struct judge_host *former = look->hosts[i];
+        if (former->report.rank == report->rank && former->effect != JUDGE_EFFECT_UNKNOWN) {
+            return former->effect;
+        }
+    }
+    return JUDGE_EFFECT_UNSURE;
+}
+
+/* A host checks once more as it stops. A shutdown may have ended its service first, so a failure of only that check is
+ * excused while another host is healthy, unless a further host would then get an unproven candidate. */
+static enum judge_fault departure_judge(struct judge *judge, const struct judge_host *host)
+{
+    const struct judge_report *report = &host->report;
+    const bool is_excused = host->was_healthy && judge->step.n_healthy > host->is_healthy &&
+                            (judge->had_witness || judge->threshold == UINT64_MAX);
+    judge->step.has_departures = true;
+    judge->n_unproven += report->health == JUDGE_UNCHECKED || !report->has_previewed;
+    return host->is_suspect || report->failed_checks > host->failed_checks + is_excused
+               ? JUDGE_STOPPED_UNHEALTHY
+               : JUDGE_NO_FAULT;
+}
+
+/* A failed check starts the bake again. A missing report only pauses it, since the host counts its failed checks. */
+static enum judge_fault bake_judge(const struct look *look, struct judge_host *host)
+{
+    const struct judge *judge = look->judge;
+    const struct judge_report *report = &host->report;
+    const bool is_up = report->has_candidate &&
+                       (report->health == JUDGE_UNCHECKED || report->health == JUDGE_PASSING),
+               is_healthy = is_up && report->idle_ms < JUDGE_FRESH_MS;
+    host->serial = host->baked_ms < judge->bake_ms ? report->serial : host->serial;
+    host->baked_ms += is_healthy && host->is_healthy ? look->ms : 0;
+    host->waited_ms = is_up ? 0 : host->waited_ms + look->ms;
+    host->is_healthy = is_healthy;
+    host->was_healthy |= is_healthy;
+    if (report->has_candidate &&
+        (report->health == JUDGE_FAILING || report->failed_checks > host->failed_checks)) {
+        host->failed_checks = report->failed_checks;
+        host->is_suspect = true;
+        host->is_witness = false;
+        host->baked_ms = 0;
+        if (host->steady_by_ms == 0) {
+            host->steady_by_ms = judge->now_ms + judge->timeout_ms;
+        }
+        return judge->now_ms >= host->steady_by_ms ? JUDGE_FLAPPING : JUDGE_NO_FAULT;
+    }
+    /* Checks may be rarer than the bake is long, so one must end it. Release 0.5 shows a check only in its serial. */
+    const bool is_checked = report->health == JUDGE_UNCHECKED || judge->bake_ms == 0 ||
+                            (report->has_previewed ? report->healthy_ms >= judge->bake_ms
+                                                   : report->serial != host->serial);
+    if (is_healthy && is_checked && host->baked_ms >= judge->bake_ms) {
+        host->is_witness = host->effect == JUDGE_EFFECT_CHANGED;
+        host->is_suspect = false;
+    }
+    const bool is_check_overdue =
+        !is_checked && host->baked_ms >= judge->bake_ms + judge->timeout_ms + look->silence_ms;
+    return is_check_overdue || host->waited_ms >= judge->timeout_ms ? JUDGE_LATE : JUDGE_NO_FAULT;
+}
+
+static enum judge_fault host_judge(const struct look *look, struct judge_host *host)
+{
+    const struct judge_report *report = &host->report;
+    host->effect = effect_of(look, host);
+    host->silent_ms = host->is_known ? number_least(report->idle_ms, host->silent_ms + look->ms)
+                                     : number_least(report->idle_ms, JUDGE_ABSENCE_MS);
+    host->is_known = true;
+    host->is_gone = report->has_left;
+    host->has_applied |= report->has_candidate;
+    host->is_chosen |= report->has_candidate || report->has_rejected;
+    if (report->has_rejected && !(report->has_previewed && report->is_unaffected)) {
+        return JUDGE_REJECTED;
+    }
+    if (!host->is_chosen || host->effect == JUDGE_EFFECT_NONE) {
+        host->is_witness = host->is_healthy = false;
+        host->baked_ms = 0;
+        return JUDGE_NO_FAULT;
+    }
+    if (host->is_gone) {
+        return departure_judge(look->judge, host);
+    }
+    /* A host does not poll while it applies the candidate. */
+    return host->silent_ms >= look->silence_ms &&
+                   (host->has_applied || report->idle_ms == UINT64_MAX || report->is_replaced)
+               ? JUDGE_SILENT
+               : bake_judge(look, host);
 }
 
 /* ---- Selection ---- */
 
-static int ranks_compare(const void *a, const void *b)
+/* Whether it is chosen, or could be. */
+static bool takes_part(const struct look *look, const struct judge_host *host)
 {
-    return strcmp(a, b);
+    return host->fault != JUDGE_NO_FAULT ||
+           (!host->is_gone && (host->is_chosen || (host->silent_ms < look->silence_ms &&
+                                                   host->report.health != JUDGE_FAILING)));
 }
 
-/* Also hosts that come later. From then on a host counts, even if no member lists it. */
-static void hosts_follow(struct driver *driver)
+static bool may_testify(const struct judge_host *host)
 {
-    for (struct fleet_host *host = driver->fleet.hosts;
-         host < driver->fleet.hosts + driver->fleet.n; host++) {
-        if (!host->notes.is_followed && driver_may_choose(driver, host) &&
-            stage_selects(driver->stage.plan, host->name)) {
-            host->notes = (struct fleet_notes){.is_followed = true, .since_ms = driver->served_ms};
+    return host->effect == JUDGE_EFFECT_UNKNOWN || host->effect == JUDGE_EFFECT_CHANGED;
+}
+
+/* A failed host keeps its place, so that tolerance exposes no further one. */
+static bool has_place(const struct judge_host *host)
+{
+    return host->fault != JUDGE_NO_FAULT || host->is_witness ||
+           (host->is_chosen && !host->is_gone && may_testify(host));
+}
+
+/* Hosts without a preview show their effect only when chosen. They count as a sample: the unaffected ones use up the share. */
+static size_t places_count(const struct look *look)
+{
+    struct judge *judge = look->judge;
+    struct judge_step *step = &judge->step;
+    size_t pool = 0, n_unknown = 0, n_blank = 0;
+    for (size_t i = 0; i < look->n; i++) {
+        const struct judge_host *host = look->hosts[i];
+        if (takes_part(look, host) && (may_testify(host) || !host->report.has_previewed)) {
+            pool++;
+            n_unknown += host->effect == JUDGE_EFFECT_UNKNOWN;
+            n_blank += !may_testify(host);
         }
     }
+    if (!judge->is_surveyed || step->pool_max == 0) {
+        step->pool_max = pool; /* A growing fleet must not prolong the step */
+    }
+    judge->is_surveyed |= n_unknown == 0 || judge->now_ms >= SURVEY_MS;
+    pool = judge->is_surveyed ? number_least(pool, step->pool_max) : pool - n_unknown;
+    const size_t share = (pool * step->share.number + 99) / 100;
+    return !step->share.is_percent ? step->share.number : share > n_blank ? share - n_blank : 1;
 }
 
-bool driver_step_choose(struct driver *driver)
-{
-    const struct rollout_share share = driver->options->steps[driver->step];
-    json_t *plan = driver->stage.plan;
-    char(*ranks)[STAGE_RANK_BYTES] = calloc(driver->fleet.n + 1, sizeof(*ranks));
-    size_t n = 0;
-    if (ranks == NULL) {
-        return false;
-    }
-    for (size_t i = 0; i < driver->fleet.n; i++) {
-        if (driver_may_choose(driver, &driver->fleet.hosts[i])) {
-            stage_rank(row_text(plan, "id"), driver->fleet.hosts[i].name, ranks[n++]);
-        }
-    }
-    qsort(ranks, n, sizeof(*ranks), ranks_compare);
-    memset(ranks[n], 'f', STAGE_RANK_BYTES - 1); /* With hosts that come later */
-    const size_t wanted = share.is_percent ? (n * share.number + 99) / 100 : share.number;
-    const char *threshold =
-        ranks[n == 0 || (share.is_percent && share.number == 100) ? n
-                                                                  : number_least(wanted, n) - 1];
-    const bool is_set =
-        json_object_set_new(plan, "step", json_integer((json_int_t)driver->step + 1)) == 0 &&
-        (strcmp(threshold, row_text(plan, "threshold")) <= 0 ||
-         json_object_set_new(plan, "threshold", json_string(threshold)) == 0);
-    free(ranks);
-    driver->baked_ms = 0;
-    hosts_follow(driver);
-    return is_set;
-}
-
-/* ---- Judgement ---- */
-
-/* Returns why the host has failed, or NULL. `ms` have passed since the last look. */
-static const char *host_judge(const struct driver *driver, struct fleet_host *host, uint64_t ms)
-{
-    struct fleet_notes *notes = &host->notes;
-    const bool is_listed = host->idle_ms != UINT64_MAX;
-    /* The hosts of a member that hangs need some time to find another. */
-    const uint64_t silence_ms = *driver->fleet.silent != '\0' ? DRIVER_TTL_MS : FLEET_SILENCE_MS;
-    notes->silent_ms =
-        is_listed ? number_least(host->idle_ms, notes->silent_ms + ms) : notes->silent_ms + ms;
-    notes->has_applied |= driver_has_reached(driver, host);
-    if (row_says(driver->stage.plan, "id", host->rejected)) {
-        return "";
-    }
-    if (notes->silent_ms >= silence_ms &&
-        (notes->has_applied || !is_listed || fleet_host_is_replaced(&driver->fleet, host))) {
-        return fleet_host_is_replaced(&driver->fleet, host) ? "it has restarted"
-               : is_listed                                  ? "it is silent"
-                                                            : "it is silent, or has stopped";
-    }
-    notes->since_ms = notes->has_applied && driver_has_reached(driver, host) &&
-                              strcmp(host->health, "starting") != 0
-                          ? driver->served_ms
-                          : notes->since_ms;
-    if (driver->served_ms - notes->since_ms >= driver->options->step_timeout_ms) {
-        return driver_has_reached(driver, host) ? "--health has not succeeded within --step-timeout"
-               : *host->candidate != '\0'       ? "it has the candidate of another rollout"
-                                          : "it has not applied the change within --step-timeout";
-    }
-    return NULL;
-}
-
-bool driver_hosts_judge(struct driver *driver, uint64_t ms, bool *ret_is_lost)
-{
-    const struct rollout_share tolerated = driver->options->tolerated;
-    size_t n_chosen = 0, n_healthy = 0;
-    driver->served_ms += ms;
-    hosts_follow(driver);
-    for (struct fleet_host *host = driver->fleet.hosts;
-         host < driver->fleet.hosts + driver->fleet.n; host++) {
-        struct fleet_notes *notes = &host->notes;
-        if (notes->is_followed && notes->verdict == NULL &&
-            (notes->verdict = host_judge(driver, host, ms)) != NULL &&
-            ++driver->n_failed <= DRIVER_NAMED_MAX) {
-            driver_say(driver, "step %zu: ", driver->step + 1);
-            fleet_host_print(driver->out, host,
-                             *notes->verdict != '\0' ? notes->verdict : host->failure);
-        }
-        n_chosen += notes->is_followed;
-        n_healthy += notes->is_followed && notes->verdict == NULL &&
-                     fleet_host_vouches(host, driver->stage.plan);
-    }
-    /* Tolerance must not let a step pass without any evidence. */
-    *ret_is_lost = driver->n_failed > (tolerated.is_percent ? n_chosen * tolerated.number / 100
-                                                            : tolerated.number) ||
-                   driver->n_failed == n_chosen;
-    if (*ret_is_lost || n_healthy + driver->n_failed < n_chosen) {
-        return false;
-    }
-    const bool has_passed = driver->baked_ms >= driver->options->bake_ms;
-    driver->baked_ms += ms;
-    return has_passed;
-}
-
-size_t driver_chosen_count(const struct driver *driver, bool with_replaced)
+/* Returns how many places are taken at the threshold. */
+static size_t hosts_enrol(const struct look *look)
 {
     size_t n = 0;
-    for (size_t i = 0; i < driver->fleet.n; i++) {
-        n += driver->fleet.hosts[i].notes.is_followed &&
-             (with_replaced || !fleet_host_is_replaced(&driver->fleet, &driver->fleet.hosts[i]));
+    for (size_t i = 0; i < look->n; i++) {
+        struct judge_host *host = look->hosts[i];
+        host->is_chosen |= !host->is_gone && host->report.rank <= look->judge->threshold &&
+                           judge_may_choose(&host->report);
+        host->is_awaited |= host->is_chosen && !look->judge->step.had_enough;
+        n += has_place(host);
     }
     return n;
+}
+
+/* False: the choice is not complete. It stops at a host whose report is late, which would take the candidate uncounted. */
+static bool places_fill(const struct look *look, size_t n_places)
+{
+    struct judge *judge = look->judge;
+    const struct judge_share share = judge->step.share;
+    bool is_fresh = true;
+    if (share.is_percent && share.number == 100) {
+        judge->threshold = UINT64_MAX;
+    }
+    for (size_t i = 0, n = hosts_enrol(look); i < look->n && n < n_places && is_fresh; i++) {
+        const struct judge_host *host = look->hosts[i];
+        if (!host->is_chosen && takes_part(look, host) && may_testify(host)) {
+            is_fresh = judge_may_choose(&host->report);
+            judge->threshold = is_fresh ? host->report.rank : judge->threshold;
+            n++;
+        }
+    }
+    (void)hosts_enrol(look);
+    return is_fresh && (judge->is_surveyed || !share.is_percent);
+}
+
+/* ---- The step ---- */
+
+/* For a step in which no host tries the candidate. */
+static enum judge_verdict vacancy_judge(const struct look *look)
+{
+    struct judge *judge = look->judge;
+    size_t n_present = 0, n_untested = 0;
+    for (size_t i = 0; i < look->n; i++) {
+        const struct judge_host *host = look->hosts[i];
+        const bool is_present = !host->is_gone && (host->report.idle_ms != UINT64_MAX ||
+                                                   host->silent_ms < look->silence_ms);
+        n_present += is_present;
+        n_untested += host->effect != JUDGE_EFFECT_NONE &&
+                      (is_present || (!judge->had_witness &&
+                                      (host->is_chosen || host->effect != JUDGE_EFFECT_UNKNOWN)));
+    }
+    if (n_present > 0 && n_untested == 0) {
+        return JUDGE_UNAFFECTED;
+    }
+    judge->step.vacant_ms += look->ms;
+    return judge->step.vacant_ms >= (n_present > 0 ? judge->timeout_ms : JUDGE_ABSENCE_MS)
+               ? JUDGE_DESERTED
+               : JUDGE_WAIT;
+}
+
+enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hosts, size_t n,
+                              uint64_t ms, bool is_partial)
+{
+    const struct look look = {judge, hosts, n, ms,
+                              is_partial ? JUDGE_ABSENCE_MS : JUDGE_SILENCE_MS};
+    struct judge_step *step = &judge->step;
+    judge->now_ms += ms;
+    step->churned_ms += step->has_departures ? ms : 0;
+    for (size_t i = 0; i < n; i++) {
+        if (hosts[i]->fault == JUDGE_NO_FAULT && !hosts[i]->is_gone) {
+            hosts[i]->fault = host_judge(&look, hosts[i]);
+        }
+    }
+    const size_t n_places = places_count(&look);
+    if (!judge->had_witness && judge->n_unproven / UNPROVEN_MAX >= n_places &&
+        judge->threshold != UINT64_MAX) {
+        return JUDGE_DESERTED;
+    }
+    const bool is_filled = places_fill(&look, n_places);
+
+    size_t n_tried = 0, n_failed = 0, n_doubtful = 0;
+    step->n_witnesses = step->n_healthy = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct judge_host *host = hosts[i];
+        const bool is_sound = host->fault == JUDGE_NO_FAULT;
+        n_tried += has_place(host);
+        n_failed += !is_sound;
+        step->n_witnesses += is_sound && host->is_witness;
+        if (is_sound && host->is_chosen && !host->is_gone && host->effect != JUDGE_EFFECT_NONE) {
+            step->n_healthy += host->is_healthy;
+            n_doubtful +=
+                host->is_suspect || (!host->is_healthy && (host->is_awaited || host->was_healthy));
+        }
+    }
+    judge->had_witness |= step->n_witnesses > 0;
+    judge->n_tried_max = number_most(judge->n_tried_max, n_tried);
+    const struct judge_share tolerated = judge->tolerated;
+    if (n_failed > (tolerated.is_percent ? judge->n_tried_max * tolerated.number / 100
+                                         : tolerated.number) ||
+        (n_failed > 0 && n_failed == n_tried && is_filled)) {
+        return JUDGE_FAILED;
+    }
+    if (n_tried == 0) {
+        return vacancy_judge(&look);
+    }
+    step->vacant_ms = 0;
+    const bool has_enough = is_filled && step->n_witnesses > 0 &&
+                            step->n_witnesses + n_failed >= number_least(n_places, n_tried);
+    step->had_enough |= has_enough;
+    if (has_enough && n_doubtful == 0) {
+        return JUDGE_PASSED;
+    }
+    return step->churned_ms >= CHURN_ROUNDS * (judge->bake_ms + judge->timeout_ms) ? JUDGE_DESERTED
+                                                                                   : JUDGE_WAIT;
 }

@@ -43,8 +43,8 @@ static bool prefix_try(struct driver *driver, const char *text, size_t n, int *r
     return *ret_status == 0 && driver->fleet.n > 0;
 }
 
-/* The prefix that hosts follow: the one that the user has named, or else the longest that has all changed keys. Without
- * the rights on a prefix, nobody can tell whether hosts follow it. */
+/* The longest prefix that has all changed keys, and that hosts follow. A manual canary prefers the one that the user has named,
+ * and will name again. Without the rights on a prefix, nobody can tell whether hosts follow it. */
 static int prefix_find(struct driver *driver, const char *into, const char *common)
 {
     const size_t longest = fleet_folder_length(
@@ -55,17 +55,18 @@ static int prefix_find(struct driver *driver, const char *into, const char *comm
     if (first == 0) {
         return refuse("a rollout needs keys in one folder, which its hosts follow");
     }
-    if (prefix_try(driver, common, first, &status)) {
+    if (driver->options->hosts != NULL && prefix_try(driver, common, first, &status)) {
         return CLI_OK;
     }
-    const bool lacks_rights = tierkv_client_status(driver->fleet.client) == 403;
+    bool lacks_rights = false;
     size_t hidden = 0;
     for (size_t n = longest;
          n > 0 && (status == 0 || tierkv_client_status(driver->fleet.client) == 403);
          n = fleet_folder_length(common, n - 1)) {
-        if (n != first && prefix_try(driver, common, n, &status)) {
+        if (prefix_try(driver, common, n, &status)) {
             return CLI_OK;
         }
+        lacks_rights |= n == first && status != 0;
         hidden = hidden == 0 && n < first && status != 0 ? n : hidden;
     }
     if (status != 0 && tierkv_client_status(driver->fleet.client) != 403) {

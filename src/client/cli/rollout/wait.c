@@ -8,7 +8,6 @@
 #include <string.h>
 
 #define LOOK_MS     200
-#define NAMED_MAX   100
 #define FOLDERS_MAX 256
 
 enum progress { PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_PENDING };
@@ -22,39 +21,70 @@ static enum progress progress_of(const struct fleet_host *host, uint64_t revisio
                                                                   : PROGRESS_DONE;
 }
 
-/* A host that has restarted is judged by its new process. One that was silent from the start does not count. */
+/* A host that has restarted is judged by its new process, and one that has signed off needs no change. */
+static bool is_concerned(const struct fleet *fleet, const struct fleet_host *host)
+{
+    return !host->notes.is_bystander && !fleet_host_is_replaced(fleet, host) &&
+           (!host->has_left || host->notes.has_applied);
+}
+
+/* A host that was silent from the start may be in a long reload. It counts until no member lists it. */
+static bool is_counted(const struct fleet_host *host)
+{
+    return host->notes.was_heard || host->idle_ms != UINT64_MAX;
+}
+
 static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress progress)
 {
     size_t n = 0;
     for (size_t i = 0; i < fleet->n; i++) {
         struct fleet_host *host = &fleet->hosts[i];
-        host->notes.is_followed = host->notes.is_followed
-                                      ? !fleet_host_is_replaced(fleet, host)
-                                      : !fleet_host_is_silent(host) && !host->notes.is_bystander;
+        host->notes.is_followed = !host->notes.is_bystander;
+        host->notes.was_heard |= !fleet_host_is_silent(host);
         host->notes.has_applied |= progress_of(host, revision) == PROGRESS_DONE;
-        n += host->notes.is_followed &&
+        n += is_concerned(fleet, host) && is_counted(host) &&
              (host->notes.has_applied ? PROGRESS_DONE : progress_of(host, revision)) == progress;
+    }
+    return n;
+}
+
+/* NULL: all is well. */
+static const char *trouble_of(const struct fleet_host *host)
+{
+    if (host->notes.has_applied) {
+        return strcmp(host->health, "failing") == 0 ? "it has the change, but --health fails"
+                                                    : NULL;
+    }
+    return host->failed > host->applied ? host->failure
+           : fleet_host_is_silent(host) ? "it is silent, or still reloading"
+                                        : "it has not applied the change yet";
+}
+
+/* Returns how many of them count against the change. */
+static size_t troubles_print(const struct fleet *fleet)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < fleet->n; i++) {
+        const struct fleet_host *host = &fleet->hosts[i];
+        const char *trouble = trouble_of(host);
+        if (trouble != NULL && is_concerned(fleet, host)) {
+            const bool counts = is_counted(host) && !host->notes.has_applied;
+            fputs(counts ? "tierkv: " : "tierkv: warning: ", stderr);
+            fleet_host_print(stderr, host, trouble);
+            n += counts;
+        }
     }
     return n;
 }
 
 static int verdict_print(struct fleet *fleet, uint64_t revision)
 {
-    const size_t n_done = hosts_count(fleet, revision, PROGRESS_DONE);
-    size_t n_others = 0;
     progress_clear();
-    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
-        if (host->notes.is_followed && !host->notes.has_applied && ++n_others <= NAMED_MAX) {
-            fputs("tierkv: ", stderr);
-            fleet_host_print(stderr, host,
-                             host->failed > host->applied ? host->failure
-                             : fleet_host_is_silent(host) ? "it is silent"
-                                                          : "it has not applied the change yet");
-        }
-    }
+    const size_t n_done = hosts_count(fleet, revision, PROGRESS_DONE),
+                 n_others = troubles_print(fleet);
     fprintf(stderr, "tierkv: %zu of %zu hosts have applied revision %" PRIu64 "%s\n", n_done,
             n_done + n_others, revision, n_others > 0 ? ", which stays written" : "");
-    return n_others == 0 ? CLI_OK : CLI_NO;
+    return n_others == 0 && n_done > 0 ? CLI_OK : CLI_NO;
 }
 
 /* If nothing was written, the hosts must have the present state. */
@@ -120,7 +150,12 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
                 fleet.silent);
     }
     bystanders_mark(&fleet, plan);
-    if (code == CLI_OK && hosts_count(&fleet, UINT64_MAX, PROGRESS_PENDING) == 0) {
+    bool is_heard = false;
+    for (size_t i = 0; i < fleet.n; i++) {
+        is_heard |= !fleet.hosts[i].notes.is_bystander && !fleet_host_is_silent(&fleet.hosts[i]);
+    }
+    if (code == CLI_OK && !is_heard) {
+        (void)troubles_print(&fleet);
         fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
                 plan->n > 1 ? "the changed keys" : common);
         code = CLI_REFUSED;

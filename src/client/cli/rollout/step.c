@@ -1,0 +1,150 @@
+/* Gives the hosts' reports to the judge, puts its choice into the plan, and words its findings. See driver.h. No requests. */
+#include "base/number.h"
+#include "client/cli/rollout/driver.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define RANK_DIGITS 16
+
+static struct judge_report report_of(const struct fleet_host *host, const json_t *plan)
+{
+    char rank[STAGE_RANK_BYTES];
+    stage_rank(row_text(plan, "id"), host->name, rank);
+    rank[RANK_DIGITS] = '\0';
+    const bool has_previewed = row_says(plan, "id", host->previewed);
+    uint64_t failed_checks = has_previewed ? host->failed_checks : 0;
+    if (host->has_left && host->failed > host->applied) { /* Its return to the base has failed */
+        failed_checks = number_most(failed_checks, host->notes.judged.failed_checks + 1);
+    }
+    return (struct judge_report){.rank = strtoull(rank, NULL, 16),
+                                 .idle_ms = host->idle_ms,
+                                 .serial = host->serial,
+                                 .health = *host->health == '\0'                  ? JUDGE_UNCHECKED
+                                           : strcmp(host->health, "passing") == 0 ? JUDGE_PASSING
+                                           : strcmp(host->health, "failing") == 0 ? JUDGE_FAILING
+                                                                                  : JUDGE_STARTING,
+                                 .has_candidate = row_says(plan, "id", host->candidate),
+                                 .has_rejected = row_says(plan, "id", host->rejected),
+                                 .has_left = host->has_left,
+                                 .is_unaffected = host->is_unaffected,
+                                 .has_previewed = has_previewed,
+                                 .failed_checks = failed_checks,
+                                 .healthy_ms = host->healthy_ms};
+}
+
+bool driver_may_choose(const struct driver *driver, const struct fleet_host *host)
+{
+    const struct judge_report report = report_of(host, driver->stage.plan);
+    return host->has_left ? host->notes.judged.is_witness
+                          : host->notes.judged.is_chosen || judge_may_choose(&report);
+}
+
+size_t driver_eligible_count(const struct driver *driver)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < driver->fleet.n; i++) {
+        n += driver_may_choose(driver, &driver->fleet.hosts[i]);
+    }
+    return n;
+}
+
+static const char *fault_text(const struct driver *driver, const struct fleet_host *host)
+{
+    switch (host->notes.judged.fault) {
+    case JUDGE_REJECTED:
+        return host->failure;
+    case JUDGE_FLAPPING:
+        return "--health keeps failing, for longer than --step-timeout";
+    case JUDGE_STOPPED_UNHEALTHY:
+        return "it has stopped while it was unhealthy";
+    case JUDGE_LATE:
+        return host->notes.judged.report.has_candidate
+                   ? "--health has not succeeded within --step-timeout"
+               : *host->candidate != '\0' ? "it has the candidate of another rollout"
+                                          : "it has not applied the change within --step-timeout";
+    default:
+        return fleet_host_is_replaced(&driver->fleet, host) ? "it has restarted"
+               : host->idle_ms != UINT64_MAX                ? "it is silent"
+                                                            : "it is silent, or has stopped";
+    }
+}
+
+static void faults_print(struct driver *driver)
+{
+    for (size_t i = 0; i < driver->fleet.n; i++) {
+        struct fleet_host *host = &driver->fleet.hosts[i];
+        const struct judge_host *judged = &host->notes.judged;
+        const bool has_deserted = driver->verdict == JUDGE_DESERTED && judged->is_gone &&
+                                  judged->is_chosen && judged->effect != JUDGE_EFFECT_NONE;
+        if (host->notes.is_named || (judged->fault == JUDGE_NO_FAULT && !has_deserted)) {
+            continue;
+        }
+        host->notes.is_named = true;
+        if (driver->n_failed++ == 0) {
+            snprintf(driver->first_fault, sizeof(driver->first_fault), "%s: %s", host->name,
+                     fault_text(driver, host));
+        }
+        if (driver->n_failed <= DRIVER_NAMED_MAX) {
+            fprintf(driver->out, "step %zu: ", driver->step + 1);
+            fleet_host_print(driver->out, host, fault_text(driver, host));
+        }
+    }
+    fflush(driver->out);
+}
+
+static int ranks_compare(const void *a, const void *b)
+{
+    const struct judge_host *const *first = a, *const *second = b;
+    return ((*first)->report.rank > (*second)->report.rank) -
+           ((*first)->report.rank < (*second)->report.rank);
+}
+
+static bool look_run(struct driver *driver, uint64_t ms, bool begins_step)
+{
+    const size_t n = driver->fleet.n;
+    json_t *plan = driver->stage.plan;
+    struct judge_host **hosts = calloc(n + 1, sizeof(struct judge_host *));
+    if (hosts == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct fleet_host *host = &driver->fleet.hosts[i];
+        host->notes.is_followed = true;
+        hosts[i] = &host->notes.judged;
+        hosts[i]->report = report_of(host, plan);
+        hosts[i]->report.is_replaced = fleet_host_is_replaced(&driver->fleet, host);
+    }
+    qsort(hosts, n, sizeof(struct judge_host *), ranks_compare);
+    if (begins_step) {
+        const struct rollout_share share = driver->options->steps[driver->step];
+        judge_step_begin(&driver->judge, (struct judge_share){share.number, share.is_percent},
+                         hosts, n);
+    }
+    driver->verdict = judge_look(&driver->judge, hosts, n, ms, *driver->fleet.silent != '\0');
+    free(hosts);
+    faults_print(driver);
+
+    char threshold[STAGE_RANK_BYTES] = "";
+    snprintf(threshold, sizeof(threshold), "%016" PRIx64, driver->judge.threshold);
+    memset(threshold + RANK_DIGITS, 'f', sizeof(threshold) - RANK_DIGITS - 1);
+    return json_object_set_new(plan, "step", json_integer((json_int_t)driver->step + 1)) == 0 &&
+           json_object_set_new(plan, "threshold", json_string(threshold)) == 0;
+}
+
+bool driver_step_choose(struct driver *driver)
+{
+    const struct rollout_options *options = driver->options;
+    driver->judge.bake_ms = options->bake_ms;
+    driver->judge.timeout_ms = options->step_timeout_ms;
+    driver->judge.tolerated =
+        (struct judge_share){options->tolerated.number, options->tolerated.is_percent};
+    return look_run(driver, 0, true);
+}
+
+bool driver_hosts_judge(struct driver *driver, uint64_t ms)
+{
+    return look_run(driver, ms, false);
+}
