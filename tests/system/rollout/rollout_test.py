@@ -412,6 +412,23 @@ class Rollouts(Fixture):
         host.process.terminate()
         self.finish(driver, 1, "h0: it is silent, or has stopped")
 
+    def canary_stays_down(self) -> None:
+        self.fleet("down", 1, "--reload", "! grep -q new app.env && ! [ -e dead ] || ! touch dead")
+        self.tierkv(1, "not back: h0: --reload failed.*0 of 1 hosts", "put", "down/v", "new", "--rollout=1")
+
+    def canary_flaps(self) -> None:
+        self.fleet("flaps", 1, "--health", "grep -q old app.env || rm odd || ! touch odd", *QUICK_HEALTH)
+        self.tierkv(1, "aborted", "put", "flaps/v", "new", "--rollout=1", "--bake=1s", "--step-timeout=9s")
+
+    def host_reloads_for_long(self) -> None:
+        self.fleet("long", 1)
+        Host(self, "long", "slow", "--command-timeout=1h", "--reload", "grep -q old app.env || exec sleep 1h")
+        wait(lambda: any(report["host"] == "slow" for report in self.reports("key=long/v")))
+        self.tierkv(0, "", "put", "long/v", "new")
+        wait(lambda: any(watcher.get("idle_ms", 0) > 10000 for node in self.cluster.nodes
+                         for watcher in node.api("GET", "/watchers?key=long/v")["watchers"]))
+        self.tierkv(1, "slow: it is silent, or still", "put", "long/v", "x", "--wait", "--step-timeout=1s")
+
     def gate_hangs(self) -> None:
         self.fleet("hangs", 1)
         self.tierkv(1, "--gate was killed.*aborted", "put", "hangs/v", "new", "--rollout=1", "--bake=0",
@@ -419,9 +436,9 @@ class Rollouts(Fixture):
 
     def test_silence_ends_a_rollout(self) -> None:
         # Each of these waits for seconds, so they run side by side.
-        with ThreadPoolExecutor(9) as pool:
+        with ThreadPoolExecutor(12) as pool:
             stories = (self.canary_is_cut_off, self.canary_restarts, self.canary_is_gone, self.canary_stops,
-                       self.gate_hangs)
+                       self.gate_hangs, self.canary_stays_down, self.canary_flaps, self.host_reloads_for_long)
             for future in [pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)] + [
                     pool.submit(story) for story in stories]:
                 future.result()
@@ -435,6 +452,39 @@ class Rollouts(Fixture):
             self.cluster.leader().kill()
         self.finish(driver, 0, "step 3: 4 of 4")
         self.assertEqual({" ".join(host.values()) for host in hosts}, {"old new"})
+
+    def test_a_canary_that_is_stopped_is_replaced_unless_it_is_unhealthy(self) -> None:
+        self.tierkv(0, "", "put", "swap/v", "old")
+        hosts = [Host(self, "swap", name, "--rollout", "--health=! [ -e down ]", "--health-interval=1h")
+                 for name in "ab"]
+        self.await_hosts("swap", 2, "starting")
+        driver = self.start("put", "swap/v", "new", "--rollout=1")
+        for is_down in (False, True):
+            name = wait(lambda: [report["host"] for report in self.reports("key=.rollout/swap/")
+                                 if "candidate" in report["rollout"]])[0]
+            host = hosts["ab".index(name)]
+            if is_down:
+                (host.folder / "down").touch()
+            host.process.terminate()
+            host.process.wait(WAIT_S_MAX)
+        self.finish(driver, 1, f"{name}: it has stopped while it was unhealthy")
+
+    def test_only_affected_hosts_test_a_change(self) -> None:
+        plain, = self.fleet("hide", 1)
+        self.tierkv(0, "", "put", "over-hide/v", "mine")
+        for name in "abc":
+            Host(self, "hide", name, "--rollout", "over-hide")
+        self.await_hosts("hide", 4)
+        self.tierkv(1, "h0: --reload failed.*1 of 1 hosts", "put", "hide/v", "unloadable", "--rollout=1")
+        self.tierkv(0, "held", "put", "hide/v", "new", "--hosts=a")
+        held = json.loads(self.row(".rollout/hide/")["value"])["id"]
+        wait(lambda: any(report["host"] == "h0" and report["rollout"]["previewed"] == held
+                         for report in self.reports("key=.rollout/hide/")))
+        self.tierkv(1, "affects other hosts", "rollout", "promote", "hide")
+        self.tierkv(0, "", "rollout", "abort", "hide")
+        plain.process.terminate()
+        plain.process.wait(WAIT_S_MAX)
+        self.tierkv(0, "step 1: not tested", "put", "hide/v", "new", "--rollout=1")
 
     def test_a_hotfix_wins(self) -> None:
         hosts = self.fleet("fix", 2)
