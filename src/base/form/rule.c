@@ -4,6 +4,7 @@
 #include "base/form/rule.h"
 
 #include "base/form/spelling.h"
+#include "base/form/whole.h"
 #include "base/syntax/hint.h"
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"
@@ -86,6 +87,13 @@ static bool path_find(const struct form_rule *rule, const struct form_key *key,
 }
 
 /* A pattern that takes any ordinary word would take the names of documents, too. */
+static bool pattern_names(struct walk *walk, const struct pattern *pattern, const char *name,
+                          size_t n)
+{
+    return pattern_matches(pattern, walk, name, n) &&
+           !pattern_matches(pattern, walk, "word", strlen("word"));
+}
+
 static bool names_path(struct walk *walk, const struct clause *clause, const struct tree_node *path)
 {
     const char *slash = memchr(path->name, '/', path->name_len);
@@ -102,12 +110,58 @@ static bool names_path(struct walk *walk, const struct clause *clause, const str
     }
     for (size_t i = 0; clause->keyword == KEYWORD_PATTERN_PROPERTIES && i < clause->n_schemas;
          i++) {
-        if (pattern_matches(clause->patterns[i], walk, path->name, first) &&
-            !pattern_matches(clause->patterns[i], walk, "word", strlen("word"))) {
+        if (pattern_names(walk, clause->patterns[i], path->name, first)) {
             return true;
         }
     }
     return false;
+}
+
+static bool declares_path(struct walk *walk, const struct clause *clause,
+                          const struct tree_node *path);
+
+/* `schema` is that of the path's first `n` bytes. */
+static bool declares_rest(struct walk *walk, const struct schema *schema, struct tree_node path,
+                          uint32_t n)
+{
+    if (n == path.name_len) {
+        return path.kind == TREE_OBJECT || (schema != NULL && schema->clauses != NULL &&
+                                            !spelling_describes(walk, schema, NULL, NULL));
+    }
+    path.name += n + 1;
+    path.name_len -= n + 1;
+    return spelling_describes(walk, schema, declares_path, &path);
+}
+
+/* Whether the path leads to a single value that the schema has by name. With the kind TREE_OBJECT a section counts, too. */
+static bool declares_path(struct walk *walk, const struct clause *clause,
+                          const struct tree_node *path)
+{
+    bool does = false, is_first = true;
+
+    for (uint32_t n = 1;
+         clause_is_about_members(clause) && n <= path->name_len && !does && walk_spend(walk, 1);
+         n++) {
+        const bool is_last = n == path->name_len;
+        if (!is_last && path->name[n] != '/' &&
+            (path->name[n] != '.' || !tree_may_be_of_spring(walk->tree))) {
+            continue;
+        }
+        if (clause->keyword == KEYWORD_PROPERTIES) {
+            const struct tree_node *found = tree_find(clause->value, path->name, n);
+            does = found != NULL &&
+                   declares_rest(walk, clause->schemas[found - clause->value->members], *path, n);
+            continue;
+        }
+        for (size_t i = 0; is_first && i < clause->n_schemas && !does; i++) {
+            does = (clause->keyword == KEYWORD_ADDITIONAL_PROPERTIES ? !is_last
+                    : is_last ? pattern_names(walk, clause->patterns[i], path->name, n)
+                              : pattern_matches(clause->patterns[i], walk, path->name, n)) &&
+                   declares_rest(walk, clause->schemas[i], *path, n);
+        }
+        is_first = is_first && !is_last && path->name[n] != '/';
+    }
+    return does;
 }
 
 /* A document may have the name of one of its own properties. */
@@ -157,7 +211,14 @@ bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *k
     if (!is_for_files && form_key_has_hint(key)) {
         return true;
     }
-    const bool is_named = spelling_describes(&walk, rule->schema->root, names_path, &path);
+    bool is_named = spelling_describes(&walk, rule->schema->root, names_path, &path);
+    /* A folder of files may have the name of a section. */
+    if (is_named && !form_key_has_hint(key) &&
+        (is_for_files ? whole_is_file(key) : whole_is_document(rule->syntax, key))) {
+        path.kind =
+            key->value_len == 2 && memcmp(key->value, "{}", 2) == 0 ? TREE_OBJECT : TREE_STRING;
+        is_named = spelling_describes(&walk, rule->schema->root, declares_path, &path);
+    }
     pattern_matcher_free(walk.matcher);
     return is_named && (is_for_files || !is_whole_document(rule, key));
 }

@@ -72,7 +72,7 @@ static struct replica_operation *update_operation(const struct kv_update *update
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
                                                     .keeps_expiry = row->expires_ms != 0,
-                                                    .keeps_flags = true,
+                                                    .flags = row->flags, /* Rules read them */
                                                     .keeps_lease = true});
     }
     struct replica_operation *operation = replica_command_new(COMMAND_TXN, ops, n);

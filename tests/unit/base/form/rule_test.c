@@ -89,6 +89,71 @@ static void other_keys_are_judged_as_before(void **state)
     fits("web/shop", "hello");
 }
 
+static void a_folder_named_like_a_section_has_documents(void **state)
+{
+    static const struct {
+        const char *key, *values[4];
+    } files[] = {
+        [FORM_JSON] = {"web/auth/a.json",
+                       {"{\"port\": 80}", "{\"port\": \"x\"}", "{\"port\": 80,", "{"}},
+        [FORM_YAML] = {"web/auth/a.yml", {"port: 80", "port: x", "port: [80", "- a\n- b"}},
+        [FORM_PROPERTIES] = {"web/auth.properties",
+                             {"port=80", "port = x", "port: x", "# a\nport x"}},
+        [FORM_ENV] = {"web/auth/.env", {"port=80", "export port=x", "port='80", "a\nb"}},
+    };
+    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
+        const char *const *values = files[syntax].values;
+        const char *keys[] = {files[syntax].key, "web/auth/config", "web/auth", "web/map/config"};
+        const char *broken[] = {values[1],          values[2],     values[3], "<html>502",
+                                "<Error>a</Error>", "Bad Gateway", "",        "[]"};
+        rule_set(
+            syntax, "",
+            "{'type':'object','required':['port'],'properties':{'port':{'type':'integer'},"
+            "'auth':{'properties':{'user':{}}},'map':{'additionalProperties':{'type':'string'}}}}");
+        for (size_t k = 0; k < 4; k++) {
+            fits(keys[k], values[0]);
+            /* Only the extension tells the last three from a setting. */
+            for (size_t i = 0; i < (k == 0 ? 8 : 5); i++) {
+                const struct form_key put = {.key = keys[k],
+                                             .key_len = strlen(keys[k]),
+                                             .value = broken[i],
+                                             .value_len = strlen(broken[i])};
+                if (form_rule_check(&rule, &put, &(struct form_fault){0}) != FORM_BROKEN) {
+                    fail_msg("%s: %s = %s passes", form_syntax_name(syntax), keys[k], broken[i]);
+                }
+            }
+        }
+    }
+}
+
+static void a_declared_or_imported_setting_may_look_like_a_file(void **state)
+{
+    rule_set(FORM_YAML, "",
+             "{'required':['a'],'properties':{'a':{'properties':{'json':{'type':'string'}},"
+             "'additionalProperties':{'properties':{'page':{'type':'string'}}}}},"
+             "'patternProperties':{'^X_':{'type':'string'}}}");
+    fits("web/a/json", "{\"b\": 1,");
+    fits("web/a.json", "b: 1\nc: 2");
+    fits("web/a/any/page", "<html>hello");
+    fits("web/X_1", "b: 1");
+    fits("web/a", "{}");
+    breaks("web/a/other", "{}", "", "\"a\" is missing");
+    flags = FORM_HINT_WIDE;
+    fits("web/a/b.yaml", "b: 1\nc: 2");
+}
+
+static void a_suffix_leaves_other_files_alone(void **state)
+{
+    rule_set(FORM_JSON, ".json", WEB);
+    fits("web/http/schema.sql", "select 1;");
+    fits("web/http/VERSION", "3\n");
+    fits("web/http/logo", "\x89PNG");
+    fits("web/name/README", "a\nb");
+    breaks("web/http/port", "80\n", "/http/port", "integer");
+    flags = FORM_HINT_WIDE;
+    breaks("web/http/schema.sql", "a\nb", "/http/schema.sql", "not allowed");
+}
+
 static void a_mixed_cluster_judges_as_the_former_release(void **state)
 {
     rule_set(FORM_YAML, ".yaml", WEB);
@@ -258,6 +323,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_setting_must_fit_the_schema_at_its_path),
         cmocka_unit_test(other_keys_are_judged_as_before),
+        cmocka_unit_test(a_folder_named_like_a_section_has_documents),
+        cmocka_unit_test(a_declared_or_imported_setting_may_look_like_a_file),
+        cmocka_unit_test(a_suffix_leaves_other_files_alone),
         cmocka_unit_test(a_mixed_cluster_judges_as_the_former_release),
         cmocka_unit_test(dotted_names_and_placeholders_are_read_as_spring_does),
         cmocka_unit_test(a_choice_names_the_place_of_its_closest_schema),

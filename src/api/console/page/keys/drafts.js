@@ -12,6 +12,7 @@ import {endOf} from './store.js';
  * @property {number} revision that the key must still have; 0 if it must not exist
  * @property {string | null} [base] the value at that revision, if it was read
  * @property {string | null} value null deletes the key
+ * @property {string} [baseFlags] at that revision. A rule sees a format hint only in the request
  * @property {string} [flags] of a key that is restored without keeping its end
  * @property {number} [expires_ms] when the TTL of that key ends
  * @property {boolean} [dropsTtl] the key exists, and loses its present TTL
@@ -33,7 +34,7 @@ const unpack = packed => packed && fieldOf(packed, 'value');
 
 /** @param {import('./store.js').Entry} entry @param {string | null} value @returns {Draft} */
 export const draftOf = (entry, value) =>
-  ({key: entry.key, revision: entry.revision, base: entry.value, value, end: endOf(entry)});
+  ({key: entry.key, revision: entry.revision, base: entry.value, baseFlags: entry.flags, value, end: endOf(entry)});
 
 /** @param {Draft[]} some */
 export const lengthOf = some => some.reduce((sum, {value}) => sum + (value?.length ?? 0), 0);

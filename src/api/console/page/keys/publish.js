@@ -12,10 +12,11 @@ const RETRY_MS = 1000;
 const PATIENCE_MS = 120000;
 
 /** @param {Draft} draft */
-function operation({key, revision, value, flags, expires_ms, dropsTtl}) {
+function operation({key, revision, value, baseFlags, flags, expires_ms, dropsTtl}) {
   if (value === null) return field('delete', key);
   const ttl = expires_ms && `${Math.max(1, expires_ms - Date.now())}ms`;
-  return {...field('put', key), ...field('value', value), ...revision && !dropsTtl ? {keep: true} : {flags, ttl}};
+  const rest = revision && !dropsTtl ? {keep: true, flags: baseFlags} : {flags, ttl};
+  return {...field('put', key), ...field('value', value), ...rest};
 }
 
 /** @param {Draft} draft */
