@@ -99,6 +99,8 @@ static void a_terminal_is_asked_first(void **state)
     assert_int_equal(answer("t erase --prefix app >log; cat log", NULL), 0);
     assert_int_equal(answer("t del --prefix app", "y\n"), 0);
     expect("test -z \"$(t list app)\"", "");
+    assert_int_equal(answer("t erase --prefix app", "\n"), 1);
+    assert_int_equal(answer("t erase --prefix appl", NULL), 0);
 }
 
 static int start(void **state)

@@ -8,12 +8,14 @@
 #include "client/library/row.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define LISTED_MAX        1000
 #define HISTORY_PAGES_MAX 16
+#define ANSWER_MS         60000
 #define NAME_COLUMNS      100
 
 /* From malloc. NULL: the prefix is a folder as it stands. */
@@ -74,9 +76,9 @@ static void changes_note(struct neighbours *neighbours, const json_t *changes)
 }
 
 /* Sets *before to where the next page begins; 0: there is none. `except` may be NULL. 0 or a TIERKV_ code. */
-static int page_recall(struct neighbours *neighbours, const char *except, uint64_t *before)
+static int page_recall(struct neighbours *neighbours, const char *prefix, const char *except,
+                       uint64_t *before)
 {
-    const char *prefix = neighbours->prefix;
     char start[80];
     json_t *page = NULL;
     snprintf(start, sizeof(start), "/history?values=false&before=%" PRIu64, *before);
@@ -104,7 +106,7 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
 {
     uint64_t before = UINT64_MAX;
     for (int i = 0; i < HISTORY_PAGES_MAX && before != 0 && !neighbours->folders.has_more; i++) {
-        if (page_recall(neighbours, folder, &before) == 0) {
+        if (page_recall(neighbours, neighbours->prefix, folder, &before) == 0) {
             continue;
         }
         /* Releases before 0.5 lack `except`. */
@@ -154,12 +156,35 @@ static size_t names_write(const struct neighbour_names *names, size_t n_written)
     return n_written;
 }
 
+/* Without that folder no slash can have been forgotten. */
+static bool folder_exists(struct neighbours *neighbours, const char *folder)
+{
+    uint64_t before = neighbours->includes_past ? UINT64_MAX : 0;
+    for (int i = 0; i < HISTORY_PAGES_MAX && before != 0 && !neighbours->has_own_folder; i++) {
+        if (page_recall(neighbours, folder, NULL, &before) != 0) {
+            break;
+        }
+    }
+    return neighbours->has_own_folder;
+}
+
+/* A job in the background would be stopped when it reads. */
+static bool user_can_answer(void)
+{
+    const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+    return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
+           (foreground <= 0 || foreground == getpgrp());
+}
+
+/* A script may have inherited the terminal, so the wait ends. */
 static int user_ask(void)
 {
     char answer[16] = "";
     fputs("Go on with all of them? [y/N] ", stderr);
     fflush(stderr);
-    if (fgets(answer, sizeof(answer), stdin) == NULL) {
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, ANSWER_MS) == 0) {
+        fputs("\ntierkv: no answer came. In a script, add --force\n", stderr);
+    } else if (fgets(answer, sizeof(answer), stdin) == NULL) {
         fputc('\n', stderr);
     }
     if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0) {
@@ -205,7 +230,7 @@ int neighbours_confirm(struct neighbours *neighbours, bool may_ask)
     /* The command itself would wait as long again. */
     int code = status == TIERKV_UNREACHABLE ? cli_report(cli, status) : CLI_OK;
     if (code == CLI_OK && neighbours_tell(neighbours, folder) && may_ask && !cli->force &&
-        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO)) {
+        user_can_answer() && folder_exists(neighbours, folder)) {
         code = user_ask();
     }
     free(folder);

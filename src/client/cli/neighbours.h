@@ -1,5 +1,5 @@
 /* A prefix without its slash matches more than its folder: shop also matches shopping/. A command that destroys names
- * such neighbours on standard error, and at a terminal asks first.
+ * such neighbours on standard error. At a terminal it asks first, if the folder shop/ exists.
  *
  * Other folders are always neighbours. Single keys such as shopping-list are so only beside the folder shop/, since
  * user1 and user2 are what the prefix user means. A prefix that cli_folder() leaves as it is has no neighbours. */
