@@ -16,6 +16,11 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+/* A longer value on the line of its key would bury the changed lines in the log of a review. */
+#define SHORT_LINES_MAX 100
+#define SHORT_BYTES_MAX 8192
 
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision)
@@ -241,6 +246,25 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
 
 /* ---- Printing ---- */
 
+/* Scripts search the line of a key for its value. */
+static void short_value_print(const struct tierkv_row *row)
+{
+    static bool has_told;
+    bool is_short = row->value_len <= SHORT_BYTES_MAX;
+    for (size_t i = 0, n_lines = 0; i < row->value_len && is_short; i++) {
+        n_lines += row->value[i] == '\n';
+        is_short = n_lines <= SHORT_LINES_MAX && row->value[i] != '\0';
+    }
+    if (is_short) {
+        cli_print_line(row->value, row->value_len, SIZE_MAX);
+        putchar('\t');
+    } else if (!has_told) {
+        has_told = true;
+        fputs("tierkv: note: long and binary values are only described; --json prints them whole\n",
+              stderr);
+    }
+}
+
 static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, bool is_summed_up)
 {
     if (row == NULL) {
@@ -254,6 +278,9 @@ static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, 
     } else if (is_hidden) {
         fputs(RULEBOOK_MASK, stdout);
     } else if (is_summed_up) {
+        if (!isatty(STDOUT_FILENO)) {
+            short_value_print(row);
+        }
         lines_summary_write(stdout, row->value, row->value_len);
     } else {
         cli_print_line(row->value, row->value_len, SIZE_MAX);
