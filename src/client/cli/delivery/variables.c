@@ -169,7 +169,27 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
                 layer->list[twin[-1].line].name, layer->list[twin->line].name, twin->name);
         return CLI_NO;
     }
-    return cli_item(cli, "keep-case") == NULL ? capitals_add(variables) : CLI_OK;
+    return CLI_OK;
+}
+
+/* `originals`: the variables without their copies in capitals. */
+static void replacements_tell(const struct cli *cli, const struct settings *variables,
+                              const struct settings *originals)
+{
+    for (size_t i = 0; i < variables->n; i++) {
+        const struct setting *variable = &variables->list[i];
+        const struct setting *original =
+            settings_find(originals, variable->name, variable->name_len);
+        const char *value = original != NULL  ? original->value
+                            : cli->to == NULL ? getenv(variable->name)
+                                              : NULL;
+        if (value != NULL && strcmp(value, variable->value) != 0) {
+            fprintf(stderr,
+                    "tierkv: warning: %s of %s is replaced by a name with lower case, which also "
+                    "comes in capitals. --keep-case prevents that\n",
+                    variable->name, original != NULL ? "an earlier prefix" : "the environment");
+        }
+    }
 }
 
 /* Gives the next places to the variables that this one refers to, and then to itself. */
@@ -218,14 +238,23 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
 {
     int code = CLI_OK;
     size_t n_layers = 0;
+    struct settings originals = {0};
     for (size_t i = 0; i < PREFIXES_MAX && code == CLI_OK; i++) {
         struct settings upper = {0};
         code = layer_convert(cli, &snapshot->layers[i], &upper);
+        if (code == CLI_OK && cli_item(cli, "keep-case") == NULL) {
+            code = overlay_add(&originals, &upper, OVERLAY_FLAT) ? capitals_add(&upper)
+                                                                 : cli_no_memory();
+        }
         if (code == CLI_OK && !overlay_add(variables, &upper, OVERLAY_FLAT)) {
             code = cli_no_memory();
         }
         n_layers += upper.n > 0;
         settings_free(&upper);
     }
+    if (code == CLI_OK && originals.n > 0) {
+        replacements_tell(cli, variables, &originals);
+    }
+    settings_free(&originals);
     return code == CLI_OK && n_layers > 1 ? references_order(variables) : code;
 }
