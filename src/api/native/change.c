@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/json/text.h"
 #include "front/http/respond.h"
+#include "front/loop/gate.h"
 #include "runtime/expiry_time.h"
 
 #include <string.h>
@@ -312,7 +313,13 @@ static void put_continue(struct runner *runner)
         return;
     }
     if (put->asked == ASKED_PAST) {
-        const struct kv_row former = row_of_record(record);
+        struct kv_row former = row_of_record(record);
+        const size_t mark = gate_mark_bytes(runner->loop, put->op.key.at, put->op.key.n,
+                                            former.value.at, former.value.n);
+        if (mark > 0) {
+            former.value =
+                (struct kv_bytes){(const char *)former.value.at + mark, former.value.n - mark};
+        }
         rollback_prepare(put, &former);
     }
     op_complete(&put->change.query, &put->op);

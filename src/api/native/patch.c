@@ -6,6 +6,7 @@
 #include "base/json/merge.h"
 #include "core/kv/update.h"
 #include "front/http/respond.h"
+#include "front/loop/gate.h"
 #include "front/loop/key_turn.h"
 
 #include <stdlib.h>
@@ -23,10 +24,12 @@ static enum kv_update_outcome patch_edit(struct kv_call *call, struct kv_bytes *
 {
     struct patching *patching = H2O_STRUCT_FROM_MEMBER(struct patching, update, call->context);
     const char *at = value->n > 0 ? value->at : "";
+    const struct kv_bytes key = patching->update.key;
+    const size_t mark = gate_mark_bytes(patching->runner.loop, key.at, key.n, at, value->n);
     struct text result;
 
-    if (!json_merge((struct body_range){at, at + value->n}, patching->patch, call->value_bytes_max,
-                    &result, &patching->error)) {
+    if (!json_merge((struct body_range){at + mark, at + value->n}, patching->patch,
+                    call->value_bytes_max, &result, &patching->error)) {
         value->at = NULL;
         return patching->error.status == 409   ? KV_UPDATE_UNFIT
                : patching->error.status == 413 ? KV_UPDATE_TOO_LARGE

@@ -5,7 +5,6 @@
 #include "client/cli/options.h"
 #include "client/cli/past.h"
 #include "client/cli/rollout/rivals.h"
-#include "client/cli/rules/document.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -49,7 +48,6 @@ static int file_diff(struct cli *cli, const char *path, struct diff *diff)
 {
     int code = input_read(cli, path, &diff->input);
     if (code == CLI_OK) {
-        document_marks_drop(cli, &diff->input); /* As an import does */
         code = input_compare(cli, &diff->input, file_print, diff);
     }
     struct rivals rivals = {.cli = cli,

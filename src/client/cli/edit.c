@@ -8,8 +8,10 @@
 #include "client/cli/screen.h"
 
 #include "client/cli/formats/formats.h"
+#include "client/cli/rules/rulebook.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +29,7 @@ struct draft {
     const char *old;
     size_t old_len;
     uint64_t revision; /* 0: the key is new */
+    uint64_t flags;
     char folder[PATH_MAX], path[PATH_MAX + NAME_BYTES_MAX + 8],
         old_path[PATH_MAX + NAME_BYTES_MAX + 16];
     bool is_precious; /* The file may have text that is nowhere else */
@@ -126,7 +129,8 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
     diff_show(cli->json ? stderr : stdout);
     /* Some editors add a byte-order mark, which no diff shows. */
     const bool had_mark = utf8_mark_bytes(draft->old, draft->old_len) > 0;
-    const size_t added = had_mark ? 0 : utf8_mark_bytes(text, strnlen(text, 3));
+    const size_t added = had_mark ? rulebook_mark_drop(cli, draft->key, strlen(draft->key), text, n)
+                                  : utf8_mark_bytes(text, strnlen(text, 3));
     char note[64] = "", query[80];
     const struct cli_key_write write = {.key = draft->key,
                                         .query = query,
@@ -134,6 +138,10 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
                                         .body_len = n - added,
                                         .is_conditional = true,
                                         .revision = draft->revision};
+    /* A rule sees a format hint only in the request. */
+    if (draft->flags != 0) {
+        snprintf(note, sizeof(note), "?flags=%" PRIu64, draft->flags);
+    }
     /* The old type may not fit. */
     const bool is_alike = n > added && (*draft->old == '[') == (text[added] == '[');
     const int code = is_alike ? CLI_OK : cli_key_shape_keep(cli, &write, note, sizeof(note));
@@ -171,21 +179,26 @@ static int draft_edit(struct cli *cli, struct draft *draft)
 
 int cli_run_edit(struct cli *cli, char **arguments, int n)
 {
-    struct draft draft = {.key = arguments[0]};
-    void *value = NULL;
+    struct draft draft = {.key = arguments[0], .old = ""};
+    struct tierkv_row *row = NULL;
 
     (void)n;
-    const int status = tierkv_get(cli->client, draft.key, strlen(draft.key), TIERKV_LEVEL_DEFAULT,
-                                  &value, &draft.old_len, &draft.revision);
+    const int status =
+        tierkv_get_row(cli->client, draft.key, strlen(draft.key), TIERKV_LEVEL_DEFAULT, 0, &row);
     if (status != 0 && status != TIERKV_NOT_FOUND) {
         return cli_report(cli, status);
     }
-    draft.old = value != NULL ? value : "";
+    if (row != NULL) {
+        draft.old = row->value;
+        draft.old_len = row->value_len;
+        draft.revision = row->revision;
+        draft.flags = row->flags;
+    }
     int code = draft_open(&draft);
     if (code == CLI_OK) {
         code = draft_edit(cli, &draft);
     }
     draft_close(&draft);
-    free(value);
+    tierkv_row_free(row);
     return code;
 }

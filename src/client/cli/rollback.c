@@ -7,6 +7,7 @@
 #include "client/cli/rehearsal.h"
 #include "client/cli/rollout/rivals.h"
 #include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
 
 #include "client/library/call.h"
 
@@ -21,16 +22,26 @@ static struct tierkv_row permanent_of(const struct tierkv_row *row)
 
 /* ---- A prefix ---- */
 
+static bool is_restored(const struct cli *cli, const struct tierkv_row *before,
+                        const struct tierkv_row *stored)
+{
+    return stored != NULL && row_equal(before, stored, true) &&
+           !transient_loses_ttl(cli, before, stored);
+}
+
 static int difference_undo(void *context, const struct tierkv_row *before,
                            const struct tierkv_row *after)
 {
     struct plan *plan = context;
     struct cli *cli = plan->changes->cli;
     const struct tierkv_row *stored = after->deleted ? NULL : after;
-    struct tierkv_row permanent;
+    struct tierkv_row unmarked, permanent;
     struct tierkv_operation operation;
-    if (before != NULL && stored != NULL && row_equal(before, stored, true) &&
-        !transient_loses_ttl(cli, before, stored)) {
+    if (before != NULL && !is_restored(cli, before, stored)) {
+        unmarked = rulebook_unmarked(cli, before);
+        before = &unmarked;
+    }
+    if (before != NULL && is_restored(cli, before, stored)) {
         return CLI_OK;
     }
     if (before != NULL && cli->include_transient) {
@@ -160,8 +171,9 @@ static int key_rollback(struct cli *cli, const char *key, uint64_t revision)
     if (status != 0) {
         return cli_report(cli, status);
     }
+    const struct tierkv_row wanted = rulebook_unmarked(cli, before);
     do {
-        status = key_try(cli, before);
+        status = key_try(cli, &wanted);
     } while (status == TIERKV_CHANGED && cli_now_ms(CLOCK_MONOTONIC) < until_ms);
     tierkv_row_free(before);
     return status < 0 ? cli_report(cli, status) : status;

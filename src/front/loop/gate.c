@@ -10,6 +10,7 @@
 #include "front/loop/gate.h"
 
 #include "base/clock.h"
+#include "base/utf8.h"
 #include "front/loop/caller.h"
 #include "front/loop/form_checker.h"
 #include "runtime/metrics.h"
@@ -242,6 +243,15 @@ int gate_submit(struct request *request, struct replica_operation *operation)
                    !is_behind_others(request)
                ? request_outgoing_add(request->loop, operation)
                : passage_begin(request, &job);
+}
+
+size_t gate_mark_bytes(struct loop *loop, const void *key, size_t key_len, const void *value,
+                       size_t n)
+{
+    const struct rule *rules[RULES_MAX];
+    const size_t mark = utf8_mark_bytes(value, n);
+
+    return mark > 0 && rules_match(loop_rules(loop), RULE_FORM, key, key_len, rules) > 0 ? mark : 0;
 }
 
 bool gate_has_rules(struct loop *loop)

@@ -19,6 +19,9 @@ bool gate_returned(struct request *request, struct replica_operation *operation)
 
 /* Whether a rule may refuse writes. */
 bool gate_has_rules(struct loop *loop);
+/* The length of a byte-order mark that a rule would refuse, or 0. A write that is made of a stored value drops it. */
+size_t gate_mark_bytes(struct loop *loop, const void *key, size_t key_len, const void *value,
+                       size_t n);
 /* When all operations have returned. */
 void gate_free(struct loop *loop);
 

@@ -79,6 +79,21 @@ class RulesTest(KeysCase):
             self.with_module("keys/drafts.js", f"({{drafts}}) => drafts.discard({draft})")
         self.assertEqual(self.texts("img"), [])
 
+    def test_a_restore_keeps_a_format_hint_and_drops_a_byte_order_mark(self) -> None:
+        hint = f"flags={0x6b << 46}"
+        self.put("old/db/text", b"one\ntwo", hint)
+        self.put("old/a.json", "\ufeff{}".encode())
+        self.rule("old", prefix="old/", format="json", schema={"properties": {"db": {}}})
+        self.put("old/db/text", b"bad", hint)
+        self.put("old/a.json", b"[]")
+        self.open("keys/old/a.json")
+        self.click("root", ".history")
+        self.click("Restore all of old/")
+        self.see("changes 2 keys", "dialog")
+        self.click("Create drafts")
+        self.publish()
+        self.assertEqual([self.value("old/a.json"), self.value("old/db/text")], [b"{}", b"one\ntwo"])
+
     def test_a_pointer_leads_to_its_place_or_to_the_nearest_parent(self) -> None:
         document = '{"a": {"b": 1, "c": []},\n"b": [{"b": 2}, [3],\n{"x/~": 4}], "\\u0063": 5}'
         blocks = "# b: 0\na:\n  b: 1\n\nb:\n  - x\n'c':\n  b: 2\n"

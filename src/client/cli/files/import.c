@@ -9,6 +9,7 @@
 #include "client/cli/rehearsal.h"
 #include "client/cli/rollout/rollout.h"
 #include "client/cli/rules/document.h"
+#include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 
 #include <assert.h>
@@ -142,7 +143,7 @@ static int all_plan(const struct input *input, struct plan *plan)
     rows.silent = true;
     bool has_stored = input->n > 0 && rows_next(&rows, &stored) == CLI_OK && stored != NULL;
     for (size_t i = 0; i < input->n && code == CLI_OK; i++) {
-        const struct tierkv_row *own = &input->rows[i];
+        const struct tierkv_row wanted = rulebook_unmarked(cli, &input->rows[i]), *own = &wanted;
         while (has_stored && row_compare(stored, own) < 0) {
             has_stored = rows_next(&rows, &stored) == CLI_OK && stored != NULL;
         }

@@ -11,6 +11,7 @@
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/options.h"
+#include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>
@@ -299,6 +300,25 @@ uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
     return keeps ? stored->flags : own->flags;
 }
 
+static bool is_stored(const struct cli *cli, const struct input *part, const struct tierkv_row *own,
+                      const struct tierkv_row *stored)
+{
+    return stored != NULL && row_equal(own, stored, false) &&
+           input_flags(part, own, stored) == stored->flags &&
+           !(cli->compares_ttls && transient_loses_ttl(cli, own, stored));
+}
+
+/* A file equals its key with its byte-order mark, or without one that a rule refuses. `stored` may be NULL. */
+static int own_compare(struct cli *cli, const struct input *part, const struct tierkv_row *own,
+                       const struct tierkv_row *stored, input_differs *differs, void *context)
+{
+    if (is_stored(cli, part, own, stored)) {
+        return CLI_OK;
+    }
+    const struct tierkv_row wanted = part->has_shapes ? *own : rulebook_unmarked(cli, own);
+    return is_stored(cli, part, &wanted, stored) ? CLI_OK : differs(context, &wanted, stored);
+}
+
 /* Compares with all keys of the part's prefix. `is_whole`: also with those that the part lacks. */
 static int part_compare(struct cli *cli, const struct input *part, bool is_whole,
                         input_differs *differs, void *context)
@@ -310,11 +330,10 @@ static int part_compare(struct cli *cli, const struct input *part, bool is_whole
     int code = rows_next(&rows, &stored);
     while (code == CLI_OK && (own < end || (is_whole && stored != NULL))) {
         const int order = own == end ? 1 : stored == NULL ? -1 : row_compare(own, stored);
-        if (order == 0 ? !row_equal(own, stored, false) ||
-                             input_flags(part, own, stored) != stored->flags ||
-                             (cli->compares_ttls && transient_loses_ttl(cli, own, stored))
-                       : order < 0 || is_whole) {
-            code = differs(context, order <= 0 ? own : NULL, order >= 0 ? stored : NULL);
+        if (order <= 0) {
+            code = own_compare(cli, part, own, order == 0 ? stored : NULL, differs, context);
+        } else if (is_whole) {
+            code = differs(context, NULL, stored);
         }
         own += order <= 0;
         code = code == CLI_OK && order >= 0 ? rows_next(&rows, &stored) : code;

@@ -2,7 +2,6 @@
 #include "client/cli/rules/document.h"
 
 #include "base/text.h"
-#include "base/utf8.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/cli/rules/typing.h"
@@ -22,24 +21,6 @@ static bool is_document(const json_t *rule, const struct input *input, const str
 {
     return !input->has_shapes && rulebook_may_check(rule, row->key, row->key_len) &&
            rulebook_matches(rule, row->key, row->key_len);
-}
-
-void document_marks_drop(struct cli *cli, const struct input *input)
-{
-    for (struct tierkv_row *row = input->rows; row < input->rows + input->n; row++) {
-        const size_t mark = utf8_mark_bytes(row->value, row->value_len);
-        const json_t *rules = mark > 0 ? rulebook_read(cli) : NULL;
-        for (size_t i = 0; i < json_array_size(rules); i++) {
-            if (is_document(json_array_get(rules, i), input, row)) {
-                row->value_len -= mark;
-                memmove(row->value, row->value + mark, row->value_len + 1);
-                fputs("tierkv: note: dropped the byte-order mark of ", stderr);
-                cli_write_line(stderr, row->key, row->key_len, SIZE_MAX);
-                fputs(", because a rule demands a format\n", stderr);
-                break;
-            }
-        }
-    }
 }
 
 /* Whether the schema names one of the input's keys. Without a value and a hint only the name decides. */
@@ -274,7 +255,6 @@ int document_check(struct cli *cli, const struct input *input)
                  has_name ? basename(input->path) : cli->format) < 0) {
         return cli_no_memory();
     }
-    document_marks_drop(cli, input);
     const json_t *rules = rulebook_read(cli);
     int code = CLI_OK;
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {

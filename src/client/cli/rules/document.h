@@ -5,9 +5,7 @@
 
 #include "client/cli/files/input.h"
 
-/* Takes the byte-order mark from each value that a rule of form would refuse for it, and says so. */
-void document_marks_drop(struct cli *cli, const struct input *input);
-/* Does that, too. Then checks the document that each rule's settings would make after the import, and warns about
+/* Checks the document that each rule's settings would make after the import, and warns about
  * files that some parsers cannot read. CLI_REFUSED: a rule would be broken. Failures are reported. */
 int document_check(struct cli *cli, const struct input *input);
 /* After a rule has refused a value: explains that the values are checked one by one. */

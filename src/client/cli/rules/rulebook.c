@@ -2,6 +2,7 @@
 #include "client/cli/rules/rulebook.h"
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "client/cli/access/access.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -75,6 +76,37 @@ bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len)
            (rulebook_matches(rule, key, key_len) ||
             (json_object_get(rule, "schema") != NULL &&
              form_rule_folder(&form, key, key_len) < key_len));
+}
+
+size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, const char *value,
+                          size_t n)
+{
+    const size_t mark = value != NULL ? utf8_mark_bytes(value, n) : 0;
+    const json_t *rules = mark > 0 ? rulebook_read(cli) : NULL;
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        const json_t *rule = json_array_get(rules, i);
+        if (rulebook_may_check(rule, key, key_len) && rulebook_matches(rule, key, key_len)) {
+            fputs("tierkv: note: dropped the byte-order mark of ", stderr);
+            cli_write_line(stderr, key, key_len, SIZE_MAX);
+            fputs(", because a rule demands a format\n", stderr);
+            return mark;
+        }
+    }
+    return 0;
+}
+
+struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row)
+{
+    const struct form_key key = rulebook_key(row);
+    const size_t mark = form_key_has_hint(&key) ? 0
+                                                : rulebook_mark_drop(cli, row->key, row->key_len,
+                                                                     row->value, row->value_len);
+    struct tierkv_row copy = *row;
+    if (mark > 0) {
+        copy.value += mark;
+        copy.value_len -= mark;
+    }
+    return copy;
 }
 
 struct form_key rulebook_key(const struct tierkv_row *row)

@@ -20,6 +20,11 @@ uint64_t rulebook_charge(size_t key_len, uint64_t value_len);
 
 /* Whether the key may be a document or a setting of the rule. */
 bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len);
+/* The length of a byte-order mark that a rule would refuse, or 0. Tells the user that it is dropped. */
+size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, const char *value,
+                          size_t n);
+/* A copy of the row that borrows its value, without such a mark. */
+struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row);
 /* These borrow the texts of their argument. The first leaves out the schema. */
 struct form_rule rulebook_form(const json_t *rule);
 struct form_key rulebook_key(const struct tierkv_row *row);

@@ -4,6 +4,7 @@ import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
 import {Source, panel} from '../panel.js';
+import {rules} from '../rules/known.js';
 import {veiled} from '../rules/secrets.js';
 import {keyLink, link, route} from '../session.js';
 import {announce, command, labeled, success, visible, warning} from '../widgets.js';
@@ -93,16 +94,20 @@ const lasts = ({lock, lease, expires_ms = Infinity}) => !lock && !lease && expir
 const endsEarlier = ({lock, lease, expires_ms = Infinity}, then) => !lock && !lease && then.revision > 0
   && expires_ms < (then.expires_ms ?? Infinity);
 
+/** Without a byte-order mark that a rule refuses. @param {Entry} then */
+const writable = ({key, value}) => value?.startsWith('\ufeff') && rules.matching(key).some(rule => rule.format)
+  ? value.slice(1) : value;
+
 /** A key that is absent or would end earlier gets the rest of its TTL. @param {Entry} now @param {Entry} then */
 function restoring(now, then) {
-  const draft = {...draftOf(now, then.value), flags: then.flags};
+  const draft = {...draftOf(now, writable(then)), flags: then.flags};
   if (endsEarlier(now, then)) return {...draft, expires_ms: then.expires_ms, dropsTtl: true};
   if (now.revision) return draft;
   return lasts(then) ? {...draft, expires_ms: then.expires_ms} : {...draft, lostEnd: endOf(then)};
 }
 
 /** @param {Entry} now @param {Entry} then */
-const isRestored = (now, then) => now.value === then.value && !endsEarlier(now, then);
+const isRestored = (now, then) => [then.value, writable(then)].includes(now.value) && !endsEarlier(now, then);
 
 /** The rule of `tierkv rollback --prefix`, for keys that nobody named. @param {Entry} now @param {Entry} then */
 const isLeftOut = (now, then) => Boolean(now.lock || now.lease || (now.expires_ms && !then.revision) || !lasts(then));
