@@ -67,6 +67,24 @@ lifetimes() {
         jq -r '.keys[] | "\(.key)=\(.value) \(if .lease then "lease" elif .expires_ms then "ttl" else "permanent" end)"'
 }
 
+# at_terminal COMMAND…: its exit code at a terminal where nobody answers, as under make or ssh -t
+at_terminal() {
+    SHELL=$BASH script -qec "${*@Q}; exit" /dev/null </dev/null >&2
+    echo $?
+}
+
+# puts KEY VALUE…: whether the native API, Consul's, and a transaction of etcd's take each value
+puts() {
+    local value key
+    key=$(printf %s "$1" | base64 -w0)
+    for value in "${@:2}"; do
+        curl -so /dev/null -w '%{http_code},' -X PUT "$node/key/$1" --data-raw "$value" \
+            --next -so /dev/null -w '%{http_code},' -X PUT "$node/v1/kv/$1" --data-raw "$value" \
+            --next -so /dev/null -w '%{http_code}\n' "$node/v3/kv/txn" \
+            -d '{"success":[{"request_put":{"key":"'"$key"'","value":"'"$(printf %s "$value" | base64 -w0)"'"}}]}'
+    done | paste -sd ' '
+}
+
 # etcd_put KEY VALUE [LEASE], etcd_list: on $etcd
 etcd_put() {
     jq -n '{key: $key | @base64, value: $value | @base64, $lease}' --arg key "$1" --arg value "$2" --arg lease "${3:-0}" |

@@ -31,7 +31,7 @@ output server.port=443
 output zone=b
 output server/port=443
 
-# "Review a change". The lines of the keys are left out: release 0.4.0 had the values there.
+# "Review a change". untidy.workflow has the lines of the keys.
 $ mkdir config && printf 'host: db\nport: 5432\ntls: true\n' > config/app.yaml && tierkv import config --into shop/ && \
     sed -i s/5432/6432/ config/app.yaml && tierkv import config --into shop/ --dry-run | grep '^ '
 exit 0
