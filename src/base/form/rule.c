@@ -168,11 +168,16 @@ static bool declares_path(struct walk *walk, const struct clause *clause,
 static bool is_whole_document(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct form_key bare = *key;
+    if (utf8_mark_bytes(key->value, key->value_len) > 0) {
+        bare.value += strlen(SYNTAX_BOM);
+        bare.value_len -= strlen(SYNTAX_BOM);
+    }
     const bool is_whole =
         key->value_len > 0 &&
         (!tree_is_flat(&tree) || memchr(key->value, '=', key->value_len) != NULL ||
          memmem(key->value, key->value_len, ": ", 2) != NULL) &&
-        document_fits(rule, key, &tree) && tree.open[0].kind == TREE_OBJECT;
+        document_fits(rule, &bare, &tree) && tree.open[0].kind == TREE_OBJECT;
 
     tree_free(&tree);
     return is_whole;

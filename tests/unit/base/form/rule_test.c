@@ -137,6 +137,7 @@ static void a_declared_or_imported_setting_may_look_like_a_file(void **state)
     fits("web/a/any/page", "<html>hello");
     fits("web/X_1", "b: 1");
     fits("web/a", "{}");
+    breaks("web/X_1", "\ufeffa: {}", "", "byte-order mark");
     breaks("web/a/other", "{}", "", "\"a\" is missing");
     flags = FORM_HINT_WIDE;
     fits("web/a/b.yaml", "b: 1\nc: 2");
