@@ -258,6 +258,8 @@ class Rivals(Fixture):
                         "--rollout=1", "--bake=0", f"--endpoints={address}")
         self.hold("low/v")
         wait(lambda: host.has("new"))
+        self.tierkv(0, "", "put", ".rollout/top/", json.dumps({**plan, "threshold": "g"}), f"--lease={lease}")
+        wait(lambda: host.has("first"))
 
     def test_a_step_downloads_no_keys(self) -> None:
         passed: list[bytes] = []

@@ -111,21 +111,24 @@ static int stage_weigh(struct canary *canary, size_t layer, const struct stage *
     const bool is_taken = strcmp(offer.id, canary->taken.id) == 0;
     const bool is_wanted =
         is_taken || (canary->n_failures == 0 && stage_selects(stage->plan, canary->standing->host));
-    if ((!is_taken && *canary->offered.id != '\0') ||
-        (!is_wanted && *canary->weighed.id != '\0' &&
-         json_object_get(stage->plan, "steps") == NULL)) {
+    const bool has_steps = json_object_get(stage->plan, "steps") != NULL;
+    offer.turn = is_wanted && (is_taken || has_steps) ? stage->created : UINT64_MAX;
+    if ((*canary->offered.id != '\0' && canary->offered.turn <= offer.turn) ||
+        (!is_wanted && *canary->weighed.id != '\0' && !has_steps)) {
         return 0;
     }
-    if (!is_wanted && strcmp(offer.id, canary->loaded) == 0) {
+    int status = 0;
+    if (strcmp(offer.id, canary->loaded) != 0) {
+        plan_free(&canary->changes);
+        canary->changes = (struct plan){.copies_values = true};
+        status =
+            stage_changes(canary->cli, canary->prefixes->texts[layer], stage, &canary->changes);
+    } else if (!is_wanted) {
         canary->weighed = offer;
         return 0;
     }
-    plan_free(&canary->changes);
-    canary->changes = (struct plan){.copies_values = true};
     typing_free(&canary->typing);
     canary->typing = (struct typing){0};
-    int status =
-        stage_changes(canary->cli, canary->prefixes->texts[layer], stage, &canary->changes);
     status = status != 0
                  ? status
                  : typing_read(canary->cli, canary->prefixes->texts[layer], &canary->typing);

@@ -1,6 +1,7 @@
 /* A host's part in rollouts (client/cli/rollout/stage.h): which candidate it takes, and whether it is healthy. Main thread.
  *
- * A host has one candidate at most. It never tries a candidate again that it has given up. */
+ * A host has one candidate at most. It never tries a candidate again that it has given up. An older rollout in
+ * steps takes it from a later one, so two never wait for each other. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 
@@ -14,6 +15,7 @@ struct offer {
     char id[STAGE_ID_BYTES]; /* Empty: there is none */
     size_t layer;
     uint64_t revision, ttl_ms; /* Of its plan */
+    uint64_t turn;             /* Of several, the host takes the lowest */
 };
 
 /* To which the host can return without the cluster. */
