@@ -563,8 +563,8 @@ class Rollouts(Fixture):
         self.tierkv(0, "held", "put", "lower/v", "hidden", "--hosts=both")
         wait(lambda: "both: candidate" in self.tierkv(0, "", "rollout", "status", "lower"))
         self.tierkv(0, "held", "put", "upper/v", "new", "--hosts=both")
-        self.tierkv(0, "both: waiting, it has the candidate of another rollout\n",
-                    "rollout", "status", "upper")
+        wait(lambda: "both: waiting, it has the candidate of another rollout\n"
+             in self.tierkv(0, "", "rollout", "status", "upper"))
 
     def test_hosts_of_one_name_get_a_warning(self) -> None:
         self.fleet("twins", 1)

@@ -30,7 +30,7 @@ struct rivals {
     struct scope scope;
     struct rival *list; /* All rollouts that may be rivals */
     size_t n, capacity;
-    bool are_hidden; /* The user may read none */
+    bool are_hidden; /* The user may read none, or the command does not look */
 };
 
 int rivals_read(struct rivals *rivals);
