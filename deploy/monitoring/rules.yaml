@@ -220,6 +220,23 @@ groups:
         annotations:
           summary: "The values under keep-warm exceed warm-bytes."
 
+  # A host counts only while its poll waits, and may move to another node. So a short gap does not end these alerts.
+  - name: tierkv-hosts
+    rules:
+      - alert: TierKVHostsFailing
+        expr: max by (cluster, namespace, service) (max_over_time(tierkv_hosts{job="tierkv", state="failing"}[1m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hosts fail their health check, or cannot start with their configuration. The console names them under Keys, Watchers."
+
+      - alert: TierKVHostsBehind
+        expr: max by (cluster, namespace, service) (max_over_time(tierkv_hosts{job="tierkv", state="behind"}[1m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hosts have not applied the last change of their keys. The console names them under Keys, Watchers."
+
   - name: tierkv-security
     rules:
       - alert: TierKVCertificateExpires

@@ -308,3 +308,26 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: []
+
+  - name: hosts that fail or stay behind raise an alert even while they move, and a canary that returns raises none
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x30'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x30'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="a", state="ok"}', values: '200x30'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="a", state="failing"}', values: '1 1 0x7 1x3 0x16'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="b", state="failing"}', values: '0x13 1x3 0x12'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="a", state="behind"}', values: '0x9 3x7 0x12'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="b", state="behind"}', values: '0x9 2x7 0x12'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="TierKVHostsFailing"}', value: 1}
+          - {labels: '{alertname="TierKVHostsBehind"}', value: 1}
+      - expr: *firing
+        eval_time: 25m
+        exp_samples: []

@@ -6,6 +6,7 @@
 #include "api/ops/quotas.h"
 #include "base/clock.h"
 #include "base/utf8.h"
+#include "core/watch/headcount.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
 #include "runtime/log.h"
@@ -353,6 +354,21 @@ static void render_members(struct text *text, const struct replica_status *statu
     }
 }
 
+static void render_hosts(struct text *text, struct audience *audience)
+{
+    static const char *const names[] = {[HEADCOUNT_FAILING] = "tierkv_hosts{state=\"failing\"}",
+                                        [HEADCOUNT_BEHIND] = "tierkv_hosts{state=\"behind\"}",
+                                        [HEADCOUNT_OK] = "tierkv_hosts{state=\"ok\"}"};
+    size_t counts[HEADCOUNT_STATES];
+    const bool is_known = headcount_take(audience, counts);
+
+    for (size_t i = 0; is_known && i < HEADCOUNT_STATES; i++) {
+        metrics_render_one(text, names[i], "gauge",
+                           "Processes of sync, render and exec that follow keys on this node",
+                           (double)counts[i]);
+    }
+}
+
 /* Anybody may read this on metrics_listen: no sample may name a key, a service or a user. The names of rules
  * are shown. */
 static void render_all(struct text *text, struct http_server *server)
@@ -373,6 +389,7 @@ static void render_all(struct text *text, struct http_server *server)
     tls_metrics_render(server->options.tls, text);
     metrics_render_one(text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&server->waiters));
+    render_hosts(text, server->audience);
     render_budget(text, server->budget);
     metrics_system_render(text);
     metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",

@@ -1,0 +1,83 @@
+/* Which hosts a node counts, and as what. */
+#include "core/watch/headcount.h"
+
+#include "lib/test.h"
+
+#include <string.h>
+
+#define POLL(prefix, ...)                                                                          \
+    poll_begin(prefix, (struct delivery_report){.command = "sync", __VA_ARGS__})
+
+static struct audience *audience;
+
+static struct seat *poll_begin(const char *prefix, struct delivery_report report)
+{
+    const struct spectator spectator = {
+        .client = "",
+        .user = "",
+        .polls = true,
+        .keys = {(const void *)prefix, (const void *)"~", strlen(prefix), 1},
+        .delivery = &report};
+    return audience_enter(audience, &spectator, report.read);
+}
+
+static void assert_counts(size_t failing, size_t behind, size_t ok)
+{
+    size_t counts[HEADCOUNT_STATES];
+    assert_true(headcount_take(audience, counts));
+    assert_int_equal(counts[HEADCOUNT_FAILING], failing);
+    assert_int_equal(counts[HEADCOUNT_BEHIND], behind);
+    assert_int_equal(counts[HEADCOUNT_OK], ok);
+}
+
+static void a_host_counts_once_and_only_where_it_waits(void **state)
+{
+    audience = audience_new();
+    struct seat *seats[] = {
+        POLL("a/", .host = "quiet", .run = 1, .applied = 2, .read = 900),
+        POLL("a/", .host = "mended", .run = 2, .applied = 5, .read = 5, .failed = 4,
+             .failure = "x"),
+        POLL("a/", .host = "sick", .run = 3, .applied = 5, .read = 5, .health = "failing"),
+        POLL("a/", .host = "two", .run = 4, .serial = 1, .applied = 5, .read = 5),
+        POLL("b/", .host = "two", .run = 4, .serial = 2, .applied = 5, .read = 6, .failed = 6),
+        POLL(".rollout/a/", .host = "elsewhere", .run = 5, .applied = 5, .read = 5)};
+    assert_counts(1, 1, 2);
+    for (size_t i = 0; i < sizeof(seats) / sizeof(seats[0]); i++) {
+        audience_leave(audience, seats[i], 1);
+    }
+    assert_counts(0, 0, 0);
+    audience_free(audience);
+}
+
+static void a_host_that_crashes_again_and_again_fails_until_it_runs(void **state)
+{
+    audience = audience_new();
+    for (uint64_t run = 1; run <= 3; run++) {
+        audience_leave(audience, POLL("a/", .run = run, .failed = 4, .failure = "x"), 1);
+        assert_counts(1, 0, 0);
+    }
+    struct seat *seat = POLL("a/", .run = 4, .applied = 5, .read = 5);
+    assert_counts(0, 0, 1);
+    audience_leave(audience, seat, 0);
+    audience_free(audience);
+}
+
+static void a_host_stays_behind_while_it_tries_the_next_change(void **state)
+{
+    audience = audience_new();
+    struct seat *seat = POLL("a/", .run = 1, .applied = 5, .read = 6, .failed = 6);
+    seat_sent(seat, 7);
+    audience_leave(audience, seat, 1);
+    assert_counts(0, 1, 0);
+    audience_free(audience);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_host_counts_once_and_only_where_it_waits),
+        cmocka_unit_test(a_host_that_crashes_again_and_again_fails_until_it_runs),
+        cmocka_unit_test(a_host_stays_behind_while_it_tries_the_next_change),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
