@@ -128,7 +128,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/tiers/cost"),              .methods = READS,    .rights = RIGHT_MONITOR, .report = tiers_cost_report},
     {ROUTE_AT("/tiers/top"),               .methods = READS,    .rights = RIGHT_MONITOR, .report = tiers_top_report},
     {ROUTE_AT("/tiers/usage"),             .methods = READS,    .rights = RIGHT_READ,    .report = list_usage_report},
-    {ROUTE_AT("/watchers"),                .methods = READS,    .rights = RIGHT_WRITE,   .report = watchers_report},
+    {ROUTE_AT("/watchers"),                .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .report = watchers_report},
     {ROUTE_AT("/join"),                    .methods = "POST",   .rights = RIGHT_JOIN,    .write = join_endpoint, .parameters = &of_member},
     {ROUTE_AT("/observers"),               .methods = "POST",   .rights = RIGHT_JOIN,    .write = observers_endpoint, .parameters = &of_member},
     {ROUTE_AT("/leave"),                   .methods = "POST",   .rights = RIGHT_JOIN,    .write = leave_endpoint, .parameters = &of_member},

@@ -4,6 +4,7 @@
 #include "api/native/history_text.h"
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/form/marker.h"
 #include "base/json/writer.h"
 #include "cluster/replica/status.h"
 #include "front/loop/subscriber.h"
@@ -23,6 +24,7 @@ struct watcher_list {
     size_t total;
     unsigned long part, n_parts; /* The part counts from 1 */
     bool is_parted;              /* The caller wants all hosts, and so also those that have left */
+    bool is_for_reader;          /* Only the hosts of a rollout, without users and addresses */
 };
 
 static void word_write(struct text *text, const char *name, const char *word)
@@ -91,13 +93,17 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     struct text *text = &list->text;
     char from[SOURCE_TEXT_BYTES];
 
-    if (!is_in_part(list, spectator) || ++list->total > LISTED_MAX) {
+    const bool takes_part = spectator->delivery != NULL && spectator->delivery->in_rollouts;
+    if ((list->is_for_reader && !takes_part) || !is_in_part(list, spectator) ||
+        ++list->total > LISTED_MAX) {
         return;
     }
     json_object_begin(text, NULL);
-    json_put_bytes(text, "client", spectator->client, strlen(spectator->client));
-    json_put_bytes(text, "user", spectator->user, strlen(spectator->user));
-    json_put_stringn(text, "from", from, source_text(&spectator->source, from));
+    if (!list->is_for_reader) {
+        json_put_bytes(text, "client", spectator->client, strlen(spectator->client));
+        json_put_bytes(text, "user", spectator->user, strlen(spectator->user));
+        json_put_stringn(text, "from", from, source_text(&spectator->source, from));
+    }
     json_put_string(text, "api", apis[spectator->api]);
     json_put_string(text, "kind", spectator->polls ? "poll" : "stream");
     json_put_u64(text, "revision", revision);
@@ -158,6 +164,21 @@ static void list_send(struct report *report, const struct range_keys *keys,
     report_text(report, &list.text);
 }
 
+/* Whether the key is the plan of a rollout, and the caller may read it and the whole prefix. */
+static bool is_rollout_reader(const struct report *report, struct parameter_text key)
+{
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
+
+    if (key.n <= FORM_STAGE_BYTES || memcmp(key.bytes, FORM_STAGE, FORM_STAGE_BYTES) != 0) {
+        return false;
+    }
+    const char *prefix = key.bytes + FORM_STAGE_BYTES;
+    const size_t n = key.n - FORM_STAGE_BYTES;
+    return caller_has(report->loop, report->caller, RIGHT_READ, scope_key(key.bytes, key.n)) &&
+           caller_has(report->loop, report->caller, RIGHT_READ,
+                      scope_keys(prefix, n, end, range_prefix_end(prefix, n, end)));
+}
+
 void watchers_report(struct report *report)
 {
     enum { GIVEN_KEY = 1, GIVEN_PREFIX = 2, GIVEN_PART = 4 };
@@ -192,8 +213,12 @@ void watchers_report(struct report *report)
                                ? range_key_end(name.bytes, name.n, TIERS_LONG_KEY_BYTES_MAX, end)
                                : range_prefix_end(name.bytes, name.n, end);
     const struct range_keys keys = {(const unsigned char *)name.bytes, end, name.n, end_len};
+    const struct scope scope = subscriber_scope(&keys);
+    list.is_for_reader = given == GIVEN_KEY && is_rollout_reader(report, name) &&
+                         !caller_has(report->loop, report->caller, RIGHT_WRITE, scope);
     const enum verdict verdict =
-        caller_check(report->loop, report->caller, RIGHT_WRITE, subscriber_scope(&keys));
+        list.is_for_reader ? VERDICT_ALLOWED
+                           : caller_check(report->loop, report->caller, RIGHT_WRITE, scope);
     if (verdict == VERDICT_ALLOWED) {
         list_send(report, &keys, list);
     } else {

@@ -2,6 +2,7 @@
 #include "base/number.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
+#include "client/cli/rollout/ending.h"
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
@@ -16,7 +17,8 @@
 #define LOOK_MS           200
 
 struct outlook {
-    uint64_t left_s; /* Of the lease */
+    uint64_t left_s;    /* Of the lease */
+    bool is_left_known; /* A reader may not look at leases */
     bool is_overtaken;
 };
 
@@ -30,6 +32,7 @@ static struct outlook outlook_of(struct cli *cli, const char *prefix, const stru
                         ? row_json_load(text, strlen(text))
                         : NULL;
     outlook.left_s = (uint64_t)json_number_value(json_object_get(lease, "left"));
+    outlook.is_left_known = lease != NULL || tierkv_client_status(cli->client) == 404;
     outlook.is_overtaken = stage_changes(cli, prefix, stage, &changes) == 0 &&
                            call_txn(cli->client, changes.conditions, changes.n, NULL, 0, CALL_DRY,
                                     NULL) == TIERKV_CHANGED;
@@ -45,6 +48,16 @@ static const char *state_of(const struct fleet_host *host, const json_t *plan)
            : row_says(plan, "id", host->candidate) ? "candidate"
            : stage_selects(plan, host->name)       ? "waiting"
                                                    : "base";
+}
+
+static bool is_behind(const struct fleet_host *host)
+{
+    return host->failed > host->applied;
+}
+
+static bool is_troubled(const struct fleet_host *host)
+{
+    return is_behind(host) || strcmp(host->health, "failing") == 0;
 }
 
 static void status_print(const char *prefix, const json_t *plan, const struct fleet *fleet,
@@ -64,26 +77,31 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
             cli_print_line(row_text(plan, *name), strlen(row_text(plan, *name)), SIZE_MAX);
         }
     }
-    printf("; it ends in %" PRIu64 " s%s\n", outlook.left_s,
-           steps == NULL ? ""
-           : outlook.left_s * 1000 + DRIVER_SILENCE_MS < row_number(plan, "ttl_ms")
-               ? ", since its driver is silent"
-               : " if its driver dies");
+    if (outlook.is_left_known) {
+        printf("; it ends in %" PRIu64 " s%s", outlook.left_s,
+               steps == NULL ? ""
+               : outlook.left_s * 1000 + DRIVER_SILENCE_MS < row_number(plan, "ttl_ms")
+                   ? ", since its driver is silent"
+                   : " if its driver dies");
+    }
+    putchar('\n');
     if (outlook.is_overtaken) {
         puts("another client has changed one of its keys, so it cannot be promoted: abort it");
     }
     for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
         const bool has_candidate = row_says(plan, "id", host->candidate);
         const char *state = state_of(host, plan),
-                   *detail = strcmp(state, "failed") == 0 ? host->failure
+                   *detail = strcmp(state, "failed") == 0 || is_behind(host) ? host->failure
                              : !has_candidate && *host->candidate != '\0'
                                  ? "it has the candidate of another rollout"
                                  : host->health;
         char text[256];
-        snprintf(text, sizeof(text), "%s%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
+        snprintf(text, sizeof(text), "%s%s%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
+                 has_candidate && host->failed_checks > 0 ? ", --health has failed with it" : "",
                  fleet_host_is_silent(host) ? ", silent" : "",
                  has_candidate && host->is_unaffected ? ", but its output has not changed" : "");
-        if (strcmp(state, "base") == 0) {
+        if (strcmp(state, "base") == 0 && !is_troubled(host) &&
+            (!fleet_host_is_silent(host) || fleet_host_is_replaced(fleet, host))) {
             n_base++;
         } else {
             fleet_host_print(stdout, host, text);
@@ -96,15 +114,18 @@ static int status_json_print(json_t *plan, const struct fleet *fleet, struct out
 {
     json_t *hosts = json_array();
     for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
-        json_array_append_new(hosts,
-                              json_pack("{ss ss ss* ss* sb}", "host", host->name, "state",
-                                        state_of(host, plan), "health",
-                                        *host->health != '\0' ? host->health : NULL, "failure",
-                                        row_says(plan, "id", host->rejected) ? host->failure : NULL,
-                                        "silent", fleet_host_is_silent(host)));
+        json_array_append_new(
+            hosts,
+            json_pack("{ss ss ss* ss* sb}", "host", host->name, "state", state_of(host, plan),
+                      "health", *host->health != '\0' ? host->health : NULL, "failure",
+                      row_says(plan, "id", host->rejected) || is_behind(host) ? host->failure
+                                                                              : NULL,
+                      "silent", fleet_host_is_silent(host)));
     }
-    json_t *root = json_pack("{sO sI sb so}", "plan", plan, "left_s", (json_int_t)outlook.left_s,
-                             "overtaken", outlook.is_overtaken, "hosts", hosts);
+    json_t *root =
+        json_pack("{sO so sb so}", "plan", plan, "left_s",
+                  outlook.is_left_known ? json_integer((json_int_t)outlook.left_s) : json_null(),
+                  "overtaken", outlook.is_overtaken, "hosts", hosts);
     char *text = root != NULL ? cli_json_text(root) : NULL;
     const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
     free(text);
@@ -272,6 +293,32 @@ static void absence_report(struct cli *cli, const char *prefix)
     rows_close(&rows);
 }
 
+/* How the last rollout ended, and which hosts are in trouble now. Neither is vital, so failures are ignored. */
+static void aftermath_report(struct cli *cli, const char *prefix)
+{
+    const struct ending ending = ending_read(cli->client, prefix);
+    struct fleet fleet = {.client = cli->client};
+    if (ending.outcome != ENDING_UNKNOWN) {
+        char text[sizeof(ending) + 128];
+        snprintf(
+            text, sizeof(text), "tierkv: the last one was %s (revision %" PRIu64 "%s%s%s%s)%s%s",
+            ending.outcome == ENDING_PROMOTED ? "promoted" : "aborted", ending.revision,
+            *ending.time != '\0' ? ", " : "", ending.time, *ending.user != '\0' ? ", user " : "",
+            ending.user, *ending.cause != '\0' ? ": " : "", ending.cause);
+        cli_write_line(stderr, text, strlen(text), SIZE_MAX);
+        fputc('\n', stderr);
+    }
+    (void)fleet_look_staged(&fleet, prefix);
+    for (size_t i = 0; i < fleet.n; i++) {
+        const struct fleet_host *host = &fleet.hosts[i];
+        if (is_troubled(host) && !fleet_host_is_replaced(&fleet, host)) {
+            fputs("tierkv: ", stderr);
+            fleet_host_print(stderr, host, is_behind(host) ? host->failure : "--health fails");
+        }
+    }
+    fleet_free(&fleet);
+}
+
 /* A list hides a plan that the caller may not read, if it may read some candidates. */
 static int plan_right_check(struct cli *cli, const char *prefix)
 {
@@ -306,12 +353,14 @@ int cli_run_rollout(struct cli *cli, char **arguments, int n)
     int status = stage_read(cli->client, prefix, &stage);
     if (status == 0 && stage.plan == NULL && (status = plan_right_check(cli, prefix)) == 0) {
         absence_report(cli, prefix);
+        aftermath_report(cli, prefix);
     }
     const int code = status != 0          ? cli_report(cli, status)
                      : stage.plan == NULL ? CLI_NO
                                           : run(cli, prefix, &stage);
     if (code == CLI_REFUSED && tierkv_client_status(cli->client) == 403) {
-        fprintf(stderr, "tierkv: " STAGE_RIGHTS "%s and on %s\n", prefix, prefix);
+        fprintf(stderr, "tierkv: " STAGE_RIGHTS "%s and on %s%s\n", prefix, prefix,
+                run == status_run ? "; its status needs only read on both" : "");
     }
     stage_free(&stage);
     free(prefix);

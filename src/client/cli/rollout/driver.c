@@ -4,6 +4,7 @@
 
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
+#include "client/cli/rollout/ending.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -149,7 +150,9 @@ static int abort_for(struct driver *driver, const char *cause)
         return CLI_OK;
     }
     if (cause != NULL) {
-        driver_say(driver, "step %zu: %s\n", driver->step + 1, copy);
+        driver_say(driver, "step %zu: ", driver->step + 1);
+        cli_write_line(driver->out, copy, strlen(copy), SIZE_MAX); /* It may be another's note */
+        driver_say(driver, "\n");
     }
     if (status == 0 || status == TIERKV_CHANGED) {
         (void)tierkv_lease_end(driver->cli->client, driver->stage.lease);
@@ -245,7 +248,11 @@ static int round_run(struct driver *driver)
 {
     const int status = stage_check(driver);
     if (status == TIERKV_NOT_FOUND) {
-        return abort_for(driver, "somebody has aborted the rollout, or its lease has run out");
+        const struct ending ending = ending_read(driver->cli->client, driver->prefix);
+        return abort_for(driver,
+                         ending.revision > driver->stage.revision && *ending.cause != '\0'
+                             ? ending.cause
+                             : "somebody has aborted the rollout, or its lease has run out");
     }
     if (status == TIERKV_CHANGED || status == TIERKV_REFUSED) {
         return abort_for(driver, status == TIERKV_CHANGED

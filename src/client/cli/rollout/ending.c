@@ -1,0 +1,70 @@
+/* See ending.h. The console's rollouts/ends.js does the same. */
+#include "client/cli/rollout/ending.h"
+
+#include "client/cli/rollout/stage.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Whether that revision has changed a key of the prefix. False: no answer. */
+static bool change_find(struct tierkv_client *client, const char *prefix, uint64_t revision,
+                        bool *ret_is_changed)
+{
+    char query[64];
+    json_t *root = NULL;
+    snprintf(query, sizeof(query), "&values=false&limit=1&before=%" PRIu64, revision + 1);
+    char *target = endpoint_key_target("/history?prefix=", prefix, strlen(prefix), query);
+    const bool is_known =
+        target != NULL &&
+        call_write(client, &(struct call){.method = "GET", .target = target}, &root) == 0;
+    *ret_is_changed =
+        row_number(json_array_get(json_object_get(root, "revisions"), 0), "revision") == revision;
+    json_decref(root);
+    free(target);
+    return is_known;
+}
+
+/* `end` has deleted the plan, and `last` has written it. An import of 0.5.0 gives both its --note, which is no cause. */
+static const char *cause_of(const json_t *end, const json_t *last)
+{
+    const char *note = row_text(end, "note"), *value = row_text(last, "value");
+    if (*note != '\0' || *row_text(end, "from") != '\0' || *row_text(end, "user") != '\0' ||
+        *row_text(end, "time") == '\0') {
+        return row_says(last, "note", note) ? "" : note;
+    }
+    json_t *plan = row_json_load(value, strlen(value)); /* It may be secret */
+    const char *cause = plan == NULL ? "its lease ran out: the import died, or --hold passed"
+                        : json_object_get(plan, "hosts") != NULL
+                            ? "nobody promoted it within --hold"
+                            : "the import died or lost the cluster";
+    json_decref(plan);
+    return cause;
+}
+
+struct ending ending_read(struct tierkv_client *client, const char *prefix)
+{
+    struct ending ending = {0};
+    struct tierkv_versions *found = NULL;
+    char *key = stage_key(prefix);
+    json_t *root = key != NULL && tierkv_history(client, key, strlen(key), TIERKV_LEVEL_DEFAULT, 0,
+                                                 2, &found) == 0
+                       ? row_json_load(found->json, strlen(found->json))
+                       : NULL;
+    const json_t *versions = json_object_get(root, "versions"), *end = json_array_get(versions, 0);
+    bool is_promoted = false;
+    ending.revision = row_number(end, "revision");
+    if (json_is_true(json_object_get(end, "deleted")) &&
+        change_find(client, prefix, ending.revision, &is_promoted)) {
+        ending.outcome = is_promoted ? ENDING_PROMOTED : ENDING_ABORTED;
+        snprintf(ending.time, sizeof(ending.time), "%s", row_text(end, "time"));
+        snprintf(ending.user, sizeof(ending.user), "%s", row_text(end, "user"));
+        snprintf(ending.cause, sizeof(ending.cause), "%s",
+                 is_promoted ? "" : cause_of(end, json_array_get(versions, 1)));
+    }
+    json_decref(root);
+    tierkv_versions_free(found);
+    free(key);
+    return ending;
+}
