@@ -1,6 +1,7 @@
 """Checks a folder's table of values, the services, and rollouts with a real driver and hosts. See `run`."""
 import http.client
 import json
+import re
 import subprocess
 from contextlib import closing
 from pathlib import Path
@@ -8,7 +9,7 @@ from typing import Any
 
 from console import main
 from console_keys_test import MARKUP, KeysCase
-from harness import ROOT_TOKEN, WAIT_S_MAX, Node, exchange, wait
+from harness import ROOT_TOKEN, WAIT_S_MAX, Node, Refused, ask, exchange, wait
 
 
 class FleetTest(KeysCase):
@@ -88,13 +89,15 @@ class FleetTest(KeysCase):
         self.assertEqual(self.texts("h1"), ["1 service"])
 
     def start_hosts(self, prefix: str, n: int) -> list[Path]:
-        """The hosts use different members, and refuse the value `broken`."""
+        """The hosts use different members, refuse the value `broken`, and fall ill with `sick`.
+        After `deadly` each reload fails."""
         stage = self.cluster.stage
         files = [self.folder / f"{prefix[:-1]}{i + 1}.json" for i in range(n)]
         for file, node in zip(files, self.cluster.nodes * n):
             stage.start(file.stem, *self.tierkv(
                 "render", prefix, "--to", str(file), "--follow", "--rollout", "--instance", file.stem,
-                "--health", "true", "--health-interval", "1s",
+                "--health", f"! grep -q sick {file}", "--health-interval", "1s", "--health-start", "0",
+                "--reload", f"grep deadly {file} >> {file}.dead; test ! -s {file}.dead",
                 "--check", '! grep -q broken "$TIERKV_CANDIDATE"', node=node))
             self.addCleanup(stage.kill, file.stem)
         stage.wait("the hosts have the base", lambda: all(file.exists() for file in files))
@@ -168,6 +171,7 @@ class FleetTest(KeysCase):
         self.click("Abort…")
         self.click("Abort the rollout")
         self.see("The last rollout of web/ was aborted", "h1")
+        self.see("somebody pressed Abort in the console", ".cause")
         self.see("4 on the base", ".hosts")
         self.assertEqual((driver.wait(WAIT_S_MAX), on_candidate()), (1, 0))
         self.assertEqual([one["revision"] for one in self.revisions("web/")], [base["revision"]])
@@ -188,6 +192,77 @@ class FleetTest(KeysCase):
         self.go("rollouts")
         self.see("api/ promoted", "[aria-label=Earlier] tbody tr:nth-child(1)")
         self.see("api/ aborted", "[aria-label=Earlier] tbody tr:nth-child(2)")
+
+    def await_metric(self, **wanted: int) -> None:
+        def counts() -> dict[str, int]:
+            text = "".join(node.api("GET", "/status?metrics")["metrics"] for node in self.cluster.nodes)
+            return {state: sum(map(int, re.findall(rf'tierkv_hosts{{state="{state}"}} (\d+)', text)))
+                    for state in wanted}
+
+        wait(lambda: counts() == wanted, lambda: f"{wanted}, not {counts()}")
+
+    def status(self, prefix: str, code: int, token: str = ROOT_TOKEN) -> str:
+        words = [token if word == ROOT_TOKEN else word for word in self.tierkv("rollout", "status", prefix)]
+        done = subprocess.run(words, env=self.cluster.stage.environment, capture_output=True, text=True)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stdout + done.stderr
+
+    def test_hosts_that_fail_without_a_rollout_are_not_green(self) -> None:
+        self.put("ward/mode", b"calm")
+        self.open("rollouts")
+        self.start_hosts("ward/", 2)
+        self.put("ward/mode", b"broken")
+        self.see("2 behind", ".hosts")
+        self.await_metric(ok=0, behind=2, failing=0)
+        self.put("ward/mode", b"sick")
+        self.see("2 unhealthy", ".hosts")
+        self.await_metric(ok=0, behind=0, failing=2)
+        self.assertIn("ward2: --health fails", self.status("ward/", 1))
+        for page in ("keys/", "keys/ward/mode"):
+            self.go(page)
+            self.see("2 hosts fail their health check", ".watchers")
+            self.see("health check failing", ".delivery")
+        wait(lambda: len(self.texts(".cells i")) == len(self.texts(".cells .failed")) == 2)
+        self.assert_accessible("unhealthy")
+
+    def test_a_reader_sees_the_hosts_and_afterwards_the_cause_of_each_abort(self) -> None:
+        def assert_cause(cause: str) -> None:
+            self.go("rollouts")
+            self.see(cause, ".ends tbody tr:first-child")
+            self.go("rollouts/shop/")
+            self.see(cause, ".cause")
+            self.assertRegex(self.status("shop/", 1, token), f"was aborted .*{cause}")
+
+        def run(mode: str, *options: str) -> int:
+            return self.start_driver("shop/", {"mode": mode}, "--note=why", *options).wait(WAIT_S_MAX)
+
+        self.put("shop/mode", b"calm")
+        token = self.add_user("reader", "shop/", "read")
+        self.api("PUT", "/roles/shop", {"grants": [{"prefix": prefix, "allow": ["read"]}
+                                                   for prefix in ("shop/", ".rollout/")]})
+        self.open("rollouts", token)
+        [file] = self.start_hosts("shop/", 1)
+        self.assertEqual(run("held", "--hosts=shop1"), 0)
+        wait(lambda: "note why\nshop1: candidate" in self.status("shop/", 0, token))
+        node, headers = self.cluster.nodes[0].address, {"authorization": f"Bearer {token}"}
+        [host] = ask(node, "GET", "/watchers?key=.rollout/shop/", None, headers)["watchers"]
+        self.assertFalse(host.keys() & {"client", "user", "from"})
+        for query in ("key=.rollout/web/", "prefix=.rollout/shop/", "key=shop/mode"):
+            self.assertRaisesRegex(Refused, "^403", ask, node, "GET", f"/watchers?{query}", None, headers)
+        self.cluster.stage.run(*self.tierkv("rollout", "abort", "shop/", "--note=too slow"))
+        assert_cause("somebody ran tierkv rollout abort: too slow")
+        self.assertEqual(run("gated", "--rollout=1", "--bake=0", f"--gate=! grep -q gated {file}"), 1)
+        assert_cause("--gate has failed")
+        plan = {"format": 1, "id": "0123456789abcdef", "steps": ["1"], "step": 1, "changes": []}
+        self.put(".rollout/shop/", json.dumps(plan).encode(), "ttl=1s")
+        assert_cause("the import died")
+        self.start_driver("shop/", {"mode": "deadly"}, "--rollout=1")
+        assert_cause("shop1: --reload failed")
+        self.see("It is not back on the base", ".hosts")
+        self.assert_accessible("rollout-cause")
+        self.go("rollouts")
+        self.see("too slow", ".ends")
+        self.assert_accessible("rollouts-causes")
 
     def test_a_prefix_may_end_with_a_colon_and_another_candidate_is_told_apart(self) -> None:
         plan = {"format": 1, "id": "0123456789abcdef", "hosts": ["busy"], "changes": []}

@@ -5,13 +5,24 @@ import {count, duration, moment} from '../format.js';
 import {spelled, visible, warning} from '../widgets.js';
 
 /**
- * @typedef {{command: string, host?: string, applied?: number, run?: string,
- *   rollout?: {candidate?: string, rejected?: string, health?: string},
+ * @typedef {{command: string, host?: string, applied?: number, run?: string, serial?: number,
+ *   rollout?: {candidate?: string, rejected?: string, health?: string, failed_checks?: number},
  *   failure?: {revision?: number, message?: string, time?: string}}} Delivery
  */
 
 /** A shorter pause between two polls is no sign of trouble. */
 const IDLE_MS_MIN = 2000;
+/** After this time a rollout counts a host as lost. */
+const SILENCE_MS_MAX = 10000;
+
+/** @param {{idle_ms?: number}} watcher */
+export const isSilent = ({idle_ms: idleMs = 0}) => idleMs > SILENCE_MS_MAX;
+
+/** @param {Delivery} [delivery] */
+export const isUnhealthy = delivery => delivery?.rollout?.health === 'failing';
+
+/** @param {Delivery} delivery */
+export const healthOf = delivery => isUnhealthy(delivery) && h('p', null, warning('health check failing'));
 
 /** @param {{idle_ms?: number}} watcher */
 export const absenceOf = ({idle_ms: idleMs = 0}) =>
@@ -25,8 +36,9 @@ export const isFailing = ({applied = 0, failure}) =>
 export const hostOf = delivery => h('code', null, visible(fieldOf(delivery, 'host') || 'unnamed'));
 
 /** @param {Delivery} delivery @param {boolean} isBehind */
-export function appliedOf({applied}, isBehind) {
+export function appliedOf({applied, rollout}, isBehind) {
   if (!applied) return warning('nothing applied');
+  if (rollout?.candidate && !isBehind) return h('span.muted', null, 'on a candidate');
   return isBehind ? warning(`behind, applied #${count(applied)}`) : h('span.muted', null, `applied #${count(applied)}`);
 }
 
@@ -42,4 +54,4 @@ export function failureOf(delivery) {
 export const deliveryItem = (delivery, isBehind, watcher) => h('div.delivery.small', null,
   h('div.row', null, hostOf(delivery), h('span.tag', null, visible(delivery.command)),
     h('span.push', null, appliedOf(delivery, isBehind))),
-  absenceOf(watcher), failureOf(delivery));
+  healthOf(delivery), absenceOf(watcher), failureOf(delivery));

@@ -58,7 +58,9 @@ function catchingUp(sent, revision, signal) {
   /** @type {Source<import('./watchers.js').Audience[]>} */
   const source = new Source(signal, async until => {
     const audiences = await Promise.all(keys.map(key => loadWatchers({key}, until)));
-    const done = audiences.every(({watchers}) => watchers.every(watcher => reached(watcher) >= revision));
+    // A health check may fail long after the host has applied the change.
+    const done = audiences.every(({watchers}) =>
+      watchers.every(watcher => reached(watcher) >= revision && !watcher.delivery?.rollout?.health));
     source.everyMs = done ? 0 : RECEIPT_MS;
     return audiences;
   });

@@ -7,7 +7,9 @@ import {h} from '../dom.js';
 import {count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
 import {card, table, visible, warning} from '../widgets.js';
-import {absenceOf, appliedOf, deliveryItem, failureOf, hostOf, isFailing} from './deliveries.js';
+import {
+  absenceOf, appliedOf, deliveryItem, failureOf, healthOf, hostOf, isFailing, isSilent, isUnhealthy,
+} from './deliveries.js';
 import {drafts} from './drafts.js';
 
 /**
@@ -31,10 +33,28 @@ const merged = answers => ({
   total: answers.reduce((sum, {total}) => sum + total, 0),
 });
 
-/** @param {Range} range @param {string} node @param {boolean} whole @param {AbortSignal} signal */
-async function askMember(range, node, whole, signal) {
+/**
+ * A host is listed for each of its prefixes, and for a minute by a member that it has left. Its newest report counts.
+ * @param {{watchers: Watcher[], total: number}} audience
+ */
+function distinct({watchers, total}) {
+  /** @type {Map<unknown, Watcher>} */
+  const newest = new Map();
+  for (const one of watchers) {
+    const id = one.delivery?.run ? `${one.delivery.run} ${fieldOf(one.delivery, 'host')}` : one;
+    const known = newest.get(id) ?? one;
+    const lead = (one.delivery?.serial ?? 0) - (known.delivery?.serial ?? 0)
+      || (known.idle_ms ?? 0) - (one.idle_ms ?? 0);
+    newest.set(id, lead > 0 ? one : known);
+  }
+  return {watchers: [...newest.values()], total: total - watchers.length + newest.size};
+}
+
+/** @param {Range} range @param {string} node @param {AbortSignal} signal */
+async function askMember(range, node, signal) {
   let answer = await get('watchers', {...range, node}, signal);
-  if (whole && answer.total > answer.watchers.length) {
+  const hasHosts = answer.watchers.some((/** @type {Watcher} */ one) => one.delivery);
+  if (hasHosts && answer.total > answer.watchers.length) {
     const length = Math.min(PARTS_MAX, Math.ceil(answer.total / PART_WATCHERS));
     answer = merged(await Promise.all(
       Array.from({length}, (_, i) => get('watchers', {...range, node, part: `${i + 1}/${length}`}, signal))));
@@ -43,22 +63,38 @@ async function askMember(range, node, whole, signal) {
 }
 
 /**
- * Asks all members. Each lists 1,000 watchers at most, unless the `whole` list is wanted.
+ * Asks all members. Each lists 1,000 watchers at most, unless there are hosts: any of them may be the one that fails.
  * @param {Range} range @param {AbortSignal} signal @returns {Promise<Audience>}
  */
-export async function loadWatchers(range, signal, whole = false) {
+export async function loadWatchers(range, signal) {
   /** The smallest part is enough to learn the members. @type {{members: string[]}} */
   const {members} = await get('watchers', {...range, part: '1/1024'}, signal);
-  const asked = members.map(node => askMember(range, node, whole, signal));
+  const asked = members.map(node => askMember(range, node, signal));
   const answers = await Promise.all(asked.map(answer => answer.catch(() => null)));
   const silent = members.filter((_, i) => !answers[i]);
   // If all have failed, the first one says why.
   if (silent.length === members.length) await asked[0];
-  return {...merged(answers.filter(Boolean)), caveat: silent.length ? `No response from ${silent.join(', ')}.` : ''};
+  const caveat = silent.length ? `No response from ${silent.join(', ')}.` : '';
+  return {...distinct(merged(answers.filter(Boolean))), caveat};
 }
 
 /** The revision that a watcher has applied, or else the one that it was sent. @param {Watcher} watcher */
 export const reached = ({delivery, revision}) => delivery ? delivery.applied ?? 0 : revision;
+
+/** What can be wrong with a host, the worst first. @type {[(watcher: Watcher) => boolean, string, string][]} */
+const TROUBLES = [
+  [({delivery}) => isUnhealthy(delivery), 'host fails its health check', 'hosts fail their health check'],
+  [({delivery}) => Boolean(delivery && isFailing(delivery)), 'host cannot apply its keys',
+    'hosts cannot apply their keys'],
+  [one => Boolean(one.delivery) && isSilent(one), 'host is silent', 'hosts are silent'],
+];
+
+/** @param {Watcher} watcher */
+const isTroubled = watcher => TROUBLES.some(([has]) => has(watcher));
+
+/** @param {Watcher[]} watchers */
+const troubles = watchers => TROUBLES.map(([has, one, many]) => watchers.some(has)
+  && [' ', h('b.trouble', null, warning(plural(watchers.filter(has).length, one, many)))]);
 
 /** @param {Audience} audience @param {number} revision */
 export function progress({watchers, total}, revision) {
@@ -69,7 +105,7 @@ export function progress({watchers, total}, revision) {
     return group.length ? [[share, ` ${n === 1 ? 'has' : 'have'} ${verb}`]] : [];
   });
   return [parts[0], ' this version', parts[1] && [', and ', parts[1], ' it'],
-    total > watchers.length && `; ${count(total - watchers.length)} more are not listed`];
+    total > watchers.length && `; ${count(total - watchers.length)} more are not listed`, troubles(watchers)];
 }
 
 /** @param {Watcher} watcher */
@@ -81,7 +117,8 @@ function showAll(watchers, isBehind) {
   const heads = [...reports, 'Client', 'User', 'From', 'Node', 'API', '>Revision sent'];
   dialog('Watchers', table(heads, watchers.map(one => [
     ...one.delivery ? [[hostOf(one.delivery), ' ', visible(one.delivery.command)],
-      [appliedOf(one.delivery, isBehind(one)), failureOf(one.delivery)]] : reports.map(() => null),
+      [appliedOf(one.delivery, isBehind(one)), healthOf(one.delivery), failureOf(one.delivery)]]
+      : reports.map(() => null),
     nameOf(one), visible(one.user ?? ''), one.from, one.node, [`${one.api} ${one.kind}`, absenceOf(one)],
     count(one.revision),
   ])), {wide: true});
@@ -95,13 +132,15 @@ function summary(audience, versions) {
   const isBehind = watcher => missed(watcher) > 0 || Boolean(watcher.delivery && isFailing(watcher.delivery));
   /** @param {Watcher} watcher */
   const order = watcher => watcher.delivery ? fieldOf(watcher.delivery, 'host') : fieldOf(watcher, 'client');
-  const watchers = [...audience.watchers].sort((a, b) =>
-    Number(isBehind(b)) - Number(isBehind(a)) || missed(b) - missed(a) || order(a).localeCompare(order(b)));
+  const watchers = [...audience.watchers].sort((a, b) => Number(isTroubled(b)) - Number(isTroubled(a))
+    || Number(isBehind(b)) - Number(isBehind(a)) || missed(b) - missed(a) || order(a).localeCompare(order(b)));
   const [reporting, others] = [watchers.filter(one => one.delivery), watchers.filter(one => !one.delivery)];
   return [
-    h('p', null, versions.length ? progress(audience, versions[0].revision) : plural(audience.total, 'watcher')),
+    h('p', null, versions.length ? progress(audience, versions[0].revision)
+      : [plural(audience.total, 'watcher'), troubles(watchers)]),
     versions.length > 0 && h('div.cells', {'aria-hidden': true},
-      watchers.slice(0, CELLS_MAX).reverse().map(watcher => h(missed(watcher) ? 'i.behind' : 'i'))),
+      watchers.slice(0, CELLS_MAX).reverse()
+        .map(one => h(missed(one) ? 'i.behind' : isTroubled(one) ? 'i.failed' : 'i'))),
     reporting.slice(0, DELIVERIES_MAX).map(one => one.delivery && deliveryItem(one.delivery, isBehind(one), one)),
     reporting.length > DELIVERIES_MAX
       && h('p.muted.small', null, `and ${count(reporting.length - DELIVERIES_MAX)} more`),

@@ -1,12 +1,15 @@
 // How rollouts ended. Nothing records that but the history: a promotion deletes the plan and writes the real keys in
-// one revision, and an abort only deletes the plan.
+// one revision, and an abort only deletes the plan, with its cause as the note.
 import {hasStatus} from '../api.js';
 import {fieldOf} from '../bytes.js';
 import {readRevisions} from '../keys/store.js';
 import {STAGED} from '../rules/known.js';
-import {isPrefix} from './plans.js';
+import {isPrefix, readPlan} from './plans.js';
 
-/** @typedef {import('../keys/store.js').Version & {prefix: string, outcome: 'promoted' | 'aborted' | 'ended'}} End */
+/**
+ * @typedef {import('../keys/store.js').Version} Version
+ * @typedef {Version & {prefix: string, outcome: 'promoted' | 'aborted' | 'ended', cause: string}} End
+ */
 
 const REVISIONS_MAX = 60;
 
@@ -22,6 +25,18 @@ async function outcomeOf(prefix, revision, signal) {
 }
 
 /**
+ * An import of 0.5.0 gives all its writes the same note, which is no cause.
+ * @param {string} prefix @param {Version} end @param {Version} [last] write of the plan
+ */
+async function causeOf(prefix, {revision, time, user, from, note = ''}, last) {
+  if (note || user || from || !time) return note === last?.note ? '' : note;
+  // The earlier plan may be secret, or gone from the history.
+  const plan = await readPlan(prefix, revision - 1).catch(() => undefined);
+  if (!plan) return 'its lease ran out: the import died, or --hold passed';
+  return plan.hosts ? 'nobody promoted it within --hold' : 'the import died or lost the cluster';
+}
+
+/**
  * The latest ends of the rollouts in and below a prefix, newest first.
  * @param {string} below @param {End[]} known @param {AbortSignal} signal @returns {Promise<End[]>}
  */
@@ -31,7 +46,11 @@ export async function loadEnds(below, known, signal) {
   const ends = revisions.filter(({changes: [first]}) => first?.type === 'delete' && isPrefix(fieldOf(first)));
   return Promise.all(ends.map(async ({changes: [first], ...version}) => {
     const prefix = fieldOf(first).slice(STAGED.length);
-    return known.find(({revision}) => revision === version.revision)
-      ?? {...version, prefix, outcome: await outcomeOf(prefix, version.revision, signal)};
+    const same = known.find(({revision}) => revision === version.revision);
+    if (same) return same;
+    const last = revisions.find(({revision, changes}) =>
+      revision < version.revision && changes.some(change => fieldOf(change) === STAGED + prefix));
+    const outcome = await outcomeOf(prefix, version.revision, signal);
+    return {...version, prefix, outcome, cause: outcome === 'promoted' ? '' : await causeOf(prefix, version, last)};
   }));
 }

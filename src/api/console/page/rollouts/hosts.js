@@ -3,63 +3,79 @@
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, duration, plural} from '../format.js';
-import {hostOf} from '../keys/deliveries.js';
+import {hostOf, isFailing, isSilent, isUnhealthy} from '../keys/deliveries.js';
 import {loadWatchers} from '../keys/watchers.js';
 import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
 import {card, nameFilter, spelled, success, table, tally, visible, warning} from '../widgets.js';
 
-/** @typedef {import('../keys/deliveries.js').Delivery & {id: string, name: string, idleMs: number}} Host */
+/** @typedef {import('../keys/deliveries.js').Delivery & {id: string, name: string, idle_ms: number}} Host */
 
 const EVERY_MS = 1500;
 /** A large fleet is asked less often. */
 const EVERY_MS_PER_HOST = 1;
 const ROWS_MAX = 100;
-/** After this time the driver counts a host as lost. */
-const SILENCE_MS_MAX = 10000;
 /** The most urgent comes first. */
-const STATES = ['failed', 'candidate', 'silent', 'base'];
-const LABELS = ['Failed', 'Candidate', 'Silent', 'Base'];
-const SUMS = ['failed', 'on the candidate', 'silent', 'on the base'];
+const STATES = {
+  failed: {label: 'Failed', sum: 'failed', kind: 'failed'},
+  unhealthy: {label: 'Unhealthy', sum: 'unhealthy', kind: 'failed'},
+  behind: {label: 'Behind', sum: 'behind', kind: 'failed'},
+  silent: {label: 'Silent', sum: 'silent', kind: 'silent'},
+  candidate: {label: 'Candidate', sum: 'on the candidate', kind: 'candidate'},
+  base: {label: 'Base', sum: 'on the base', kind: 'base'},
+};
 
 /** @param {string} prefix @param {AbortSignal} signal */
 async function loadHosts(prefix, signal) {
-  const {watchers, total, caveat} = await loadWatchers({key: STAGED + prefix}, signal, true);
-  /** @type {Map<string, Host>} */
-  const hosts = new Map();
-  for (const {delivery, idle_ms: idleMs = 0} of watchers) {
-    if (!delivery?.rollout) continue;
+  const {watchers, total, caveat} = await loadWatchers({key: STAGED + prefix}, signal);
+  /** @type {Host[]} */
+  const hosts = watchers.flatMap(({delivery, idle_ms: idleMs = 0}) => {
+    if (!delivery?.rollout) return [];
     const name = fieldOf(delivery, 'host');
-    const id = `${delivery.run} ${name}`;
-    // A host that went to another member stays listed at the first one for a minute.
-    if (idleMs < (hosts.get(id)?.idleMs ?? Infinity)) hosts.set(id, {...delivery, id, name, idleMs});
-  }
+    return {...delivery, id: `${delivery.run} ${name}`, name, idle_ms: idleMs};
+  });
   const {compare} = new Intl.Collator('en', {numeric: true});
   return {
-    hosts: [...hosts.values()].sort((a, b) => compare(a.name, b.name)),
+    hosts: hosts.sort((a, b) => compare(a.name, b.name)),
     caveats: [caveat, total > watchers.length && `${plural(total - watchers.length, 'watcher')} could not be listed.`],
   };
 }
 
-/** An index of STATES. @param {Host} host @param {string | undefined} id of the rollout */
-function stateOf({rollout: {candidate, rejected} = {}, idleMs}, id) {
-  if (rejected && rejected === id) return STATES.indexOf('failed');
-  return STATES.indexOf(idleMs > SILENCE_MS_MAX ? 'silent' : candidate && candidate === id ? 'candidate' : 'base');
+/** @param {Host} host @param {string | undefined} id of the rollout */
+function stateOf(host, id) {
+  if (id && host.rollout?.rejected === id) return STATES.failed;
+  if (isSilent(host)) return STATES.silent;
+  if (isUnhealthy(host)) return STATES.unhealthy;
+  if (isFailing(host)) return STATES.behind;
+  return id && host.rollout?.candidate === id ? STATES.candidate : STATES.base;
 }
 
-/** @param {Host} host @param {number} state */
-function row(host, state) {
-  const {rollout: {candidate, health} = {}, failure, idleMs} = host;
-  const isSilent = idleMs > SILENCE_MS_MAX;
-  const why = STATES[state] === 'failed'
-    && [failure && [spelled(fieldOf(failure, 'message')), '. '], !candidate && 'It is back on the base. '];
+/** A host is back once it has reloaded the base, and is healthy with it. @param {Host} host */
+function returnOf(host) {
+  const {candidate, rejected, health = 'passing'} = host.rollout ?? {};
+  if (candidate === rejected || isFailing(host)) return 'It is not back on the base. ';
+  // It does not poll while it reloads.
+  if (candidate || host.idle_ms) return '';
+  return health === 'passing' ? 'It is back on the base. ' : 'It has the base again, but has not recovered. ';
+}
+
+/** @param {Host} host @param {string | undefined} id of the rollout */
+function row(host, id) {
+  const {rollout: {candidate, health, failed_checks: failedChecks = 0} = {}, failure} = host;
+  const state = stateOf(host, id);
+  const hasFailed = state === STATES.failed;
   return [
     hostOf(host),
-    h(`span.tag.${STATES[state]}`, null, LABELS[state]),
-    isSilent || !health ? h('span.muted', null, isSilent ? 'unknown' : 'no check')
+    h(`span.tag.${state.kind}`, null, state.label),
+    isSilent(host) || !health ? h('span.muted', null, isSilent(host) ? 'unknown' : 'no check')
       : health === 'passing' ? success(health) : health === 'failing' ? warning(health) : visible(health),
-    [why, STATES[state] === 'base' && candidate && 'It has the candidate of another rollout. ',
-      isSilent && `Last seen ${duration(idleMs)} ago.`],
+    [failure && (hasFailed || isFailing(host)) && [spelled(fieldOf(failure, 'message')), '. '],
+      hasFailed && returnOf(host),
+      candidate && (id && candidate !== id ? 'It has the candidate of another rollout. '
+        : !hasFailed && state !== STATES.candidate && 'It has the candidate. '),
+      candidate && candidate === id && failedChecks > 0
+        && warning(`${plural(failedChecks, 'health check')} failed with it. `),
+      isSilent(host) && `Last seen ${duration(host.idle_ms)} ago.`],
   ];
 }
 
@@ -76,19 +92,18 @@ export function hostsCard(prefix, signal, rollout) {
   }, EVERY_MS);
   const filter = nameFilter('Find a host', () => source.redraw());
   rollout.subscribe(() => source.redraw());
-  const right = `write on ${STAGED}${prefix}`;
+  const right = `write on ${STAGED}${prefix}, or read on it and on ${prefix}`;
   return card('two-thirds.hosts', 'Hosts', filter.element, panel(source, right, ({hosts, caveats}) => {
-    const groups = STATES.map(() => /** @type {Host[]} */ ([]));
-    for (const host of hosts) groups[stateOf(host, rollout.data?.plan?.id)].push(host);
-    const found = groups.flatMap((group, state) =>
-      group.filter(({name}) => filter.matches(name)).map(host => ({host, state})));
+    const id = rollout.data?.plan?.id;
+    const groups = Object.values(STATES)
+      .map(state => ({...state, members: hosts.filter(host => stateOf(host, id) === state)}));
+    const found = groups.flatMap(({members}) => members.filter(({name}) => filter.matches(name)));
     const shown = found.slice(0, ROWS_MAX);
     return [
       caveats.map(caveat => caveat && h('p.small', null, warning(caveat))),
       hosts.length ? [
-        tally(STATES.map((kind, i) => ({kind, label: SUMS[i], n: groups[i].length}))),
-        table(['Host', 'State', 'Health', 'Details'], shown.map(({host, state}) => row(host, state)),
-          shown.map(({host}) => host.id)),
+        tally(groups.map(({kind, sum, members}) => ({kind, label: sum, n: members.length}))),
+        table(['Host', 'State', 'Health', 'Details'], shown.map(host => row(host, id)), shown.map(host => host.id)),
       ] : empty('No host takes part. A host joins with the options --follow and --rollout.'),
       found.length > shown.length
         && h('p.muted.small', null, `and ${count(found.length - shown.length)} more; find one by its name`),

@@ -6,7 +6,7 @@ import {lead, subjectPage} from '../ops/lead.js';
 import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
 import {link} from '../session.js';
-import {card, success, table, visible, warning} from '../widgets.js';
+import {card, spelled, success, table, visible, warning} from '../widgets.js';
 import {loadEnds} from './ends.js';
 import {isPrefix, loadPlans, stageOf} from './plans.js';
 import {rolloutView} from './rollout.js';
@@ -38,8 +38,9 @@ function planTable(plans) {
 /** @param {import('./ends.js').End[]} ends */
 function endTable(ends) {
   if (!ends.length) return empty('The recent history has no rollout.');
-  return table(['Prefix', 'Result', 'Ended'], ends.map(({prefix, outcome, time}) => [
+  return table(['Prefix', 'Result', 'Ended', 'Cause'], ends.map(({prefix, outcome, time, cause}) => [
     rolloutLink(prefix), {promoted: success, aborted: warning, ended: String}[outcome](outcome), time && moment(time),
+    spelled(cause),
   ]), ends.map(({revision}) => String(revision)));
 }
 
@@ -50,8 +51,8 @@ function allRollouts(signal) {
   const ends = new Source(signal, until => loadEnds('', ends.data ?? [], until), EVERY_MS);
   return [
     lead('Rollouts', plans, finding),
-    card('two-thirds.prose', 'Running', null, panel(plans, `read on ${STAGED}`, planTable)),
-    card('third.prose', 'Earlier', null, panel(ends, `read on ${STAGED}`, endTable)),
+    card('prose', 'Running', null, panel(plans, `read on ${STAGED}`, planTable)),
+    card('prose.ends', 'Earlier', null, panel(ends, `read on ${STAGED}`, endTable)),
   ];
 }
 

@@ -1,6 +1,6 @@
 // The rollout of one prefix, or else its last one: the step, the changed keys, the hosts, and Abort.
-import {hasStatus, request} from '../api.js';
-import {fieldOf} from '../bytes.js';
+import {ApiError, hasStatus, request} from '../api.js';
+import {field, fieldOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h, update} from '../dom.js';
 import {count, duration, moment, plural} from '../format.js';
@@ -11,7 +11,7 @@ import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
 import {veiled} from '../rules/secrets.js';
 import {keyLink, link, mayWrite} from '../session.js';
-import {attempt, card, icon, table, visible} from '../widgets.js';
+import {attempt, card, icon, spelled, table, visible, warning} from '../widgets.js';
 import {loadEnds} from './ends.js';
 import {hostsCard} from './hosts.js';
 import {readPlan, stageOf} from './plans.js';
@@ -23,6 +23,7 @@ import {readPlan, stageOf} from './plans.js';
 
 const EVERY_MS = 1500;
 const CHANGES_MAX = 200;
+const ABORT_CAUSE = 'somebody pressed Abort in the console';
 
 /** @param {string} prefix @param {Rollout} known @param {AbortSignal} signal @returns {Promise<Rollout>} */
 async function loadRollout(prefix, known, signal) {
@@ -47,6 +48,8 @@ function finding(prefix, {plan, end}) {
   }
   const result = {promoted: `The keys changed in revision ${count(end.revision)}.`, aborted: 'It changed no key.'};
   return [h('h1', null, 'The last rollout of ', folder, end.outcome === 'ended' ? ' has ended' : ` was ${end.outcome}`),
+    (end.cause || end.outcome === 'aborted') && h('p.cause', null,
+      warning('Cause: ', spelled(end.cause || 'the client that aborted it has recorded none'))),
     h('p', null, origin, end.time && ['Ended', end.user && [' by ', visible(end.user)], `, ${moment(end.time)}. `],
       end.outcome !== 'ended' && result[end.outcome])];
 }
@@ -89,12 +92,22 @@ function changeTable({plan, end}) {
     && h('p.muted.small', null, `and ${count(plan.changes.length - shown.length)} more`)];
 }
 
+/** The end of a lease takes no note, so the plan goes first. @param {string} prefix @param {string} [lease] */
+async function discard(prefix, lease) {
+  // A renewal needs the same rights as the end. Without them, the candidates would stay behind.
+  await request('POST', `lease/${lease}`);
+  const body = {if: [{...field('key', STAGED + prefix), lease}], then: [field('delete', STAGED + prefix)]};
+  const {succeeded} = await request('POST', 'txn', {body, headers: {'tierkv-note': ABORT_CAUSE}});
+  await request('DELETE', `lease/${lease}`).catch(error => hasStatus(error, 404) || Promise.reject(error));
+  if (!succeeded) throw new ApiError(404, null);
+}
+
 /** @param {Plan} plan */
 const abort = ({prefix, lease}) => dialog('Abort this rollout?',
   h('p', null, 'All hosts return to the present keys of ', h('code', null, visible(prefix)),
     ', and the candidate is discarded. To try it again, start a new rollout.'), {
     action: 'Abort the rollout',
-    submit: () => request('DELETE', `lease/${lease}`).catch(error => {
+    submit: () => discard(prefix, lease).catch(error => {
       if (hasStatus(error, 404)) throw new Error('this rollout has already ended');
       if (!hasStatus(error, 401, 403)) throw error;
       throw new Error(`nothing was aborted: that needs the right write on all keys in ${STAGED}${prefix}`);
