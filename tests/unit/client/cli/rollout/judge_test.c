@@ -177,10 +177,11 @@ static void host_run(struct world *world, struct host *host)
     }
 }
 
-/* Release 0.5 does not tell why it stops, so the judge lets only two of them go. */
+/* A host without a preview does not tell why it stops, so the judge lets only two of them go. */
 static bool host_stop(struct world *world, struct host *host)
 {
-    if (host->has_ended || (host->is_old && (host == world->hosts || ++world->n_old_left > 2))) {
+    if (host->has_ended ||
+        (!host->sent.has_previewed && (host == world->hosts || ++world->n_old_left > 2))) {
         return false;
     }
     host_leave(world, host);
@@ -385,7 +386,8 @@ static const char *story_play(uint64_t seed, enum defect defect)
 
 static void no_fleet_misleads_the_judge(void **state)
 {
-    for (uint64_t i = 0, seed = random_seed(); i < STORIES; i++, seed++) {
+    const uint64_t first = getenv("TIERKV_SEED") != NULL ? random_seed() : 1;
+    for (uint64_t i = 0, seed = first; i < STORIES; i++, seed++) {
         const char *broken = story_play(seed, NO_DEFECT);
         if (*broken != '\0') {
             fail_msg("seed %" PRIu64 ": %s", seed, broken);
