@@ -20,6 +20,7 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     const size_t n_hidden = keys_expect(cluster, 500);
     assert_in_range(n_hidden, 1, 10);
     expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/k100 new", 500, "~salvage");
+    expect(NODE(cluster, 0), "GET /key/k100", 500, "~\"reason\":\"index\"");
     TIERKV(3, "salvage", cluster, "del", "--prefix", "k");
     TIERKV(3, "the list is incomplete\n", cluster, "list", "k", "--keys");
     TIERKV(3, "--skip-damaged", cluster, "backup", file);

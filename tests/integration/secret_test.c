@@ -103,6 +103,7 @@ static void no_read_returns_an_earlier_value(void **state)
     write_text("DELETE /key/a/gone.key");
     for (size_t i = 0; i < NODES; i++) {
         expect_withheld(i, "GET /key/a/db.key?revision=@", at, 403, "~of a secret key");
+        expect_withheld(i, "GET /key/a/db.key?revision=@", at, 403, "~\"reason\":\"secret\"");
         expect_withheld(i, "GET /key/a/db.key?pointer=&revision=@", at, 403, "");
         expect_withheld(i, "GET /key/a/gone.key?revision=@", at + 4, 403, "");
         expect_withheld(i, "PUT /key/a/db.key?dry_run&from=@", at, 403, "");

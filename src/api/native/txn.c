@@ -146,8 +146,10 @@ static void run_new(const struct write_request *write, enum mode mode)
             "a condition on a lock's token goes with neither `else`, `get` nor `value`");
     }
     if (branch == NULL) {
-        respond_error(request_take(run->runner.request), loop, error.status, error.code,
-                      error.message, OUTCOME_NOT_APPLIED);
+        char field[64];
+        snprintf(field, sizeof(field), RESPOND_FIELD("place", "%s"), error.place);
+        respond_error_with(request_take(run->runner.request), loop, error.status, error.code,
+                           error.message, OUTCOME_NOT_APPLIED, *error.place != '\0' ? field : "");
         return;
     }
     if (!options.is_direct && call->request_id.n > 0 &&

@@ -301,16 +301,16 @@ static bool items_read(struct place place, const struct body_object *body, const
         if (!arena_reserve(place.arena, &items->items, items->n, &capacity, items->size)) {
             return out_of_memory(&place);
         }
-        if (text[0] != '{') {
-            return refuse(&place, "must be an object");
+        bool is_valid = text[0] == '{'
+                            ? body_object_read(text, n, MEMBERS_MAX, &object, place.error)
+                            : refuse(&place, "must be an object");
+        if (is_valid) {
+            void *item = memset((char *)items->items + items->n * items->size, 0, items->size);
+            is_valid = items->read(&place, &object, item);
+            body_object_free(&object);
         }
-        if (!body_object_read(text, n, MEMBERS_MAX, &object, place.error)) {
-            return false;
-        }
-        const bool is_valid = items->read(
-            &place, &object, memset((char *)items->items + items->n * items->size, 0, items->size));
-        body_object_free(&object);
         if (!is_valid) {
+            snprintf(place.error->place, sizeof(place.error->place), "%s", place.text);
             return false;
         }
     }

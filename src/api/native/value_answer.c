@@ -323,7 +323,9 @@ static void damage_answer(h2o_req_t *req, struct loop *loop)
     if (cause == DAMAGE_CAUSE_REBUILDS || cause == DAMAGE_CAUSE_WAITS) {
         respond_unavailable(req, loop, "storage", damage_cause_text(cause), OUTCOME_NOT_APPLIED);
     } else {
-        respond_error(req, loop, 500, "corrupt", damage_cause_text(cause), OUTCOME_NOT_APPLIED);
+        respond_error_with(req, loop, 500, "corrupt", damage_cause_text(cause), OUTCOME_NOT_APPLIED,
+                           cause == DAMAGE_CAUSE_INDEX ? RESPOND_FIELD("reason", "index")
+                                                       : RESPOND_FIELD("reason", "value"));
     }
 }
 

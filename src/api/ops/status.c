@@ -51,6 +51,7 @@ static json_t *raft_json(const struct replica_status *status)
     json_object_set_new(object, "caught_up", json_boolean(status->caught_up));
     json_object_set_new(object, "too_far_behind", json_boolean(status->too_far_behind));
     json_object_set_new(object, "no_space", json_boolean(status->no_space));
+    json_object_set_new(object, "followers_full", json_boolean(status->followers_full));
     return object;
 }
 

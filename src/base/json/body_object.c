@@ -29,6 +29,7 @@ bool body_refuse(struct body_error *error, int status, const char *code, const c
 
     error->status = status;
     error->code = code;
+    error->place[0] = '\0';
     va_start(arguments, format);
     vsnprintf(error->message, sizeof(error->message), format, arguments);
     va_end(arguments);

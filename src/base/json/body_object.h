@@ -18,6 +18,7 @@ struct body_error {
     int status;
     const char *code;
     char message[256];
+    char place[32]; /* The refused item of a list, such as then[2]; may be empty */
 };
 
 /* Fills in the error. Returns false. */

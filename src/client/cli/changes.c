@@ -23,8 +23,8 @@ void changes_close(struct changes *changes)
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n)
 {
-    const char *place = strstr(tierkv_client_error_text(cli->client), "then[");
-    const size_t i = place != NULL ? strtoul(place + strlen("then["), NULL, 10) : n;
+    const char *place = cli->client->place;
+    const size_t i = strncmp(place, "then[", 5) == 0 ? strtoul(place + 5, NULL, 10) : n;
     const int code = cli_report(cli, status);
     if (i < n) {
         fprintf(stderr, "tierkv: that is the key %.*s\n", (int)operations[i].key_len,

@@ -6,6 +6,7 @@
 #include "client/cli/rows.h"
 
 #include "base/progress.h"
+#include "client/library/call.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
@@ -133,7 +134,7 @@ static int damage_advise(const struct cli *cli, int code)
 {
     if (code != CLI_OK && strcmp(tierkv_client_error_code(cli->client), "corrupt") == 0) {
         /* A damaged index hides the keys, too. The node has said what helps. */
-        fputs(strstr(tierkv_client_error_text(cli->client), "the index") != NULL
+        fputs(strcmp(cli->client->reason, "index") == 0
                   ? "tierkv: the list is incomplete\n"
                   : "tierkv: the list is incomplete. tierkv health names the keys whose values are "
                     "lost, "

@@ -7,6 +7,7 @@
 #include "base/progress.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
+#include "client/library/call.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -177,8 +178,7 @@ static int lists_compare(const struct past *past)
 
 static bool is_withheld(const struct cli *cli)
 {
-    return strcmp(tierkv_client_error_code(cli->client), "forbidden") == 0 &&
-           strstr(tierkv_client_error_text(cli->client), "secret key") != NULL;
+    return strcmp(cli->client->reason, "secret") == 0;
 }
 
 static int secret_fail(const struct cli *cli, const struct tierkv_row *row, int status)

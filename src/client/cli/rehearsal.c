@@ -29,8 +29,7 @@ struct rehearsal {
 bool rehearsal_is_unknown(const struct tierkv_client *client)
 {
     return strcmp(client->code, "no_such_path") == 0 ||
-           (strcmp(client->code, "invalid_query") == 0 &&
-            strstr(client->error_text, "unknown parameter") != NULL);
+           strcmp(client->reason, "unknown_parameter") == 0;
 }
 
 bool rehearsal_lacks_right(const struct cli *cli)

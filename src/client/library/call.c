@@ -24,6 +24,7 @@
 #include "client/library/call.h"
 
 #include "base/number.h"
+#include "client/library/row.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -143,22 +144,29 @@ void call_sleep(const struct tierkv_client *client, uint64_t ms)
     }
 }
 
-/* Reads code, message and outcome from {"error":{…}}. Returns true if the outcome is unknown. */
+/* Reads the fields of {"error":{…}}. Returns true if the outcome is unknown. */
 static bool read_error(struct tierkv_client *client, const char *endpoint,
                        const struct exchange_answer *answer)
 {
-    const char *code = "", *message = "", *outcome = "";
+    const char *code = "", *message = "", *outcome = "", *reason = NULL, *place = NULL;
     json_t *root = answer->body == NULL
                        ? NULL
                        : json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
-    if (root == NULL || json_unpack(root, "{s:{s?s,s?s,s?s}}", "error", "code", &code, "message",
-                                    &message, "outcome", &outcome) != 0) {
+    if (root == NULL ||
+        json_unpack(root, "{s:{s?s,s?s,s?s,s?s,s?s}}", "error", "code", &code, "message", &message,
+                    "outcome", &outcome, "reason", &reason, "place", &place) != 0) {
         message = json_string_value(json_object_get(root, "message")); /* Of etcd's API */
         message = message != NULL ? message : "no explanation was given";
     }
     snprintf(client->error_text, sizeof(client->error_text), "%s answered %ld%s%s: %s", endpoint,
              answer->status, *code != '\0' ? " " : "", code, message);
     snprintf(client->code, sizeof(client->code), "%s", code);
+    snprintf(client->reason, sizeof(client->reason), "%s",
+             reason != NULL ? reason : row_older_reason(code, message));
+    place = place != NULL                       ? place
+            : strncmp(message, "then[", 5) == 0 ? message
+                                                : ""; /* Before 0.6 */
+    snprintf(client->place, sizeof(client->place), "%.*s", (int)strcspn(place, ":"), place);
     bool unknown = strcmp(outcome, "unknown") == 0;
     json_decref(root);
     return unknown;
@@ -282,7 +290,7 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
              "%s answered %ld, but is no TierKV node: %s", endpoint, status,
              is_too_large ? "raise the proxy's limit for request bodies"
                           : "check the address, or the proxy there");
-    client->code[0] = '\0';
+    client->code[0] = client->reason[0] = client->place[0] = '\0';
     client->foreign_status = status;
     client->status = is_too_large ? status : 0; /* The caller may send smaller parts */
     progress->unknown |= call->write && !refuses_for_good(status) && status != 401 &&
@@ -548,7 +556,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     }
     client->status = 0;
     client->error_text[0] = '\0';
-    client->code[0] = '\0';
+    client->code[0] = client->reason[0] = client->place[0] = '\0';
     client->foreign_status = 0;
     client->was_cut = false;
     if (!client->repeat) {

@@ -21,6 +21,8 @@ const char *row_text(const json_t *object, const char *name);
 /* Whether row_text() equals `text`. */
 bool row_says(const json_t *object, const char *name, const char *text);
 
+/* The `reason` of an error from a server before 0.6, which has only put it into words. May be empty. */
+const char *row_older_reason(const char *code, const char *message);
 /* Reads a row. Its texts are the caller's: row_close(), also after a failure. 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */
 int row_read(const json_t *object, struct tierkv_row *row);

@@ -155,6 +155,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->wrong_data = replica->has_wrong_data;
     status->too_far_behind = replica->catch_up.too_far_behind;
     status->no_space = atomic_load(&replica->health.no_space);
+    status->followers_full = status->no_space && driver->health != DRIVER_SHORT_OF_SPACE;
     const bool only_lags = status->too_far_behind && !status->no_space;
     const char *refusal = only_lags ? transfer_fetch_shortage(replica) : replica->health.refusal;
     memcpy(status->refusal, refusal, strlen(refusal) + 1);

@@ -87,7 +87,8 @@ struct replica_status {
     bool wrong_data; /* See replica_has_wrong_data */
     char join_refusal[REPLICA_REFUSAL_BYTES]; /* See replica_join_refused */
     bool too_far_behind;
-    bool no_space; /* Writes are refused for want of disk space */
+    bool no_space;       /* Writes are refused for want of disk space */
+    bool followers_full; /* The same, although this leader has space */
     /* Which node lacks space, where, and how much; may be empty */
     char refusal[REPLICA_REFUSAL_BYTES];
     bool

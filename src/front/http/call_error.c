@@ -22,7 +22,8 @@ void respond_call_error(struct runner *runner, bool is_write)
         snprintf(message, sizeof(message),
                  "%s lacks the right admin, which earlier values of a secret key need",
                  call->identity->name);
-        respond_error(req, loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED);
+        respond_error_with(req, loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED,
+                           RESPOND_FIELD("reason", "secret"));
         return;
     }
     switch (call->error) {

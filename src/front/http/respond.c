@@ -239,7 +239,8 @@ static void send_error_event(h2o_req_t *req, const char *line, size_t n)
     respond_body(req, event.base, event.len, is_head(req));
 }
 
-static void send_error(h2o_req_t *req, const char *code, const char *message, enum outcome outcome)
+static void send_error(h2o_req_t *req, const char *code, const char *message, enum outcome outcome,
+                       const char *fields)
 {
     static const char *const outcomes[] = {[OUTCOME_NONE] = "",
                                            [OUTCOME_NOT_APPLIED] = ",\"outcome\":\"not applied\"",
@@ -253,8 +254,8 @@ static void send_error(h2o_req_t *req, const char *code, const char *message, en
     /* The message may quote the client, so that it must be escaped. */
     *json_text_write(quoted, message, utf8_prefix(message, strnlen(message, MESSAGE_BYTES_MAX))) =
         '\0';
-    n = snprintf(text, sizeof(text), "{\"error\":{\"code\":\"%s\",\"message\":\"%s\"%s}}\n", code,
-                 quoted, outcomes[outcome]);
+    n = snprintf(text, sizeof(text), "{\"error\":{\"code\":\"%s\",\"message\":\"%s\"%s%s}}\n", code,
+                 quoted, outcomes[outcome], fields);
     if ((req->res.status == 429 || req->res.status == 503) && is_event_source(req)) {
         send_error_event(req, text, (size_t)n);
     } else {
@@ -262,8 +263,8 @@ static void send_error(h2o_req_t *req, const char *code, const char *message, en
     }
 }
 
-void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
-                   const char *message, enum outcome outcome)
+void respond_error_with(h2o_req_t *req, struct loop *loop, int status, const char *code,
+                        const char *message, enum outcome outcome, const char *fields)
 {
     const struct http_api *api = loop->server->options.api;
 
@@ -275,7 +276,13 @@ void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *co
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("retry-after"), 0, NULL,
                               H2O_STRLIT("1"));
     }
-    send_error(req, code, message, outcome);
+    send_error(req, code, message, outcome, fields);
+}
+
+void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
+                   const char *message, enum outcome outcome)
+{
+    respond_error_with(req, loop, status, code, message, outcome, "");
 }
 
 void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, const char *message,
@@ -303,7 +310,7 @@ void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)
     h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("allow"), 0, NULL, allow,
                           strlen(allow));
     snprintf(message, sizeof(message), "the method is not allowed for this path: use %s", allow);
-    send_error(req, "method_not_allowed", message, OUTCOME_NONE);
+    send_error(req, "method_not_allowed", message, OUTCOME_NONE, "");
 }
 
 /* libh2o itself refuses control characters, but accepts blanks over HTTP/2. */
@@ -342,7 +349,7 @@ static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-forward"), 0, NULL,
                               H2O_STRLIT("true"));
     }
-    send_error(req, "not_leader", "this node is not the leader", outcome);
+    send_error(req, "not_leader", "this node is not the leader", outcome, "");
 }
 
 void respond_redirect(h2o_req_t *req, struct loop *loop)
@@ -522,10 +529,10 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
                             not_applied);
         break;
     case REPLICA_DAMAGED:
-        respond_error(req, loop, 500, "corrupt",
-                      "a part of the index is damaged: see tierkv health. A single node "
-                      "needs a backup, or a restart with --salvage=preview",
-                      not_applied);
+        respond_error_with(req, loop, 500, "corrupt",
+                           "a part of the index is damaged: see tierkv health. A single node "
+                           "needs a backup, or a restart with --salvage=preview",
+                           not_applied, RESPOND_FIELD("reason", "index"));
         break;
     case REPLICA_BUSY:
         respond_unavailable(req, loop, "busy", replica_strerror(error), not_applied);

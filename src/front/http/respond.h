@@ -38,6 +38,10 @@ void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t fl
 void respond_confirmed(h2o_req_t *req, struct loop *loop, json_t *object, const char *lagging);
 void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                    const char *message, enum outcome outcome);
+/* With further fields for programs: at most 128 bytes, which are not escaped. */
+#define RESPOND_FIELD(name, text) ",\"" name "\":\"" text "\""
+void respond_error_with(h2o_req_t *req, struct loop *loop, int status, const char *code,
+                        const char *message, enum outcome outcome, const char *fields);
 void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, const char *message,
                          enum outcome outcome);
 /* The request has waited for memory in vain. */

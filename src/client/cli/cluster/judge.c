@@ -452,11 +452,13 @@ static void damage_judge(struct judge *judge, const json_t *damage)
 static void disks_judge(struct judge *judge, const struct survey_node *node)
 {
     const json_t *tiers = json_object_get(node->status, "tiers");
+    const json_t *raft = json_object_get(node->status, "raft");
     /* A sound leader also refuses writes if its followers are full. */
-    if (strstr(node->cause, "no majority of the nodes") != NULL) {
+    const json_t *full = json_object_get(raft, "followers_full");
+    if (full != NULL ? json_is_true(full)
+                     : strcmp(row_older_reason(node->reason, node->cause), "followers_full") == 0) {
         judge->refuses_writes = true;
-    } else if (has_reason(node, "no_space") ||
-               json_is_true(json_object_get(json_object_get(node->status, "raft"), "no_space"))) {
+    } else if (has_reason(node, "no_space") || json_is_true(json_object_get(raft, "no_space"))) {
         note(judge, FINDING_DISK_FULL, "%s",
              has_reason(node, "no_space") ? node->cause
                                           : "it lacks disk space, and refuses writes");

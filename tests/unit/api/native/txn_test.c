@@ -254,6 +254,7 @@ static void a_faulty_transaction_is_refused_with_the_place(void **state)
     txn(f, "[]", 400, "error");
     txn(f, "{\"then\":{}}", 400, "then: must be an array");
     txn(f, "{\"then\":[{\"get\":\"a\"},{\"put\":\"a\"}]}", 400, "then[1]: a put needs a value");
+    txn(f, "{\"then\":[{\"get\":\"a\"},{\"put\":\"a\"}]}", 400, "\"place\":\"then[1]\"");
     txn(f, "{\"then\":[{\"put\":\"a\",\"put_base64\":\"YQ==\",\"value\":\"1\"}]}", 400, "twice");
     txn(f, "{\"then\":[{\"put\":\"\",\"value\":\"\"}]}", 400, "then[0]: a key has 1 to 2048 bytes");
     txn(f, "{\"then\":[{\"put\":\"a\",\"value\":null}]}", 400, "then[0]: value must not be null");

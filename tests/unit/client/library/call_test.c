@@ -1,4 +1,5 @@
 /* libtierkv behind a proxy: whose answers count, and what it does if the leader is out of reach. */
+#include "client/library/call.h"
 #include "unit/client/library/story.h"
 
 #include <netinet/in.h>
@@ -245,6 +246,29 @@ static void a_proxy_may_have_tried_another_node_first(void **state)
     }
 }
 
+#define REFUSAL(fields)                                                                            \
+    {                                                                                              \
+        .status = 403, .body = "{\"error\":{\"code\":\"forbidden\"," fields "}}"                   \
+    }
+#define OLDER "\"message\":\"then[1]: which earlier values of a secret key need\""
+
+static void the_words_of_an_error_count_only_without_its_fields(void **state)
+{
+    static const char *const expected[][2] = {
+        {"other", "if[2]"}, {"", ""}, {"secret", "then[1]"}, {"", ""}};
+    struct story story = {.answers = {REFUSAL(OLDER ",\"reason\":\"other\",\"place\":\"if[2]\""),
+                                      done, REFUSAL(OLDER),
+                                      REFUSAL("\"message\":\"a secret key, then[1]\"")},
+                          .n_answers = 4};
+    story_open(&story);
+    for (size_t i = 0; i < story.n_answers; i++) {
+        (void)put();
+        assert_string_equal(client->reason, expected[i][0]);
+        assert_string_equal(client->place, expected[i][1]);
+    }
+    story_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +282,7 @@ int main(void)
         cmocka_unit_test(a_backup_goes_on_at_the_node_that_began_it),
         cmocka_unit_test(a_truncated_backup_is_no_success),
         cmocka_unit_test(a_proxy_may_have_tried_another_node_first),
+        cmocka_unit_test(the_words_of_an_error_count_only_without_its_fields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
