@@ -11,7 +11,7 @@
 #include <jansson.h>
 
 /* Call it when the keys have arrived. With --follow it is first called without `is_last`: users are then copied, so
- * that they can get passwords before clients move. */
+ * that they can get passwords before clients move. In finish.c, above the parts. */
 void extras_copy(struct cli *cli, struct source *source, bool is_last);
 
 /* ---- For the parts ---- */

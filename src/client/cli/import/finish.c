@@ -327,3 +327,28 @@ int finish_follow(struct copy *copy)
     return proof_end(copy,
                      code == TARGET_ANEW ? source_report(copy->source, SOURCE_REFUSED) : code);
 }
+
+void extras_copy(struct cli *cli, struct source *source, bool is_last)
+{
+    static bool has_users; /* An earlier call has copied them */
+    struct extras extras = {.cli = cli, .source = source, .is_last = is_last};
+    const bool is_whole = source->prefix_len == 0 && !copy_options.keys_only && !source->is_gone;
+    if (!is_whole) {
+        extras_fail(&extras, "%s",
+                    source->prefix_len > 0   ? "--prefix"
+                    : copy_options.keys_only ? "--keys-only"
+                                             : "--source-gone");
+    }
+    if (copy_options.from_etcd != NULL && (is_whole || is_last)) {
+        const char *what = has_users ? "recent changes of users and roles" : "users and roles";
+        has_users = is_whole && etcd_users_copy(&extras);
+        if (!has_users) {
+            extras_omit(&extras, what, json_pack("[s]", extras.why));
+        }
+    } else if (copy_options.from_consul != NULL && is_last) {
+        summary_omit("ACL tokens and policies, sessions, prepared queries, intentions");
+        if (!is_whole || !consul_catalog_copy(&extras)) {
+            extras_omit(&extras, "the catalog", json_pack("[s]", extras.why));
+        }
+    }
+}
