@@ -98,6 +98,8 @@ int call_run(struct tierkv_client *client, const struct call *call,
 
 /* The same for a call whose answer is JSON. Call json_decref() on *ret_root. */
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root);
+/* The same for an answer that stays a text. Call free() on *ret_text. */
+int call_text(struct tierkv_client *client, const struct call *call, char **ret_text);
 
 enum {
     CALL_KEEPS = 1, /* A key keeps its lease and its expiry, unless its put names another */

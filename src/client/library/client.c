@@ -230,18 +230,8 @@ int tierkv_delete(struct tierkv_client *client, const void *key, size_t key_len,
 /* Gets a page and returns its body unchanged. */
 static int get_text(struct tierkv_client *client, const char *target, char **ret_text)
 {
-    struct exchange_answer answer;
-
-    int status = call_run(
-        client, &(struct call){.method = "GET", .target = target, .anywhere = true}, &answer);
-    if (status != 0) {
-        return status;
-    }
-    if (answer.body == NULL) {
-        return call_fail(client, TIERKV_PROTOCOL, "the answer is empty");
-    }
-    *ret_text = answer.body;
-    return 0;
+    return call_text(client, &(struct call){.method = "GET", .target = target, .anywhere = true},
+                     ret_text);
 }
 
 int tierkv_status(struct tierkv_client *client, char **ret_json)

@@ -61,15 +61,7 @@ int tierkv_lease_end(struct tierkv_client *client, uint64_t lease)
 
 int tierkv_lease_get(struct tierkv_client *client, uint64_t lease, char **ret_json)
 {
-    struct exchange_answer answer;
     char target[40];
     snprintf(target, sizeof(target), "/lease/%" PRIu64, lease);
-    int status = call_run(client, &(struct call){.method = "GET", .target = target}, &answer);
-    if (status == 0 && answer.body == NULL) {
-        return call_fail(client, TIERKV_PROTOCOL, "the answer is empty");
-    }
-    if (status == 0) {
-        *ret_json = answer.body;
-    }
-    return status;
+    return call_text(client, &(struct call){.method = "GET", .target = target}, ret_json);
 }

@@ -7,6 +7,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+int call_text(struct tierkv_client *client, const struct call *call, char **ret_text)
+{
+    struct exchange_answer answer;
+
+    int status = call_run(client, call, &answer);
+    if (status != 0) {
+        return status;
+    }
+    if (answer.body == NULL) {
+        return call_fail(client, TIERKV_PROTOCOL, "the answer is empty");
+    }
+    *ret_text = answer.body;
+    return 0;
+}
+
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root)
 {
     struct exchange_answer answer;
@@ -76,25 +91,17 @@ static bool is_remembered(const char *body)
 
 static int body_send(struct tierkv_client *client, const char *body, bool is_dry, char **ret_json)
 {
-    struct exchange_answer answer;
     bool remembered = !is_dry && is_remembered(body);
-    int status = call_run(client,
-                          &(struct call){.method = "POST",
-                                         .target = is_dry ? "/txn?dry_run" : "/txn",
-                                         .body = body,
-                                         .body_len = strlen(body),
-                                         .content_type = "application/json",
-                                         .write = !is_dry,
-                                         .once = remembered,
-                                         .fragile = !remembered},
-                          &answer);
-    if (status == 0 && answer.body == NULL) {
-        return call_fail(client, TIERKV_PROTOCOL, "the answer is empty");
-    }
-    if (status == 0) {
-        *ret_json = answer.body;
-    }
-    return status;
+    return call_text(client,
+                     &(struct call){.method = "POST",
+                                    .target = is_dry ? "/txn?dry_run" : "/txn",
+                                    .body = body,
+                                    .body_len = strlen(body),
+                                    .content_type = "application/json",
+                                    .write = !is_dry,
+                                    .once = remembered,
+                                    .fragile = !remembered},
+                     ret_json);
 }
 
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json)

@@ -4,7 +4,6 @@
 #include "base/utf8.h"
 #include "client/cli/import/summary.h"
 #include "client/library/call.h"
-#include "client/library/row.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -35,15 +34,9 @@ static void text_tell(const char *before, const char *text)
 json_t *extras_get(struct extras *extras, const char *path)
 {
     struct tierkv_client *client = extras->cli->client;
-    struct exchange_answer answer;
-    if (call_run(client, &(struct call){.method = "GET", .target = path}, &answer) != 0) {
+    json_t *root = NULL;
+    if (call_write(client, &(struct call){.method = "GET", .target = path}, &root) != 0) {
         extras_fail(extras, "the cluster: %s", tierkv_client_error_text(client));
-        return NULL;
-    }
-    json_t *root = answer.body != NULL ? row_json_load(answer.body, answer.body_len) : NULL;
-    exchange_answer_free(&answer);
-    if (root == NULL) {
-        extras_fail(extras, "the cluster does not answer %s with JSON", path);
     }
     return root;
 }
