@@ -105,6 +105,7 @@ static void once_make(char *header, size_t size)
 int call_fail(struct tierkv_client *client, int error, const char *text)
 {
     snprintf(client->error_text, sizeof(client->error_text), "%s", text);
+    client->place[0] = '\0';
     return error;
 }
 
