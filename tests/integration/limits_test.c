@@ -164,6 +164,14 @@ static void nodes_whose_disks_are_nearly_full_elect_a_leader_and_are_read(void *
     expect(NODE(cluster, cluster_wait_leader(cluster)), "PUT /key/a 1", 200, "");
     snprintf(flag, sizeof(flag), "--disk-free-bytes-min=%llu",
              (unsigned long long)more_than_there_is);
+    const size_t leader = cluster_wait_leader(cluster);
+    for (size_t i = (leader + 1) % 3; i != leader; i = (i + 1) % 3) {
+        cluster_node_kill(cluster, i);
+        cluster_node_flag(cluster, i, flag);
+        cluster_node_start(cluster, i);
+        eventually(NODE(cluster, i), "GET /readyz?exclude=no_space", 200, "");
+    }
+    eventually(NODE(cluster, leader), "GET /status", 200, "~\"followers_full\": true");
     for (size_t i = 0; i < 3; i++) {
         cluster_node_kill(cluster, i);
         cluster_node_flag(cluster, i, flag);
@@ -178,6 +186,7 @@ static void nodes_whose_disks_are_nearly_full_elect_a_leader_and_are_read(void *
     expect(NODE(cluster, cluster_wait_leader(cluster)), "GET /key/a?level=consistent", 200, "");
     expect(NODE(cluster, cluster_wait_leader(cluster)), "PUT /key/a 2", 507,
            "~(disk_free_bytes_min)");
+    expect(NODE(cluster, 0), "GET /status", 200, "~\"followers_full\": false");
     cluster_stop(cluster);
 }
 

@@ -42,7 +42,7 @@ static const struct story {
     {"b", "warning 1 b:lagging",
      .status = "{\"raft\":{\"commit_index\":2000,\"applied_index\":7}}"},
     {"bc", "critical 0 b:disk_full c:disk_full", .reason = "no_space"},
-    {"a", "critical 1", .status = "{\"raft\":{\"followers_full\":true}}", .reason = "no_space"},
+    {"a", "critical 0", .status = "{\"raft\":{\"followers_full\":true}}", .reason = "no_space"},
     {"b", "warning 1 b:disk_short", .metrics = DISK("data", "100") DISK("cold", "99")},
     {"b", "warning 1 b:disk_short", .metrics = DISK("data", "0")},
     {"b", "warning 1 b:disk_short",
