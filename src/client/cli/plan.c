@@ -124,15 +124,16 @@ static int steps_write(const struct plan *plan, struct changes *changes)
 static int refusal_explain(const struct plan *plan, int status)
 {
     struct cli *cli = plan->changes->cli;
-    char text[sizeof(cli->client->error_text)];
+    const struct tierkv_client refused = *cli->client;
     const bool is_too_much = tierkv_client_status(cli->client) == 413 &&
                              strcmp(cli->client->code, "value_too_large") != 0;
-    memcpy(text, cli->client->error_text, sizeof(text));
     int code = rehearsal_run(plan);
     if (code != CLI_OK) {
         return code;
     }
-    code = changes_fail(cli, call_fail(cli->client, status, text), plan->operations, plan->n);
+    (void)call_fail(cli->client, status, refused.error_text);
+    memcpy(cli->client->place, refused.place, sizeof(refused.place));
+    code = changes_fail(cli, status, plan->operations, plan->n);
     if (is_too_much && cli_item(cli, "rollout") == NULL && cli_item(cli, "hosts") == NULL) {
         fputs(STEPS_ADVICE, stderr);
     }

@@ -46,7 +46,7 @@ function explained(error, drafts) {
   if (hasStatus(error, 413) && !error.body) return {message: 'a proxy in front of the node refuses so large a body'};
   const details = error.body?.error ?? {};
   if (details.rule !== undefined) return {...details, key: fieldOf(details)};
-  const [index, at] = /(?:if|then)\[(\d+)\]/.exec(error.message) ?? [];
+  const [index, at] = /(?:if|then)\[(\d+)\]/.exec(details.place ?? '') ?? [];
   const key = drafts[Number(at)]?.key;
   return {key, message: index ? error.message.replace(index, () => `key “${key}”`) : error.message};
 }
