@@ -186,13 +186,13 @@ class Rivals(Fixture):
         self.fleet("up/mid", 1)
         base = {"v": "old", "sub": {"w": "old"}}
         self.load(0, "", "up/mid/", base)
-        for key, into, settings, options in (
-                ("v", "up/mid/", base, []), ("v", "up/mid/", base, ["--rollout=1"]),
-                ("added", "up/mid/", base, ["--delete", "--in-steps"]), ("v", "up/", {"mid": base}, []),
-                ("sub/w", "up/mid/sub/", {"w": "old"}, []), ("v", "up/mid/", {"v": "fix"}, [])):
+        for key, into, settings, words in (
+                ("v", "up/mid/", base, ""), ("v", "up/mid/", base, "--rollout=1"),
+                ("added", "up/mid/", base, "--delete --in-steps"), ("v", "up/", {"mid": base}, ""),
+                ("sub/w", "up/mid/sub/", {"w": "old"}, ""), ("v", "up/mid/", {"v": "fix"}, "")):
             self.hold(f"up/mid/{key}")
-            self.load(0, "would abort the rollout of up/mid/", into, settings, *options, "--dry-run")
-            self.load(0, "aborted the rollout of up/mid/", into, settings, *options)
+            self.load(0, "would abort the rollout of up/mid/", into, settings, *words.split(), "--dry-run")
+            self.load(0, "aborted the rollout of up/mid/", into, settings, *words.split())
             self.assertFalse(self.runs("up/mid"))
         self.hold("up/mid/v")
         self.tierkv(1, "would abort", "diff", "rival.json", "--into=up/mid/")
