@@ -273,6 +273,8 @@ class Rivals(Fixture):
             self.tierkv(0, "", "rollout", "abort", "lean")
             wait(lambda: host.has("old"))
         self.assertEqual(b"".join(passed).count(b"ballast"), 1)
+        watchers = self.node.api("GET", "/watchers?key=lean/v")["watchers"]
+        self.assertTrue(all("delivery" in watcher for watcher in watchers))
 
     def test_a_quota_bounds_candidates_but_stops_no_change_that_fits(self) -> None:
         self.fleet("full", 1)

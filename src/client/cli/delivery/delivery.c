@@ -331,6 +331,11 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
 /* Copies the last reading, if the host has kept it as a base. So a step of a rollout downloads no keys. */
 static void reading_recall(const struct delivery *delivery, struct snapshot *snapshot)
 {
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        if (lookout_rests(delivery->lookouts[i])) { /* It has seen a change, or has lost track */
+            return;
+        }
+    }
     for (enum canary_base base = 0; base < CANARY_BASES && snapshot->position.revision == 0;
          base++) {
         const struct snapshot *kept = &delivery->canary.bases[base];

@@ -2,7 +2,6 @@
 #include "client/cli/delivery/snapshot.h"
 
 #include "base/file.h"
-#include "base/number.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/rollout/stage.h"
@@ -19,8 +18,6 @@
 #include <unistd.h>
 
 #define START_PAUSE_MS 250
-#define LAG_PAUSE_MS   50
-#define LAG_TRIES      10
 #define CACHE_PATTERN  "{\"cluster_id\":\"+([0-9a-f])\",\"revision\":+([0-9]),\"layers\":*"
 
 bool position_is_before(struct position a, struct position b)
@@ -67,43 +64,27 @@ static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
     return status;
 }
 
-/* Up to which revision no key has changed after this one. 0: some key has, or the node cannot tell. */
-static uint64_t quiet_until(struct cli *cli, const struct prefixes *prefixes, uint64_t after)
+/* Whether the history proves that no key has changed after this revision. A watch could tell too, but the node would list it as
+ * another watcher. */
+static bool is_unchanged(struct cli *cli, const struct prefixes *prefixes, uint64_t revision)
 {
-    uint64_t until = UINT64_MAX;
-    char query[64];
-    snprintf(query, sizeof(query), "&values=false&wait=0ms&after=%" PRIu64, after);
-    for (size_t i = 0; i < prefixes->n && until != 0; i++) {
-        char *target = endpoint_key_target("/watch?prefix=", prefixes->texts[i],
-                                           strlen(prefixes->texts[i]), query);
+    bool is_proven = revision != 0;
+    for (size_t i = 0; i < prefixes->n && is_proven; i++) {
+        char *target = endpoint_key_target("/history?prefix=", prefixes->texts[i],
+                                           strlen(prefixes->texts[i]), "&limit=1&values=false");
         json_t *root = NULL;
-        const bool is_quiet =
-            target != NULL &&
-            call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) ==
-                0 &&
-            json_array_size(json_object_get(root, "events")) == 0;
-        until = is_quiet ? number_least(until, row_number(root, "revision")) : 0;
+        is_proven = target != NULL &&
+                    call_write(cli->client, &(struct call){.method = "GET", .target = target},
+                               &root) == 0 &&
+                    row_number(json_array_get(json_object_get(root, "revisions"), 0), "revision") <=
+                        revision &&
+                    row_number(root, "next") <= revision + 1 &&
+                    json_object_get(root, "oldest") != NULL &&
+                    row_number(root, "oldest") <= revision + 1;
         json_decref(root);
         free(target);
     }
-    return until;
-}
-
-/* Whether the keys are the same at the revision `least` or a later one, which it then takes. A node's watches may lag a little. */
-static bool snapshot_advance(struct cli *cli, const struct prefixes *prefixes, uint64_t least,
-                             struct snapshot *snapshot)
-{
-    uint64_t *revision = &snapshot->position.revision;
-    for (int i = 0; i < LAG_TRIES && *revision != 0 && *revision <= least; i++) {
-        *revision = quiet_until(cli, prefixes, *revision);
-        if (*revision >= least) {
-            return true;
-        }
-        if (*revision != 0) {
-            call_sleep(cli->client, LAG_PAUSE_MS);
-        }
-    }
-    return false;
+    return is_proven;
 }
 
 /* The id is read first: a new cluster's id with an old cluster's revision could bar all later states. */
@@ -119,7 +100,9 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64
         status = 0; /* The user anonymous may read keys, but has no /whoami */
     }
     if (status == 0 && cluster_id == snapshot->position.cluster_id &&
-        snapshot_advance(cli, prefixes, least, snapshot)) {
+        snapshot->position.revision <= least &&
+        is_unchanged(cli, prefixes, snapshot->position.revision)) {
+        snapshot->position.revision = least;
         return 0;
     }
     snapshot_free(snapshot);
