@@ -150,6 +150,11 @@ static void tokens_suffice_although_an_empty_node_knows_no_users(void **state)
 
     volume_lose(2);
     EXPECT(4, "401", ADMIN, "status", "-e", cluster_address(cluster, 2));
+    char both[256];
+    snprintf(both, sizeof(both), "%s,%s", cluster_address(cluster, 2), cluster_address(cluster, 0));
+    EXPECT(0, "n0", ADMIN, "status", "-e", both);
+    EXPECT(0, "monitor", ADMIN, "user", "list", "-e", both);
+    EXPECT(0, "monitor", ROOT, "user", "list", "-e", both);
     WAIT_UNTIL(SAYS("Run: tierkv members replace n2", MONITOR, "health"));
     EXPECT(4, "403", MONITOR, "members", "replace", "n2");
     EXPECT(0, "", ADMIN, "members", "replace", "n2");

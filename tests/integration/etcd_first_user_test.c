@@ -51,13 +51,45 @@ static void any_first_change_of_root_adds_its_user(void **state)
     cluster_stop(cluster);
 }
 
+static void a_node_that_has_yet_to_join_judges_nobody(void **state)
+{
+    if (hosts_count() == 0) {
+        skip();
+    }
+    cluster = cluster_new(2, NULL);
+    cluster_use_tls(cluster);
+    cluster_node_flag(cluster, 1, "--insecure=false");
+    cluster_node_start(cluster, 1);
+    certificates_client(cluster_folder(cluster), "web");
+    eventually(NODE(cluster, 1, .as = "root"), "GET /status", 200, "{'empty':true}");
+    static const char *const callers[] = {"", "web", "root"};
+    static const char *const requests[] = {
+        "GET /users",
+        "GET /rules",
+        "GET /key/a",
+        "GET /status?node=other",
+        "POST /login {\"user\":\"a\",\"password\":\"b\"}",
+        "POST /v3/auth/authenticate {\"name\":\"a\",\"password\":\"b\"}",
+        "POST /v3/auth/user/list {}"};
+    for (size_t i = 0; i < sizeof(callers) / sizeof(callers[0]); i++) {
+        for (size_t j = 0; j < sizeof(requests) / sizeof(requests[0]); j++) {
+            expect(NODE(cluster, 1, .as = callers[i]), "%s", 503, "~leader", requests[j]);
+        }
+        expect(NODE(cluster, 1, .as = callers[i]), "GET /v1/agent/members", 500,
+               "=No cluster leader");
+    }
+    expect(NODE(cluster, 1, .as = ""), "GET /status", 503, "~no_leader");
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(only_the_certificate_of_root_adds_the_first_user,
                                   cluster_teardown),
         cmocka_unit_test_teardown(any_first_change_of_root_adds_its_user, cluster_teardown),
+        cmocka_unit_test_teardown(a_node_that_has_yet_to_join_judges_nobody, cluster_teardown),
     };
-    hosts_open(1);
+    hosts_open(2);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "api/access/submit.h"
 #include "base/clock.h"
 #include "front/loop/credentials.h"
+#include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"
 #include "security/grant_json.h"
 #include "security/token.h"
@@ -61,7 +62,9 @@ void login_endpoint(const struct write_request *write)
     const h2o_iovec_t token = credentials_bearer_read(header);
     h2o_iovec_t name = form_text(json_object_get(body, "user"));
     h2o_iovec_t password = form_text(json_object_get(body, "password"));
-    if (token_is_login(token.base, token.len)) {
+    if (newcomer_is(loop)) {
+        respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, OUTCOME_NOT_APPLIED);
+    } else if (token_is_login(token.base, token.len)) {
         login_renew(req, loop, token);
     } else if ((name.base != NULL && password.base != NULL) ||
                credentials_basic_read(&req->pool, header, &name, &password)) {

@@ -4,6 +4,7 @@
 #include "api/consul/answer.h"
 #include "front/http/caller.h"
 #include "front/loop/caller.h"
+#include "front/loop/newcomer.h"
 #include "runtime/address.h"
 #include "state/naming/catalog_txn.h"
 #include "state/naming/registry.h"
@@ -64,8 +65,12 @@ void agent_members_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
     struct naming_catalog catalog = {0};
-    json_t *members = json_array();
 
+    if (newcomer_is(loop)) {
+        answer_text(req, loop, 500, "No cluster leader");
+        return;
+    }
+    json_t *members = json_array();
     replica_status(loop->server->options.replica, &status);
     if (loop->server->options.naming != NULL) {
         naming_registry_read(loop->server->options.naming, &catalog);

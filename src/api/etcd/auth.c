@@ -1,6 +1,7 @@
 /* See auth.h. */
 #include "api/etcd/auth.h"
 
+#include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"
 #include "state/grants/change.h"
 
@@ -69,6 +70,9 @@ static void password_check(struct kv_call *call)
 
 static enum kv_step authenticate(struct kv_call *call)
 {
+    if (newcomer_is(runner_of(call)->loop)) {
+        return etcd_call_fail(call, ETCD_NO_LEADER);
+    }
     if (!identity_is_checked(call->host->grants(call), call->identity)) {
         return etcd_call_fail(call, ETCD_AUTH_NOT_ENABLED);
     }

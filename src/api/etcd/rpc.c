@@ -8,6 +8,7 @@
 #include "api/etcd/proto_write.h"
 #include "api/etcd/rights.h"
 #include "front/loop/buffers.h"
+#include "front/loop/newcomer.h"
 
 #include <string.h>
 
@@ -50,7 +51,7 @@ static void admit(struct grpc_call *call)
         grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method");
         return;
     }
-    if (route_is_shut(call->loop, row)) {
+    if (route_is_shut(call->loop, row) || newcomer_shuts(call->loop, row->rights)) {
         rpc_fail(call, ETCD_NO_LEADER);
         return;
     }
@@ -59,7 +60,9 @@ static void admit(struct grpc_call *call)
     }
     const enum verdict verdict = route_check(call->loop, &call->caller, row, post, path);
     if (verdict != VERDICT_ALLOWED) {
-        rpc_fail(call, etcd_call_error_of_verdict(call->loop, &call->caller, verdict));
+        rpc_fail(call, newcomer_is(call->loop)
+                           ? ETCD_NO_LEADER
+                           : etcd_call_error_of_verdict(call->loop, &call->caller, verdict));
     }
 }
 

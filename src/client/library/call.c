@@ -217,6 +217,11 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
                                                 : VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
+    /* This node has no users yet. A node that asks means that very address. */
+    if (status == 401 && answer->retry_after_ms > 0 && client->may_forward) {
+        progress->error = TIERKV_REFUSED;
+        return ++progress->n_gone < SEARCHES_MAX ? VERDICT_ELSEWHERE : VERDICT_STOP;
+    }
     if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_of_failover(client->code)) {
         progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
     }

@@ -8,7 +8,7 @@
 struct http_api {
     /* The table of the API that the path belongs to. `path` is as the client sent it, without the query. */
     const struct route_table *(*table_of)(const char *path, size_t length);
-    /* Asked last before a handler runs. False: it has answered the request. May be NULL */
+    /* Asked before the caller is checked. False: it has answered the request. May be NULL */
     bool (*admit)(h2o_req_t *req, struct loop *loop, h2o_iovec_t path);
     /* Answers an error in the words of the API that the path belongs to. false: it is one whose errors
      * are JSON, and nothing was sent. May be NULL */

@@ -4,6 +4,7 @@
 #include "front/http/api.h"
 #include "front/http/respond.h"
 #include "front/loop/credentials.h"
+#include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"
 
 #include <string.h>
@@ -22,7 +23,6 @@ static size_t path_length(const h2o_req_t *req)
 
 static void route(h2o_req_t *req, struct loop *loop, const struct passing *passing)
 {
-    const struct http_api *api = loop->server->options.api;
     const struct route *row = passing->row;
 
     if (route_is_shut(loop, row)) {
@@ -36,7 +36,7 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
     const enum verdict verdict = route_check(loop, caller_of(req), row, req->method, path);
     if (verdict != VERDICT_ALLOWED) {
         caller_refuse(req, loop, verdict, row->rights);
-    } else if (api->admit == NULL || api->admit(req, loop, path)) {
+    } else {
         passing->table->dispatch(req, loop, row, path);
     }
 }
@@ -72,6 +72,11 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
         route(req, loop, passing); /* The password is for a proxy */
         return true;
     }
+    /* A right password would count as wrong, and slow down all logins through a proxy. */
+    if (identity_is_checked(grants, &caller->identity) && newcomer_is(loop)) {
+        caller_refuse(req, loop, VERDICT_UNKNOWN, passing->row->rights);
+        return true;
+    }
     struct request *request = request_new(req, loop);
     if (request != NULL) {
         request->own =
@@ -84,7 +89,8 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
 void authenticate_request(h2o_req_t *req, struct loop *loop)
 {
     const size_t length = path_length(req);
-    const struct route_table *table = loop->server->options.api->table_of(req->path.base, length);
+    const struct http_api *api = loop->server->options.api;
+    const struct route_table *table = api->table_of(req->path.base, length);
     struct passing passing = {.table = table,
                               .row = route_find(table, req->method, req->path.base, length)};
     if (passing.row == NULL) {
@@ -97,6 +103,13 @@ void authenticate_request(h2o_req_t *req, struct loop *loop)
         respond_error(req, loop, 413, "body_too_large",
                       "at a path that needs no identity, the body may have 8 KiB",
                       OUTCOME_NOT_APPLIED);
+        return;
+    }
+    if (api->admit != NULL && !api->admit(req, loop, h2o_iovec_init(req->path.base, length))) {
+        return;
+    }
+    if (newcomer_shuts(loop, passing.row->rights)) {
+        respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, OUTCOME_NOT_APPLIED);
         return;
     }
     h2o_iovec_t token =

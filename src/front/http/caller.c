@@ -2,7 +2,9 @@
 #include "front/http/caller.h"
 
 #include "front/http/respond.h"
+#include "front/http/spectator.h"
 #include "front/loop/credentials.h"
+#include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"
 #include "security/tls/tls.h"
 #include "state/grants/change.h"
@@ -42,14 +44,36 @@ static const char *challenge_of(const h2o_req_t *req)
                : "Basic realm=\"tierkv\", charset=\"UTF-8\"";
 }
 
+static void unknown_refuse(h2o_req_t *req, struct loop *loop, const char *message)
+{
+    const char *challenge = challenge_of(req);
+    respond_header(req, &H2O_TOKEN_WWW_AUTHENTICATE->buf, challenge, strlen(challenge));
+    respond_error(req, loop, 401, "unauthenticated", message, OUTCOME_NOT_APPLIED);
+}
+
+/* Nodes and `members replace` know an empty node by its 401 for /status. Retry-After tells libtierkv that another
+ * node may know the caller. */
+static void newcomer_refuse(h2o_req_t *req, struct loop *loop)
+{
+    const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+    if (!h2o_memis(req->path.base, length, H2O_STRLIT("/status")) ||
+        strncmp(spectator_client(req), "tierkv/", strlen("tierkv/")) != 0) {
+        respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, OUTCOME_NOT_APPLIED);
+        return;
+    }
+    respond_header(req, &H2O_TOKEN_RETRY_AFTER->buf, H2O_STRLIT("1"));
+    unknown_refuse(req, loop, NEWCOMER_TEXT);
+}
+
 void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights)
 {
     const struct client_identity *identity = &caller_of(req)->identity;
+    if (newcomer_is(loop)) {
+        newcomer_refuse(req, loop);
+        return;
+    }
     if (verdict == VERDICT_UNKNOWN) {
-        const char *challenge = challenge_of(req);
-        respond_header(req, &H2O_TOKEN_WWW_AUTHENTICATE->buf, challenge, strlen(challenge));
-        respond_error(req, loop, 401, "unauthenticated", unknown_text(loop_grants(loop), identity),
-                      OUTCOME_NOT_APPLIED);
+        unknown_refuse(req, loop, unknown_text(loop_grants(loop), identity));
         return;
     }
     char message[GRANTS_NAME_BYTES_MAX + 64];

@@ -6,6 +6,7 @@
 #include "cluster/replica/status.h"
 #include "front/http/api.h"
 #include "front/http/respond.h"
+#include "front/loop/newcomer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -291,6 +292,8 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
         route->report(report);
     } else if (report->query.len > QUERY_BYTES_MAX) {
         report_error(report, 400, "invalid_query", "a query with node may have 32 KiB");
+    } else if (newcomer_is(loop)) {
+        report_error(report, 503, "no_leader", NEWCOMER_TEXT);
     } else {
         member_ask(report, name, route);
     }
@@ -343,7 +346,9 @@ static void remote_begin(struct remote *remote)
     }
     const enum verdict verdict =
         caller_check(loop, report->caller, route->rights, (struct scope){.shape = SCOPE_SOME});
-    if (verdict == VERDICT_ALLOWED) {
+    if (newcomer_shuts(loop, route->rights)) {
+        report_error(report, 503, "node_unreachable", "that member has no state yet");
+    } else if (verdict == VERDICT_ALLOWED) {
         route->report(report);
     } else {
         report_refuse(report, verdict, route->rights);

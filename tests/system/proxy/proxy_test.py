@@ -126,7 +126,7 @@ class Site:
     def proxy_start(self, name: str, frame: str, *flags: str) -> None:
         manual = (ROOT / "docs/operating/proxy.md").read_text().split(f"```{name}\n")[1].split("```")[0]
         manual = re.sub(r"\b\d+s\b", f"{WAIT_S_MAX}s", manual).replace("/etc/tierkv", str(self.stage.folder))
-        manual = manual.replace("*:443", f"@{name}").replace("server check", "server check inter 1m")
+        manual = manual.replace("*:443", f"@{name}")
         text = re.sub(r"@(\w+)", lambda way: self.addresses[way[1]], frame.replace("MANUAL", manual))
         text = re.sub(r"10\.0\.0\.(\d):8091", lambda i: self.cluster.nodes[int(i[1]) - 1].address, text)
         self.stage.start(name, str(ROOT / "build" / name / "usr/sbin" / name), *flags,
@@ -249,8 +249,14 @@ def a_member_is_replaced(site: Site) -> None:
     site.run("follower", 3, "-t 1s members replace node1")
     site.run("follower", 0, "members", "node1")
     shutil.rmtree(node.data)
-    site.stage.start(node.name, *node.command, f"--join={site.cluster.leader().address}",
+    leader = site.cluster.leader()
+    site.stage.start(node.name, *node.command, f"--join={leader.address}",
                      f"--join-token-file={site.stage.write('token', ROOT_TOKEN)}")
+    site.stage.wait("the node asks to join",
+                    lambda: "lastReturnMs" in str(leader.api("GET", "/members")))
+    for _ in site.cluster.nodes:
+        site.run("tcp", 0, "user show root")
+    site.run("tcp", 1, "health", "node1: it runs, but has no data")
     site.run("haproxy", 0, "members replace node1")
 
 

@@ -260,6 +260,12 @@ struct inbox *replica_questions(const struct replica *replica)
     return replica->questions;
 }
 
+bool replica_was_member(const struct replica *replica)
+{
+    (void)replica;
+    return true;
+}
+
 bool replica_has_wrong_data(const struct replica *replica)
 {
     return false;

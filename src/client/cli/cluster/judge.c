@@ -13,6 +13,7 @@
 
 #define LAG_ENTRIES_MAX       1000
 #define SILENCE_MS_MAX        5000
+#define RETURN_MS_MAX         10000 /* An empty node asks to join more often */
 #define DISK_FREE_PERCENT_MIN 10
 /* Cold values leave 32 MiB, which is more than that share of a small disk. */
 #define DISK_FREE_BYTES_MIN  (48 << 20)
@@ -246,8 +247,17 @@ static void split_judge(struct judge *judge)
 
 /* ---- One member ---- */
 
+/* No member passes a request on to an empty node. But the leader hears it ask to join. */
+static bool asks_to_return(const json_t *row)
+{
+    const uint64_t age_ms = row_number(row, "lastReturnMs");
+    return json_is_integer(json_object_get(row, "lastReturnMs")) && age_ms <= RETURN_MS_MAX &&
+           (json_is_null(json_object_get(row, "lastContactMs")) ||
+            age_ms < row_number(row, "lastContactMs"));
+}
+
 /* Whether the member itself answers at its address, with its data. */
-static bool presence_judge(struct judge *judge, const struct survey_node *node)
+static bool presence_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
 {
     const json_t *status = node->status;
     const bool is_empty = json_is_true(json_object_get(status, "empty"));
@@ -269,7 +279,8 @@ static bool presence_judge(struct judge *judge, const struct survey_node *node)
         note(judge, FINDING_REBUILDING, "it replaces its damaged state: %s", node->cause);
     } else if (is_empty && has_reason(judge->survey->view, "forming")) {
         note(judge, FINDING_CUT_OFF, "it has asked to join, but the leader has not reached it");
-    } else if (is_empty) {
+    } else if (is_empty ||
+               (judge->survey->gateway != NULL && status == NULL && asks_to_return(row))) {
         note(judge, FINDING_LOST_DATA, "it runs, but has no data");
     } else if (has_reason(node, "refused")) {
         note(judge, FINDING_LOST_DATA, "the cluster refuses it: %s", node->cause);
@@ -582,7 +593,7 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
 {
     judge->name = row_text(row, "id");
     judge->works = true;
-    const json_t *status = presence_judge(judge, node) ? node->status : NULL;
+    const json_t *status = presence_judge(judge, row, node) ? node->status : NULL;
     if (status != NULL) {
         replication_judge(judge, row, node);
         disks_judge(judge, node);

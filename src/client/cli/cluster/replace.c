@@ -258,12 +258,9 @@ static bool lacks_incarnation(const struct replacement *job)
 static bool repetition_helps(const struct replacement *job, int result)
 {
     const bool conflicts = tierkv_client_status(job->cli->client) == 409;
-    /* The survey has proved the credentials, so the proxy has chosen the empty node. */
-    const bool went_astray =
-        job->is_relayed && job->has_old_address && tierkv_client_status(job->cli->client) == 401;
-    return !stands_still(job) && (conflicts ? job->has_old_address
-                                            : went_astray || result == TIERKV_OUTCOME_UNKNOWN ||
-                                                  result == TIERKV_UNAVAILABLE);
+    return !stands_still(job) &&
+           (conflicts ? job->has_old_address
+                      : result == TIERKV_OUTCOME_UNKNOWN || result == TIERKV_UNAVAILABLE);
 }
 
 static void request_run(void *context)

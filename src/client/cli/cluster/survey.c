@@ -106,10 +106,13 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
     const bool has_answered = root != NULL;
     node->members = json_incref(json_object_get(root, "members"));
     json_decref(root);
-    return has_answered && metrics_get(client, node, until_ms) &&
-                   (node->is_ready || *node->reason != '\0')
-               ? 0
-               : call_fail(client, TIERKV_TIMEOUT, "the node stopped answering");
+    if (has_answered && metrics_get(client, node, until_ms) &&
+        (node->is_ready || *node->reason != '\0')) {
+        return 0;
+    }
+    snprintf(client->error_text, sizeof(client->error_text), "%s stopped answering",
+             node->endpoint);
+    return TIERKV_TIMEOUT;
 }
 
 int survey_client_open(const struct cli *cli, const char *endpoint, uint64_t timeout_ms,
@@ -136,20 +139,13 @@ static void node_try(const struct cli *cli, struct survey_node *node)
     tierkv_client_close(client);
 }
 
-/* A load balancer may choose an empty node, which knows neither users nor members. A wrong password is not repeated:
- * the nodes count those. */
+/* A load balancer may choose an empty node, which knows no members. */
 static bool has_gone_astray(const struct cli *cli, const struct survey_node *node)
 {
     const struct endpoints *endpoints = &cli->client->endpoints;
-    const bool is_relayed = *node->member != '\0';
-    if (!is_relayed && (endpoints->n > 1 || strcmp(node->endpoint, endpoints->texts[0]) != 0)) {
-        return false;
-    }
-    if (node->error == 0) {
-        return node->members == NULL;
-    }
-    return node->http_status == 401 ? is_relayed || cli->security.user == NULL
-                                    : is_relayed && node->http_status == 404;
+    return node->error == 0 && node->members == NULL &&
+           (*node->member != '\0' ||
+            (endpoints->n == 1 && strcmp(node->endpoint, endpoints->texts[0]) == 0));
 }
 
 void survey_node_ask(const struct cli *cli, struct survey_node *node)
