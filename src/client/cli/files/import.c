@@ -17,6 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define HOTFIXES_NAMED_MAX 20
+
 struct comparison {
     const struct input *input;
     struct plan *plan;
@@ -87,6 +89,37 @@ static int input_check(const struct cli *cli, const char *path, const struct inp
     return CLI_OK;
 }
 
+struct hotfixes {
+    const struct cli *cli;
+    size_t n;
+};
+
+static int hotfix_name(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
+{
+    struct hotfixes *hotfixes = context;
+    const struct tierkv_row *row = own != NULL ? own : stored;
+    assert(row != NULL);
+    if ((own != NULL || hotfixes->cli->delete) && transient_kind(row) == NULL &&
+        ++hotfixes->n <= HOTFIXES_NAMED_MAX) {
+        fputs("tierkv: warning: another client's write stays, and differs from the file: ", stderr);
+        cli_write_line(stderr, row->key, row->key_len, 200);
+        fputc('\n', stderr);
+    }
+    return CLI_OK;
+}
+
+/* A promotion writes only the keys that differed at the start. It stands, whatever fails here. */
+static void hotfixes_warn(struct cli *cli, const struct input *input)
+{
+    struct hotfixes hotfixes = {.cli = cli};
+    if (input_compare(cli, input, hotfix_name, &hotfixes) != CLI_OK ||
+        hotfixes.n > HOTFIXES_NAMED_MAX) {
+        fputs(
+            "tierkv: warning: the change is promoted, but other keys may differ; see tierkv diff\n",
+            stderr);
+    }
+}
+
 static int differences_write(struct cli *cli, const char *path, const struct input *input,
                              struct changes *changes)
 {
@@ -106,6 +139,9 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
         code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
     code = code == CLI_OK ? rollout_write(&plan, &outset, input->prefix) : code;
     rivals_free(&outset.rivals);
+    if (code == CLI_OK && plan.n > 0 && !cli->dry_run && cli_item(cli, "rollout") != NULL) {
+        hotfixes_warn(cli, input);
+    }
     if (changes->breaks_rule) {
         document_explain(input);
     }
