@@ -228,6 +228,33 @@ class Rivals(Fixture):
         self.load(4, "has just changed", "stale/", {"v": "new"}, "--delete", "--rollout=1", "--bake=0",
                   f"--gate=TIERKV_TOKEN={ROOT_TOKEN} {TIERKV} -e {self.node.address} put stale/w 1")
 
+    def test_a_rollout_in_its_first_gate_is_visible_and_touches_nothing(self) -> None:
+        host, = self.fleet("early", 1)
+        self.load(0, "", "early/", {"v": "old"})
+        base, put = self.row("early/v"), ("put", "early/v", "new", "--rollout=1", "--bake=0")
+        self.tierkv(4, "--gate fails", *put, "--gate=false")
+        self.assertEqual(self.tierkv(0, "", "list", ".rollout/early/"), "")
+        driver = self.start(*put, self.gate("early"))
+        for _ in self.gates("early", driver):
+            self.tierkv(4, r"killed, .* within \d+ s.* tierkv rollout abort early/", *put)
+            self.load(0, "aborted the rollout.*0 keys", "early/", {"v": "old"})
+        self.finish(driver, 1, "a later import")
+        self.assertEqual(self.row("early/v")["mod_revision"], base["mod_revision"])
+        self.assertNotIn("new", host.values())
+
+    def test_a_promotion_names_the_hotfixes_that_differ_from_the_file(self) -> None:
+        self.fleet("drift", 1)
+        base = {"v": "old", "fixed": "a", "gone": "a", "same": "a"}
+        self.load(0, "", "drift/", base)
+        driver = self.start("import", self.stage.write("drift.json", {**base, "v": "new"}), "--into=drift/",
+                            "--delete", "--rollout=1", "--bake=0", self.gate("drift"))
+        for number, _ in enumerate(self.gates("drift", driver)):
+            if number == 1:
+                for words in ("put drift/added b", "put drift/fixed b", "del drift/gone"):
+                    self.tierkv(0, "", *words.split())
+        self.finish(driver, 0, "differs from the file: drift/added.*drift/fixed.*drift/gone\n1 key")
+        self.assertEqual(self.row("drift/fixed")["value"], "b")
+
     def test_no_mix_breaks_the_schema(self) -> None:
         self.fleet("mix", 1)
         schema = {"properties": {name: {"type": "string"} for name in "vab"}, "not": {"required": ["a", "b"]}}
@@ -712,8 +739,7 @@ class Rollouts(Fixture):
                 (2, "--bake must", "--rollout=1", "--bake=soon"), (2, "needs --hosts", "--hold=1h"),
                 (2, "--tolerate", "--rollout=1", "--tolerate=some"), (2, "--ttl", "--rollout=1", "--ttl=1h"),
                 (2, "--gate needs a command", "--rollout=1", "--bake=0", "--gate="),
-                (4, "no healthy host called h9", "--hosts=h0,h9"),
-                (4, "--gate fails", "--rollout=1", "--gate=false")):
+                (4, "no healthy host called h9", "--hosts=h0,h9")):
             self.tierkv(int(str(code)), str(pattern), "put", "wrong/v", "new", *map(str, options))
         self.tierkv(4, "no host follows nobody/", "put", "nobody/v", "new", "--rollout=1")
         self.tierkv(4, "follows nobody/", "put", "nobody/v", "new", "--wait")

@@ -1,4 +1,5 @@
-/* Starts a rollout: see driver.h. All checks come before the first write. */
+/* Starts a rollout: see driver.h. A later import can abort only a rollout that has a plan. So a rollout in steps writes
+ * its plan before the slow checks, at step 0, which selects no host. */
 #include "base/number.h"
 #include "base/utf8.h"
 #include "client/cli/delivery/supervisor.h"
@@ -130,7 +131,8 @@ static int plan_make(struct driver *driver)
         plan != NULL &&
         (options->hosts != NULL ||
          (json_object_set_new(plan, "bake_ms", json_integer((json_int_t)options->bake_ms)) == 0 &&
-          driver_step_choose(driver)));
+          json_object_set_new(plan, "step", json_integer(0)) == 0 &&
+          json_object_set_new(plan, "threshold", json_string("")) == 0));
     for (size_t i = 0; i < driver->changes->n && is_made; i++) {
         const struct tierkv_operation *operation = &driver->changes->operations[i];
         json_t *change =
@@ -192,7 +194,6 @@ static void names_warn(const struct driver *driver)
 static int hosts_check(struct driver *driver)
 {
     const json_t *names = json_object_get(driver->stage.plan, "hosts");
-    struct fleet all = {.client = driver->fleet.client};
     if (names != NULL && json_array_size(names) == 0) {
         return cli_usage_error("--hosts needs the names of hosts", "");
     }
@@ -218,6 +219,13 @@ static int hosts_check(struct driver *driver)
                 driver->fleet.silent);
     }
     names_warn(driver);
+    return CLI_OK;
+}
+
+/* Waits for each member that is down. */
+static int hosts_print(const struct driver *driver)
+{
+    struct fleet all = {.client = driver->fleet.client};
     const int status = fleet_look(&all, driver->prefix, true);
     if (status == 0) {
         const size_t n = driver_eligible_count(driver),
@@ -243,6 +251,32 @@ static int hosts_check(struct driver *driver)
     return status == 0 ? CLI_OK : fleet_fail(driver, status);
 }
 
+/* The other rollout may be that of a killed job, and this one its retry. */
+static int rival_refuse(struct cli *cli, const char *prefix, const struct stage *stage,
+                        const char *relation)
+{
+    char *text = NULL;
+    json_t *lease = tierkv_lease_get(cli->client, stage->lease, &text) == 0
+                        ? row_json_load(text, strlen(text))
+                        : NULL;
+    const uint64_t left_s = lease != NULL
+                                ? (uint64_t)json_number_value(json_object_get(lease, "left")) + 1
+                                : row_number(stage->plan, "ttl_ms") / 1000;
+    const int code =
+        refuse("%s has a rollout already%s: see tierkv rollout status", prefix, relation);
+    if (stage->lease != 0) {
+        fprintf(stderr,
+                "tierkv: %s, that rollout ends within %" PRIu64
+                " s. To end it now: tierkv rollout abort %s\n",
+                json_object_get(stage->plan, "steps") != NULL ? "if its job was killed"
+                                                              : "if nobody promotes it",
+                left_s, prefix);
+    }
+    json_decref(lease);
+    free(text);
+    return code;
+}
+
 static int stage_start(struct driver *driver)
 {
     struct cli *cli = driver->cli;
@@ -265,7 +299,7 @@ static int stage_start(struct driver *driver)
                                           : CLI_NO;
     if (status == TIERKV_CHANGED) {
         code = stage_read(cli->client, driver->prefix, &other) == 0 && other.plan != NULL
-                   ? refuse("%s has a rollout already: see tierkv rollout status", driver->prefix)
+                   ? rival_refuse(cli, driver->prefix, &other, "")
                    : refuse("another client has just changed one of the keys, or the rollout of a "
                             "parent or child prefix has it");
     }
@@ -307,29 +341,45 @@ static int precedence_check(const struct driver *driver, uint64_t revision)
         }
         const int status = rivals_judge(rivals, rival, driver->changes, &rivalry);
         if (status == 0 && (rivalry != RIVALRY_NONE || shares_hosts(driver, rival))) {
-            return refuse("%s has a rollout already, %s: see tierkv rollout status", rival->prefix,
-                          rivalry == RIVALRY_NONE     ? "on the same hosts"
-                          : rivalry == RIVALRY_SCHEMA ? "and both together break a schema"
-                                                      : "of some of these keys");
+            return rival_refuse(driver->cli, rival->prefix, &rival->stage,
+                                rivalry == RIVALRY_NONE     ? ", on the same hosts"
+                                : rivalry == RIVALRY_SCHEMA ? ", and both together break a schema"
+                                                            : ", of some of these keys");
         }
         code = status == 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(driver->cli, status);
     }
     code = code == CLI_OK ? scope_digest(driver->cli, &rivals->scope, &digest) : code;
-    return code == CLI_OK && digest != outset->digest
+    /* A put has no scope. */
+    return code == CLI_OK &&
+                   (digest != outset->digest ||
+                    call_txn(driver->cli->client, driver->changes->conditions, driver->changes->n,
+                             NULL, 0, CALL_DRY, NULL) == TIERKV_CHANGED)
                ? refuse("another client has just changed one of the keys")
                : code;
 }
 
-/* Of two that start at the same moment, the later one sees the other in its second check. */
-static int turn_take(struct driver *driver)
+/* The checks that follow the plan's write. Of two that start at the same moment, the later one sees the other here. */
+static int start_confirm(struct driver *driver)
 {
-    int code = precedence_check(driver, UINT64_MAX);
-    code = code == CLI_OK ? stage_start(driver) : code;
-    if (code == CLI_OK && !driver->cli->dry_run &&
-        (code = precedence_check(driver, driver->stage.revision)) != CLI_OK) {
-        (void)stage_abort(driver->cli->client, driver->prefix, &driver->stage,
-                          code == CLI_REFUSED ? "another change has come first"
-                                              : "its start has failed");
+    const bool has_steps = driver->options->hosts == NULL;
+    const char *cause = "its start has failed";
+    int code = has_steps ? hosts_print(driver) : CLI_OK;
+    if (driver->cli->dry_run) {
+        return code;
+    }
+    if (code == CLI_OK && !driver_gate_passes(driver)) {
+        cause = "--gate fails already";
+        code = refuse("%s", cause);
+    }
+    if (code == CLI_OK &&
+        (code = precedence_check(driver, driver->stage.revision)) == CLI_REFUSED) {
+        cause = "another change has come first";
+    }
+    if (code == CLI_OK && has_steps && !driver_step_choose(driver)) {
+        code = cli_no_memory();
+    }
+    if (code != CLI_OK) {
+        (void)stage_abort(driver->cli->client, driver->prefix, &driver->stage, cause);
     }
     return code;
 }
@@ -353,10 +403,11 @@ static int driver_run(struct driver *driver, const char *into, const char *commo
     code = code == CLI_OK ? plan_make(driver) : code;
     code = code == CLI_OK ? fit_note(driver) : code;
     code = code == CLI_OK ? hosts_check(driver) : code;
-    if (code == CLI_OK && !driver->cli->dry_run && !driver_gate_passes(driver)) {
-        return refuse("--gate fails already");
-    }
-    code = code == CLI_OK ? turn_take(driver) : code;
+    /* A held plan selects its hosts at once. */
+    code = code == CLI_OK && driver->options->hosts != NULL ? hosts_print(driver) : code;
+    code = code == CLI_OK ? precedence_check(driver, UINT64_MAX) : code;
+    code = code == CLI_OK ? stage_start(driver) : code;
+    code = code == CLI_OK ? start_confirm(driver) : code;
     if (code != CLI_OK || driver->cli->dry_run) {
         return code;
     }
