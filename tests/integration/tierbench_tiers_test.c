@@ -70,9 +70,10 @@ static void a_loop_defeats_lru_but_not_belady(void **state)
     double held = figure(results, "default", "warm_values");
     double cold = figure(results, "default", "cold_share");
     assert_in_range(held, LOOP_KEYS / 3, LOOP_KEYS * 2 / 3);
-    assert_true(figure(results, "lru", "warm_values") == held);
+    assert_in_range(figure(results, "lru", "warm_values"), held * 0.9, held * 1.15);
     assert_true(figure(results, "lru", "cold_share") == 1);
-    assert_true(fabs(figure(results, "belady", "warm_share") - held / LOOP_KEYS) < 0.01);
+    assert_true(fabs(figure(results, "belady", "warm_share") -
+                     figure(results, "belady", "warm_values") / LOOP_KEYS) < 0.01);
     assert_true(figure(results, "recency", "cold_share") > cold + 0.1);
     assert_int_equal(figure(results, "default", "reads"), LOOPS / 2 * LOOP_KEYS);
     /* Shares are rounded to nine digits. So each of the three may be off by half of the last one. */
@@ -107,7 +108,7 @@ static void page_and_plot_draw_the_rows_also_from_saved_results(void **state)
                                          "--report", page, "--plot", plots ? plot : "", NULL);
     assert_int_equal(result.status, 0);
     process_result_free(&result);
-    assert_file_has(page, "An LRU cache of the SSD's size misses 100");
+    assert_file_has(page, "LRU with the same memory and SSD misses 100");
     if (plots) {
         assert_file_has(plot, ">100.0 %<");
     }
@@ -419,6 +420,91 @@ static void neither_the_order_of_traces_nor_that_of_rules_changes_a_figure(void 
     json_decref(comparison);
 }
 
+static void lru_has_the_room_and_the_memory_of_the_engine(void **state)
+{
+    static const char *const sizes[] = {"900", "9000", "100-20000"};
+
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+        json_t *results = parsed(tiers(i == 0 ? "--generate=zipf:keys=5000,requests=10000,theta=0.5"
+                                              : "--generate=zipf:keys=1200,requests=4000,theta=0.5",
+                                       "--value-bytes", sizes[i], "--warm-bytes=35%",
+                                       "--placement=recency", "--format=json", NULL));
+        double held = figure(results, "recency", "warm_values");
+        assert_in_range(figure(results, "lru", "warm_values"), held * 0.8, held * 1.2);
+        assert_true(figure(results, "lru", "hot_share") >
+                    figure(results, "recency", "hot_share") / 2);
+        assert_true(fabs(figure(results, "recency", "gap_closed")) < 0.25);
+        json_decref(results);
+    }
+}
+
+static void policies_compete_for_the_ssd_and_no_rule_moves_a_baseline(void **state)
+{
+    static const char *const policies[] = {"s3fifo", "arc", "wtinylfu", "lirs"};
+    json_t *results[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        results[i] = parsed(tiers("--generate=zipf:keys=1000,requests=4000,theta=0.7",
+                                  "--value-bytes=2000-12000", "--warm-bytes=30%", "--policy=sieve",
+                                  "--format=json", "--placement",
+                                  i == 0 ? "s3fifo,arc,lru,wtinylfu,lirs" : "default", NULL));
+    }
+    assert_true(json_equal(element(results[0], "rows", 4), element(results[1], "rows", 1)));
+    assert_true(json_equal(element(results[0], "rows", 5), element(results[1], "rows", 2)));
+    for (size_t i = 0; i < sizeof(policies) / sizeof(*policies); i++) {
+        assert_true(figure(results[0], policies[i], "hot_share") ==
+                    figure(results[0], "lru", "hot_share"));
+        assert_true(figure(results[0], policies[i], "gap_closed") != 0);
+    }
+    json_decref(results[0]);
+    json_decref(results[1]);
+}
+
+/* Each tenth value of a loop is large. All the others fit, and a quarter of the large ones. */
+static void belady_is_a_bound_with_mixed_sizes(void **state)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/mixed.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < 20000; i++) {
+        fprintf(file, "%zu %d\n", 1 + i % 1000, i % 10 == 0 ? 80000 : 100);
+    }
+    assert_int_equal(fclose(file), 0);
+    json_t *results = parsed(tiers(trace_path, "--value-bytes=trace", "--warm-bytes=1MiB",
+                                   "--placement=lru", "--format=json", NULL));
+    assert_true(figure(results, "lru", "cold_share") == 1);
+    assert_in_range(1000 * figure(results, "belady", "cold_share"), 65, 76);
+    json_decref(results);
+}
+
+/* The values of the loop would fit. Only its first round is played. */
+static void unread_keys_take_room_in_all_rows(void **state)
+{
+    loop_write("r");
+    json_t *results =
+        parsed(tiers(trace_path, "--value-bytes=4000", "--warm-bytes=2MiB", "--requests=400",
+                     "--unread-keys=3", "--placement=recency", "--format=json", NULL));
+
+    assert_int_equal(number(results, "unread_keys"), 3 * LOOP_KEYS);
+    assert_int_equal(figure(results, "recency", "reads"), LOOP_KEYS / 2);
+    assert_true(figure(results, "recency", "cold_share") > 0.4);
+    assert_true(figure(results, "lru", "cold_share") > 0.4);
+    assert_true(figure(results, "belady", "cold_share") == 0);
+    json_decref(results);
+}
+
+/* At this rate the mover never runs, and its queue answers the reads. */
+static void a_row_that_exceeds_its_sizes_has_no_gap(void **state)
+{
+    loop_write("r");
+    struct process_result result = tiers(trace_path, "--value-bytes=6000", "--warm-bytes=1MiB",
+                                         "--rate=1000000000", "--placement=recency", NULL);
+
+    assert_non_null(strstr(result.output, "recency held more values"));
+    assert_non_null(strstr(result.output, "recency:          - "));
+    process_result_free(&result);
+}
+
 static void a_wrong_word_of_a_list_is_named(void **state)
 {
     static const char *const options[] = {"--warm-bytes=2MiB,odd", "--policy=lru,odd",
@@ -449,6 +535,11 @@ int main(void)
         TEST(compare_and_report_take_a_league),
         TEST(a_share_goes_by_the_played_requests_and_says_when_it_is_raised),
         TEST(neither_the_order_of_traces_nor_that_of_rules_changes_a_figure),
+        TEST(lru_has_the_room_and_the_memory_of_the_engine),
+        TEST(policies_compete_for_the_ssd_and_no_rule_moves_a_baseline),
+        TEST(belady_is_a_bound_with_mixed_sizes),
+        TEST(unread_keys_take_room_in_all_rows),
+        TEST(a_row_that_exceeds_its_sizes_has_no_gap),
         TEST(a_wrong_word_of_a_list_is_named),
 #undef TEST
     };

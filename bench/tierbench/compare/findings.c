@@ -32,6 +32,7 @@ static const struct condition settings[] = {
 
 static const struct condition tiers_settings[] = {
     {"requests", "number of requests"},
+    {"unread_keys", "number of unread keys"},
     {"rate", "rate of requests"},
     {"hot_bytes", "hot tier's size in bytes"},
     {"warm_bytes", "warm tier's size in bytes"},

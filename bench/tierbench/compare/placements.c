@@ -17,6 +17,12 @@ static const char *policy_of(const struct compare_entry *entry)
     return policy[0] != '\0' ? policy : "lru";
 }
 
+/* False for lru and belady, which each case has. */
+static bool competes(const struct compare_entry *entry)
+{
+    return placement_row_of_engine(entry->json) || json_object_get(entry->json, "policy") != NULL;
+}
+
 static bool size_differs(const struct compare_entry *a, const struct compare_entry *b,
                          const char *name)
 {
@@ -45,7 +51,7 @@ unsigned compare_placements_varied(const struct compare_side *side)
 
     for (const struct compare_entry *entry = last; entry < side->entries + side->n_entries;
          entry++) {
-        if (placement_row_of_engine(entry->json)) {
+        if (competes(entry)) {
             unsigned traits = differences(last, entry);
             varied |= (traits & TRACE) != 0 ? TRACE : traits;
             last = entry;
@@ -57,10 +63,8 @@ unsigned compare_placements_varied(const struct compare_side *side)
 bool compare_placements_match(const struct compare_entry *a, const struct compare_entry *b,
                               unsigned varied)
 {
-    bool engine = placement_row_of_engine(a->json);
-
-    return engine == placement_row_of_engine(b->json) &&
-           (differences(a, b) & (engine ? varied : varied | RULE)) == 0;
+    return competes(a) == competes(b) &&
+           (differences(a, b) & (competes(a) ? varied : varied | RULE)) == 0;
 }
 
 static struct number contender(const struct compare_entry *entry, bool with_policy)
@@ -88,7 +92,7 @@ void compare_placements_name(const struct compare_entry *a, const struct compare
                              unsigned varied, char *text, size_t size)
 {
     unsigned traits = differences(a, b);
-    bool with_policy = placement_row_of_engine(a->json) && ((traits | varied) & POLICY) != 0;
+    bool with_policy = competes(a) && ((traits | varied) & POLICY) != 0;
     struct number who = contender(b, with_policy);
 
     if ((traits & (RULE | POLICY)) != 0) {

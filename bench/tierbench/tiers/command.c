@@ -11,13 +11,14 @@
 #include "tierbench/tiers/export.h"
 #include "tierbench/tiers/jobs.h"
 #include "tierbench/tiers/plot.h"
+#include "tierbench/tiers/room.h"
 #include "tierbench/tiers/table.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define RATE_DEFAULT        1000
-#define INDEX_BYTES_PER_KEY 48 /* About, for the keys of a workload */
+#define INDEX_BYTES_PER_KEY 48 /* What a size in percent adds: the index, and some reserve */
 
 static int refuse_memory(void)
 {
@@ -62,6 +63,7 @@ static int trace_open(const struct placement_options *options, size_t i,
 
     trace->name = options->traces[i];
     trace->title = title_of(options, i);
+    trace->stride = 1 + options->unread_keys;
     trace->options = options->source;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
     trace->options.generate = i < options->n_files ? "" : trace->name;
@@ -137,16 +139,28 @@ static void raised_tell(const struct placement_trace *trace, const char *option,
 
 static void rows_lay_out(const struct placement_options *options, struct placement_row *row)
 {
-    for (size_t r = 0; r < options->n_rules; r++) {
+    for (size_t r = 0; r < options->n_rules + options->n_classicals; r++) {
         for (size_t p = 0; p < options->n_policies; p++, row++) {
-            row->rule = options->rules[r];
-            row->placement = row->rule != NULL ? row->rule->name : PLACEMENT_DEFAULT;
+            if (r < options->n_rules) {
+                row->rule = options->rules[r];
+                row->placement = row->rule != NULL ? row->rule->name : PLACEMENT_DEFAULT;
+            } else {
+                row->kind = PLACEMENT_CLASSICAL;
+                row->classical = options->classicals[r - options->n_rules];
+                row->placement = row->classical->name;
+            }
             row->policy = options->policies[p];
             text_format(row->name, sizeof(row->name), options->n_policies > 1 ? "%s/%s" : "%s%.0s",
                         row->placement, row->policy);
         }
     }
-    row[0] = (struct placement_row){.name = "lru", .kind = PLACEMENT_LRU, .placement = "lru"};
+    /* If policies compete for memory, the baseline has none of theirs. */
+    row[0] =
+        (struct placement_row){.name = "lru",
+                               .kind = PLACEMENT_LRU,
+                               .placement = "lru",
+                               .classical = policy_find("lru"),
+                               .policy = options->n_policies == 1 ? options->policies[0] : "lru"};
     row[1] =
         (struct placement_row){.name = "belady", .kind = PLACEMENT_BELADY, .placement = "belady"};
 }
@@ -155,7 +169,8 @@ static void cases_add(struct placement_result *result, struct placement_trace *t
 {
     const struct placement_options *options = result->options;
     uint64_t values = played_value_bytes(&trace->source);
-    uint64_t index = trace->source.keys * INDEX_BYTES_PER_KEY;
+    uint64_t index =
+        trace->source.keys * (INDEX_BYTES_PER_KEY + options->unread_keys * ROOM_INDEX_BYTES);
 
     raised_tell(trace, "hot-bytes", &options->hot, values, 0);
     raised_tell(trace, "warm-bytes", &options->warm, values, index);
@@ -174,7 +189,7 @@ static int result_open(struct placement_result *result)
     const struct placement_options *options = result->options;
     size_t cases_max = options->n_traces * options->hot.n * options->warm.n;
 
-    result->n_rows_each = options->n_rules * options->n_policies + 2;
+    result->n_rows_each = (options->n_rules + options->n_classicals) * options->n_policies + 2;
     result->traces = calloc(options->n_traces, sizeof(*result->traces));
     result->cases = calloc(cases_max, sizeof(*result->cases));
     result->rows = calloc(cases_max * result->n_rows_each, sizeof(*result->rows));

@@ -28,13 +28,20 @@ static double cold_share_of(const struct placement_row *row)
     return row->state == PLACEMENT_DONE ? share_of(&row->figures, row->figures.cold_reads) : NAN;
 }
 
+/* The engine can exceed its sizes: a value that waits for promotion answers reads, for example. */
+static bool beats_bound(const struct placement_result *result, const struct placement_case *of,
+                        const struct placement_row *row)
+{
+    return cold_share_of(row) < cold_share_of(&of->rows[result->n_rows_each - 1]);
+}
+
 static double gap_closed(const struct placement_result *result, const struct placement_case *of,
                          const struct placement_row *row)
 {
     double lru = cold_share_of(&of->rows[result->n_rows_each - 2]);
     double gap = lru - cold_share_of(&of->rows[result->n_rows_each - 1]);
 
-    return gap >= GAP_MIN ? (lru - cold_share_of(row)) / gap : NAN;
+    return gap >= GAP_MIN && !beats_bound(result, of, row) ? (lru - cold_share_of(row)) / gap : NAN;
 }
 
 static double read_mean_us(const struct placement_figures *figures,
@@ -112,6 +119,10 @@ static json_t *row_json(const struct placement_result *result, const struct plac
         results_number(read_mean_us(figures, us)), "read_p99_us",
         results_number(read_p99_us(figures, us)));
 
+    if (row->kind == PLACEMENT_CLASSICAL) {
+        return results_unless(json_object_set_new(object, "policy", results_text(row->policy)),
+                              object);
+    }
     return row->kind == PLACEMENT_ENGINE
                ? results_unless(set_engine_members(object, result->options, row), object)
                : object;
@@ -123,9 +134,10 @@ static json_t *case_json(const struct placement_case *of)
     char load[LOAD_BYTES];
 
     source_describe(&trace->source, &trace->options, load, sizeof(load));
-    return json_pack("{so so so sI sI sf sI sI}", "trace", results_text(trace->name), "trace_title",
-                     results_text(trace->title), "load", results_text(load), "keys",
-                     (json_int_t)trace->source.keys, "requests",
+    return json_pack("{so so so sI sI sI sf sI sI}", "trace", results_text(trace->name),
+                     "trace_title", results_text(trace->title), "load", results_text(load), "keys",
+                     (json_int_t)trace->source.keys, "unread_keys",
+                     (json_int_t)(placement_keys(trace) - trace->source.keys), "requests",
                      (json_int_t)trace->source.requests_max, "rate", trace->rate, "hot_bytes",
                      (json_int_t)of->hot_bytes, "warm_bytes", (json_int_t)of->warm_bytes);
 }
@@ -142,7 +154,9 @@ static json_t *notes_json(const struct placement_result *result)
     json_t *notes = json_array();
 
     results_say(notes,
-                "The gap is that between the cold reads of lru and belady. In the model a read "
+                "The gap is that between the cold reads of lru and belady. belady has memory and "
+                "SSD as one cache. With mixed sizes it is a lower bound that may be out of reach. "
+                "In the model a read "
                 "takes %g us from memory, %g us from the SSD and %g us from the hard disk, without "
                 "waiting for other work. The cost is that of the used space for a month, at %g, %g "
                 "and %g for a GB.",
@@ -156,6 +170,15 @@ static json_t *notes_json(const struct placement_result *result)
         } else if (source->requests_max < source->trace.n_requests) {
             results_say(notes, "Only the first %" PRIu64 " requests of %s were played.",
                         source->requests_max, result->traces[i].name);
+        }
+    }
+    for (size_t i = 0; i < result->n_cases * result->n_rows_each; i++) {
+        const struct placement_case *of = &result->cases[i / result->n_rows_each];
+        if (beats_bound(result, of, &result->rows[i])) {
+            results_say(notes,
+                        "On %s, %s held more values than the sizes allow for. So belady is no "
+                        "bound for that row, and it has no gap.",
+                        of->trace->name, result->rows[i].name);
         }
     }
     return notes;
@@ -209,12 +232,16 @@ static void write_field(const json_t *value, FILE *out)
     }
 }
 
-/* The first row is one of the engine, and so has all members. */
+/* The columns are those of the first row with the most members. */
 int placement_csv(const void *results, FILE *out)
 {
     const json_t *rows = json_object_get(results, "rows");
     json_t *first = json_array_get(rows, 0);
 
+    for (size_t i = 1; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        first = json_object_size(row) > json_object_size(first) ? row : first;
+    }
     for (size_t line = 0; line <= json_array_size(rows); line++) {
         for (void *column = json_object_iter(first); column != NULL;) {
             const char *name = json_object_iter_key(column);

@@ -1,131 +1,142 @@
-/* See ideal.h. */
+/* See ideal.h. The cache begins the second half with the best values for it, and fills the SSD to the
+ * high watermark. Of two bounds the higher one counts:
+ *
+ * - Belady's algorithm, as if all values were as small as the smallest. For one size that is the optimum.
+ * - PFOO-L (Berger, Beckmann and Harchol-Balter, 2018). A hit costs the value's bytes for the time since its
+ *   last use. The cache has its bytes for the whole time, and buys the cheapest hits. */
 #include "tierbench/tiers/ideal.h"
 
 #include "tierbench/simulate/belady.h"
+#include "tierbench/tiers/room.h"
 
 #include <errno.h>
+#include <math.h>
 #include <stdlib.h>
 
-#define DELETED UINT32_MAX
-
-enum place { COLD, CACHED, ABSENT };
-
-/* A key in a ring of the cached ones. The node behind the last key is the ring's head. */
-struct node {
-    uint32_t older, newer;
-    enum place place;
+struct key {
+    uint32_t object; /* Each version is one, so that none is kept for a write */
+    uint32_t used_at;
+    bool is_deleted;
 };
 
-struct lru {
-    struct node *nodes;
-    uint32_t head;
-    uint64_t used, capacity;
+/* The reads and writes of the second half. Their number is the time. */
+struct future {
+    struct key *keys;
+    uint32_t *objects; /* First each key once, as a warm-up */
+    double *costs;     /* Of the reads */
+    uint32_t n_uses, n_reads;
+    uint64_t deleted_max; /* Keys at one time. They leave their room in the index to values */
 };
 
-static void lru_remove(struct lru *lru, uint32_t key, enum place place)
+static void future_read(struct future *future, struct source *source)
 {
-    struct node *node = &lru->nodes[key];
-
-    if (node->place == CACHED) {
-        lru->nodes[node->older].newer = node->newer;
-        lru->nodes[node->newer].older = node->older;
-        lru->used--;
-    }
-    node->place = place;
-}
-
-static void lru_use(struct lru *lru, uint32_t key)
-{
-    struct node *head = &lru->nodes[lru->head];
-
-    lru_remove(lru, key, COLD);
-    lru->nodes[key] = (struct node){.older = head->older, .newer = lru->head, .place = CACHED};
-    lru->nodes[head->older].newer = key;
-    head->older = key;
-    if (++lru->used > lru->capacity) {
-        lru_remove(lru, head->newer, COLD);
-    }
-}
-
-int placement_lru(struct source *source, uint64_t values, struct placement_figures *ret_figures)
-{
-    struct placement_figures figures = {.warm_values = values};
-    struct lru lru = {.head = (uint32_t)source->keys, .capacity = values};
     struct source_cursor cursor;
     struct source_request request;
+    uint64_t deleted = 0;
 
-    lru.nodes = calloc(source->keys + 1, sizeof(*lru.nodes));
-    if (lru.nodes == NULL) {
-        return -ENOMEM;
-    }
-    lru.nodes[lru.head] = (struct node){.older = lru.head, .newer = lru.head};
-    for (uint32_t key = 0; key < lru.head; key++) {
-        lru_use(&lru, key);
+    for (uint32_t key = 0; key < source->keys; key++) {
+        future->objects[key] = future->keys[key].object = key;
     }
     source_rewind(source);
     source_cursor_init(&cursor, 0);
     for (uint64_t i = 0; source_next(source, &cursor, &request); i++) {
-        enum place place = lru.nodes[request.key].place;
-        if (request.op == 'r' && i >= source->requests_max / 2) {
-            figures.warm_reads += place == CACHED;
-            figures.cold_reads += place == COLD;
+        struct key *key = &future->keys[request.key];
+        bool counts = i >= source->requests_max / 2;
+        if (counts && deleted > future->deleted_max) {
+            future->deleted_max = deleted;
         }
-        if (request.op == 'd') {
-            lru_remove(&lru, (uint32_t)request.key, ABSENT);
-        } else if (request.op == 'w' || place != ABSENT) {
-            lru_use(&lru, (uint32_t)request.key);
+        if (request.op != 'r') {
+            deleted -= key->is_deleted;
+            key->is_deleted = request.op == 'd';
+            deleted += key->is_deleted;
         }
+        if (!counts || key->is_deleted) {
+            continue;
+        }
+        uint32_t at = (uint32_t)source->keys + future->n_uses++;
+        if (request.op == 'w') {
+            key->object = at;
+        } else {
+            future->costs[future->n_reads++] =
+                (double)(future->n_uses - key->used_at) *
+                room_warm_bytes(source_value_bytes(source, request.key));
+        }
+        key->used_at = future->n_uses;
+        future->objects[at] = key->object;
     }
-    free(lru.nodes);
-    *ret_figures = figures;
+}
+
+static int cost_compare(const void *a, const void *b)
+{
+    double left = *(const double *)a, right = *(const double *)b;
+
+    return (left > right) - (left < right);
+}
+
+static uint64_t hits_affordable(struct future *future, double bytes)
+{
+    double left = bytes * future->n_uses;
+    uint64_t hits = 0;
+
+    qsort(future->costs, future->n_reads, sizeof(*future->costs), cost_compare);
+    while (hits < future->n_reads && future->costs[hits] <= left) {
+        left -= future->costs[hits++];
+    }
+    return hits;
+}
+
+static int future_bound(struct future *future, const struct placement_case *of,
+                        struct placement_figures *ret_figures)
+{
+    const struct source *source = &of->trace->source;
+    const uint64_t keys = placement_keys(of->trace);
+    double least = INFINITY, sum = 0,
+           worth = 0; /* The most bytes of SSD that one of memory saves */
+    uint64_t misses = 0;
+
+    for (uint64_t key = 0; key < source->keys; key++) {
+        uint32_t value_bytes = source_value_bytes(source, key);
+        double warm = room_warm_bytes(value_bytes);
+        sum += warm;
+        least = fmin(least, warm);
+        worth = fmax(worth, warm / room_hot_bytes(value_bytes));
+    }
+    double bytes = worth * (double)of->hot_bytes +
+                   (double)room_for_values(of->warm_bytes, keys - future->deleted_max, false);
+    /* One more place, because that algorithm inserts every value, and a rule need not. */
+    int error = belady_misses(future->objects, source->keys + future->n_uses, source->keys,
+                              (uint64_t)(bytes / least) + 1, &misses);
+    if (error != 0) {
+        return error;
+    }
+    uint64_t hits = hits_affordable(future, bytes);
+    hits = hits < future->n_uses - misses ? hits : future->n_uses - misses;
+    *ret_figures = (struct placement_figures){
+        .warm_values = (uint64_t)fmin(bytes / sum * (double)source->keys, (double)keys),
+        .warm_reads = hits,
+        .cold_reads = future->n_reads - hits};
     return 0;
 }
 
-/* Each version of a key is an object of its own. So the cache keeps no value that is overwritten
- * before its next read, and each write is exactly one miss. The warm-up has every key once: the cache begins the second half
- * with the best values for it. So no cache of its size can have fewer misses there. */
-int placement_belady(struct source *source, uint64_t values, struct placement_figures *ret_figures)
+int placement_belady(const struct placement_case *of, struct placement_figures *ret_figures)
 {
-    if (source->keys + source->requests_max >= DELETED) {
+    struct source *source = &of->trace->source;
+    const uint64_t uses_max = source->requests_max / 2 + 1;
+
+    if (source->keys + uses_max >= UINT32_MAX) {
         return -E2BIG;
     }
-    uint32_t *versions = calloc(source->keys, sizeof(*versions));
-    uint32_t *objects = calloc(source->keys + source->requests_max, sizeof(*objects));
-    struct source_cursor cursor;
-    struct source_request request;
-    uint64_t writes = 0, misses = 0;
-    uint32_t n = 0;
+    struct future future = {.keys = calloc(source->keys, sizeof(struct key)),
+                            .objects = calloc(source->keys + uses_max, sizeof(uint32_t)),
+                            .costs = calloc(uses_max, sizeof(double))};
     int error = -ENOMEM;
 
-    if (versions == NULL || objects == NULL) {
-        goto done;
+    if (future.keys != NULL && future.objects != NULL && future.costs != NULL) {
+        future_read(&future, source);
+        error = future_bound(&future, of, ret_figures);
     }
-    for (; n < source->keys; n++) {
-        objects[n] = versions[n] = n;
-    }
-    source_rewind(source);
-    source_cursor_init(&cursor, 0);
-    for (uint64_t i = 0; source_next(source, &cursor, &request); i++) {
-        bool counts = i >= source->requests_max / 2;
-        if (request.op != 'r') {
-            versions[request.key] = request.op == 'd' ? DELETED
-                                    : counts          ? n
-                                                      : (uint32_t)request.key;
-            writes += request.op == 'w' && counts;
-        }
-        if (counts && versions[request.key] != DELETED) {
-            objects[n++] = versions[request.key];
-        }
-    }
-    error = belady_misses(objects, n, source->keys, values, &misses);
-    if (error == 0) {
-        *ret_figures = (struct placement_figures){.warm_values = values,
-                                                  .warm_reads = n - source->keys - misses,
-                                                  .cold_reads = misses - writes};
-    }
-
-done:
-    free(objects);
-    free(versions);
+    free(future.costs);
+    free(future.objects);
+    free(future.keys);
     return error;
 }

@@ -1,12 +1,13 @@
 /* See jobs.h. Each row has its own process and folder: the counters of the disks belong to a process,
  * and a user's library must not take other rows with it. The figures come back through shared
- * memory. The ideal caches of a case wait for the row that gives them their size. */
+ * memory. */
 #include "tierbench/tiers/jobs.h"
 
 #include "tierbench/base/clock.h"
 #include "tierbench/base/ending.h"
 #include "tierbench/base/progress.h"
 #include "tierbench/base/scratch.h"
+#include "tierbench/tiers/classical.h"
 #include "tierbench/tiers/ideal.h"
 #include "tierbench/tiers/play.h"
 
@@ -43,26 +44,25 @@ struct pool {
     double told_seconds;
 };
 
-/* The ideal caches take little time. */
+/* Rows without the engine take little time. */
 static uint64_t steps_of(const struct placement_case *of, const struct placement_row *row)
 {
-    const struct source *source = &of->trace->source;
-
-    return row->kind == PLACEMENT_ENGINE ? source->keys + source->requests_max : 0;
+    return row->kind == PLACEMENT_ENGINE
+               ? placement_keys(of->trace) + of->trace->source.requests_max
+               : 1;
 }
 
-/* Of the engine's rows that have not failed: the first of the default rule, or else the first. May be NULL. */
-static const struct placement_row *first_row(const struct placement_case *of)
+/* The last two rows of a case are yardsticks. They are left out if all others fail. */
+static bool row_may_begin(const struct placement_case *of, const struct placement_row *row)
 {
-    const struct placement_row *first = NULL;
+    const struct placement_row *other = of->rows;
 
-    for (const struct placement_row *row = of->rows; row->kind == PLACEMENT_ENGINE; row++) {
-        if (row->state != PLACEMENT_FAILED &&
-            (first == NULL || (first->rule != NULL && row->rule == NULL))) {
-            first = row;
+    for (; other->kind != PLACEMENT_LRU; other++) {
+        if (other == row || other->state == PLACEMENT_DONE) {
+            return true;
         }
     }
-    return first;
+    return other == of->rows;
 }
 
 static int job_measure(struct job *job)
@@ -70,13 +70,11 @@ static int job_measure(struct job *job)
     if (job->row->kind == PLACEMENT_ENGINE) {
         return placement_play(job->of, job->row, job->dir, &job->steps, &job->figures);
     }
-    const struct placement_row *first = first_row(job->of);
-    struct source *source = &job->of->trace->source;
-    uint64_t values = first != NULL ? first->figures.warm_values : 0;
-    int error = job->row->kind == PLACEMENT_LRU ? placement_lru(source, values, &job->figures)
-                                                : placement_belady(source, values, &job->figures);
+    int error = job->row->kind == PLACEMENT_BELADY
+                    ? placement_belady(job->of, &job->figures)
+                    : placement_classical(job->of, job->row, &job->figures);
     if (error != 0) {
-        fprintf(stderr, "tierbench: the ideal caches: %s\n", strerror(-error));
+        fprintf(stderr, "tierbench: %s: %s\n", job->row->name, strerror(-error));
     }
     return error;
 }
@@ -116,10 +114,8 @@ static bool job_begin_next(struct pool *pool, struct job *job)
 
     for (size_t i = 0; i < result->n_cases * result->n_rows_each; i++) {
         const struct placement_case *of = &result->cases[i / result->n_rows_each];
-        const struct placement_row *first = first_row(of);
         struct placement_row *row = &result->rows[i];
-        if (row->state == PLACEMENT_WAITING &&
-            (row->kind == PLACEMENT_ENGINE || (first != NULL && first->state == PLACEMENT_DONE))) {
+        if (row->state == PLACEMENT_WAITING && row_may_begin(of, row)) {
             job_begin(pool, job, of, row);
             return row->state == PLACEMENT_RUNNING;
         }

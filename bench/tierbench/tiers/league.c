@@ -96,7 +96,8 @@ static void tell_leader(const json_t *results, json_t *findings)
 
     for (size_t i = 0; i < json_array_size(league) && n < 2; i++) {
         const json_t *entry = json_array_get(league, i);
-        if (!isnan(member_number(entry, "cost") + member_number(entry, "gap_closed"))) {
+        if (strcmp(placement_row_name(entry), "belady") != 0 &&
+            !isnan(member_number(entry, "gap_closed"))) {
             best[n++] = entry;
         }
     }

@@ -21,7 +21,8 @@
 static const struct option_entry entries[] = {
     OPTION(list, "placement", placement, "all", 0, 0,
            "Placement rules: default (density), frequency, scan, balanced, recency, all of these, "
-           "or a library such as ./mine.so."),
+           "or a library such as ./mine.so. Built-in eviction policies can compete for the SSD "
+           "too, such as s3fifo, arc, wtinylfu and lirs."),
     OPTION(list, "policy", policy, "lru", 0, 0,
            "Eviction policies of the hot tier: lru, fifo, lfu, lirs, clock, sieve, slru, twoq, "
            "arc, s3fifo, wtinylfu, all of these, auto, or a library such as ./mine.so."),
@@ -30,6 +31,8 @@ static const struct option_entry entries[] = {
     OPTION(text, "warm_bytes", warm_bytes, "16MiB", 0, 0,
            "Sizes of the warm tier, with the index of all keys. 10% has room for the index and "
            "that share of a trace's values."),
+    OPTION(count, "unread_keys", unread_keys, "0", 0, 1000,
+           "Keys that are stored but never requested, for each key of a trace."),
     OPTION(real, "rate", rate, "0", 0, 1e9,
            "Requests per second; 0 follows the trace's times, or is 1000 if it has none."),
     OPTION(text, "value_bytes", source.value_bytes, "", 0, 0,
@@ -59,9 +62,9 @@ static const struct option_table table = {
              "\n"
              "Plays traces through the tier engine under a virtual clock, and tells which\n"
              "tiers answer the reads of their second half. Rules, policies and sizes are lists\n"
-             "with commas, and each combination gets a row. The rows lru and belady show one\n"
-             "cache of as many values as the SSD held in the row default, or else in\n"
-             "the first row. See "
+             "with commas, and each combination gets a row. All rows have the same memory and\n"
+             "SSD. The row lru is the baseline, and belady is a lower bound on the cold reads.\n"
+             "See "
              "`tierbench simulate --help` for traces and policies.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
@@ -138,6 +141,23 @@ static int keep_rule(struct placement_options *options, const struct tiers_rule 
     return 0;
 }
 
+static int keep_classical(struct placement_options *options, const struct policy_type *type)
+{
+    bool is_kept = type == policy_find("lru"); /* Each case has that row */
+
+    for (size_t i = 0; i < options->n_classicals; i++) {
+        is_kept |= options->classicals[i] == type;
+    }
+    if (is_kept) {
+        return 0;
+    }
+    if (options->n_classicals == PLACEMENT_LIST_MAX) {
+        return options_refuse("placement", type->name, "too many");
+    }
+    options->classicals[options->n_classicals++] = type;
+    return 0;
+}
+
 static int add_rule(struct placement_options *options, const char *word)
 {
     if (strcmp(word, "all") == 0) {
@@ -150,6 +170,10 @@ static int add_rule(struct placement_options *options, const char *word)
     }
     if (strcmp(word, PLACEMENT_DEFAULT) == 0 || strcmp(word, "auto") == 0) {
         return keep_rule(options, NULL);
+    }
+    if (!plugin_is_path(word) && plugin_unknown(word) == NULL) {
+        const struct policy_type *type = plugin_policy(word);
+        return type != NULL ? keep_classical(options, type) : -1;
     }
     const struct tiers_rule *rule = plugin_rule(word);
     return rule != NULL ? keep_rule(options, rule) : -1;
@@ -283,7 +307,7 @@ static int derive_fields(struct placement_options *options)
         return options_refuse("rate", "", "give at least 0.000001");
     }
     size_t rows = options->n_traces * options->hot.n * options->warm.n *
-                  (options->n_policies * options->n_rules + 2);
+                  (options->n_policies * (options->n_rules + options->n_classicals) + 2);
     if (rows > PLACEMENT_ROWS_MAX) {
         fprintf(stderr,
                 "tierbench: these traces, sizes, rules and policies make %zu rows; the most "

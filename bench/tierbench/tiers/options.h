@@ -5,6 +5,7 @@
 #include "tierbench/load/source.h"
 #include "tiers/cost.h"
 #include "tiers/placement.h"
+#include "tiers/policy.h"
 
 #define PLACEMENT_LIST_MAX  64   /* Traces, policies, rules or sizes of a tier */
 #define PLACEMENT_ROWS_MAX  4096 /* Of all cases together */
@@ -25,6 +26,7 @@ struct placement_options {
     struct source_options source; /* Without a trace. `generate` is a list */
     double rate;                  /* Requests per second; 0: by the trace's times */
     uint64_t threads;
+    uint64_t unread_keys; /* For each key of a trace */
     struct option_list policy, placement;
     const char *hot_bytes, *warm_bytes, *latencies, *prices;
     const char *dir, *format, *output, *report, *plot;
@@ -37,6 +39,8 @@ struct placement_options {
     size_t n_policies;
     const struct tiers_rule *rules[PLACEMENT_LIST_MAX]; /* NULL: PLACEMENT_DEFAULT */
     size_t n_rules;
+    const struct policy_type *classicals[PLACEMENT_LIST_MAX]; /* Policies for the SSD */
+    size_t n_classicals;
     struct placement_sizes hot, warm;
     struct tiers_cost_tiers latencies_us, prices_each;
     enum placement_format format_kind;

@@ -60,7 +60,7 @@ static int write_keys(struct play *play, uint64_t first, uint64_t end, bool put)
     tiers_apply_begin(play->tiers, ++play->index);
     for (uint64_t number = first; number < end && error == 0; number++) {
         uint64_t revision = tiers_revision_next(play->tiers);
-        uint32_t bytes = source_value_bytes(play->source, number);
+        uint32_t bytes = placement_value_bytes(play->of->trace, number);
         workload_key(number, key);
         if (put) {
             workload_random_fill(&play->random, play->value, (bytes + 7) & ~7u);
@@ -99,7 +99,7 @@ static int step(struct play *play, uint64_t steps)
 
 static int load(struct play *play)
 {
-    uint64_t keys = play->source->keys;
+    uint64_t keys = placement_keys(play->of->trace);
     int error = 0;
 
     for (uint64_t first = 0; first < keys && error == 0; first += LOAD_GROUP) {
@@ -179,7 +179,7 @@ static int measure(struct play *play, struct placement_figures *figures)
     for (uint64_t i = 0; error == 0 && source_next(play->source, &cursor, &request); i++) {
         play->now_ms = CLOCK_START_MS +
                        (rate > 0 ? (uint64_t)((double)i * 1000 / rate) : request.time_us / 1000);
-        error = step(play, play->source->keys + i);
+        error = step(play, placement_keys(play->of->trace) + i);
         if (i == half) {
             before = totals(play);
         }
@@ -188,9 +188,9 @@ static int measure(struct play *play, struct placement_figures *figures)
             samples++;
         }
         if (error == 0) {
-            error = request.op == 'r'
-                        ? read_key(play, request.key)
-                        : write_keys(play, request.key, request.key + 1, request.op == 'w');
+            uint64_t key = request.key * play->of->trace->stride;
+            error = request.op == 'r' ? read_key(play, key)
+                                      : write_keys(play, key, key + 1, request.op == 'w');
         }
     }
     if (error == 0 && samples > 0) {

@@ -15,7 +15,20 @@ struct placement_trace {
     struct source_options options;
     struct source source;
     double rate; /* Requests per second; 0: by the trace's times */
+    uint64_t
+        stride; /* Key k of the source is key k * stride of the store. Those between are unread */
 };
+
+/* Of the store. */
+static inline uint64_t placement_keys(const struct placement_trace *trace)
+{
+    return trace->source.keys * trace->stride;
+}
+
+static inline uint32_t placement_value_bytes(const struct placement_trace *trace, uint64_t key)
+{
+    return source_value_bytes(&trace->source, key / trace->stride);
+}
 
 /* X(member of a row in JSON): totals that only the engine has, beside the pages of each cause. */
 #define PLACEMENT_COUNTERS(X)                                                                      \
@@ -26,7 +39,7 @@ struct placement_trace {
     X(cold_written_bytes)                                                                          \
     X(warm_commits)
 
-/* An ideal cache has only the reads and `warm_values`. */
+/* A row without the engine has only the reads and `warm_values`. */
 struct placement_figures {
     uint64_t hot_reads, warm_reads, cold_reads;
     uint64_t warm_values; /* On average, like the next three */
@@ -38,7 +51,7 @@ struct placement_figures {
     uint64_t warm_pages[PLACEMENT_CAUSES_N];
 };
 
-enum placement_kind { PLACEMENT_ENGINE, PLACEMENT_LRU, PLACEMENT_BELADY };
+enum placement_kind { PLACEMENT_ENGINE, PLACEMENT_CLASSICAL, PLACEMENT_LRU, PLACEMENT_BELADY };
 
 /* A row goes from waiting through running to done or failed. */
 enum placement_state { PLACEMENT_WAITING, PLACEMENT_RUNNING, PLACEMENT_DONE, PLACEMENT_FAILED };
@@ -47,8 +60,9 @@ struct placement_row {
     char name[PLACEMENT_NAME_BYTES]; /* The placement; with the policy, if there are several */
     enum placement_kind kind;
     const char *placement;
-    const struct tiers_rule *rule; /* NULL: the engine's default */
-    const char *policy;            /* NULL for an ideal cache */
+    const struct tiers_rule *rule;       /* NULL: the engine's default */
+    const struct policy_type *classical; /* Of the SSD, in place of the engine */
+    const char *policy;                  /* Of memory; NULL for Belady */
     enum placement_state state;
     struct placement_figures figures; /* Once it is done */
 };

@@ -51,7 +51,7 @@ size_t placement_curve_end(const json_t *results, size_t first);
 
 const char *placement_row_name(const json_t *row);
 
-/* False for the ideal caches. */
+/* False for eviction policies on the SSD, and for Belady. */
 bool placement_row_of_engine(const json_t *row);
 
 /* The row of this name in case `i`, or NULL. */

@@ -51,6 +51,9 @@ static void print_head(const json_t *one, const json_t *rows, FILE *out)
     } else {
         fputs("the trace's times", out);
     }
+    if (member_number(one, "unread_keys") > 0) {
+        fprintf(out, "; %.0f unread keys", member_number(one, "unread_keys"));
+    }
     fputs("; the second half counts", out);
     if (strcmp(placement_row_name(first), member_text(first, "placement")) == 0 &&
         policy[0] != '\0' && strcmp(policy, "lru") != 0) {
@@ -71,7 +74,8 @@ static void print_measured(const json_t *one, const json_t *rows, int width, FIL
         fprintf(out, "%-*s %6.2f %6.2f %6.2f %8.1f", width, placement_row_name(row),
                 100 * member_number(row, "hot_share"), 100 * member_number(row, "warm_share"),
                 100 * member_number(row, "cold_share"),
-                100 * member_number(row, "warm_values") / member_number(one, "keys"));
+                100 * member_number(row, "warm_values") /
+                    (member_number(one, "keys") + member_number(one, "unread_keys")));
         if (placement_row_of_engine(row)) {
             fprintf(out, " %9.0f %9.1f %9.1f %9.1f %9.1f", member_number(row, "seeks"),
                     member_number(row, "promoted_bytes") / MIB,

@@ -79,7 +79,13 @@ static bool has_reads(const json_t *rows)
     return false;
 }
 
-static void write_answer(struct page *page, const json_t *rows)
+/* Up to release 0.5, lru and belady had less room than the rules. Such results lack this member. */
+static bool has_equal_room(const json_t *results)
+{
+    return json_object_get(results, "unread_keys") != NULL;
+}
+
+static void write_answer(struct page *page, const json_t *one, const json_t *rows)
 {
     double own = cold_share_of(rows, "default"), lru = cold_share_of(rows, "lru");
     double belady = cold_share_of(rows, "belady");
@@ -87,9 +93,14 @@ static void write_answer(struct page *page, const json_t *rows)
     if (has_reads(rows) && !isnan(own + lru + belady)) {
         fprintf(page->out,
                 "<p class=\"answer\">With the default placement, <b>%s of the reads reach the hard "
-                "disk</b>. An LRU cache of the SSD's size misses %s. Belady's algorithm, which "
-                "knows the future, misses %s.</p>\n",
-                number_text(own, NUMBER_SHARE).text, number_text(lru, NUMBER_SHARE).text,
+                "disk</b>. %s misses %s. %s %s.</p>\n",
+                number_text(own, NUMBER_SHARE).text,
+                has_equal_room(one) ? "LRU with the same memory and SSD"
+                                    : "An LRU cache of the SSD's size",
+                number_text(lru, NUMBER_SHARE).text,
+                has_equal_room(one) && belady <= own
+                    ? "A rule that knew the future would miss at least"
+                    : "The row belady misses",
                 number_text(belady, NUMBER_SHARE).text);
     }
 }
@@ -149,7 +160,7 @@ static void draw_shares(struct page *page, const json_t *rows, enum svg_size siz
     svg_end(page);
 }
 
-/* The ideal caches have none of these figures, and get no bar. */
+/* Rows without the engine have none of these figures, and get no bar. */
 static void draw_work(struct page *page, const json_t *rows, const struct column *column)
 {
     struct dot_row bars[ROWS_MAX];
@@ -248,9 +259,12 @@ static void write_case(struct page *page, const json_t *one, const json_t *rows)
 {
     double rate = member_number(one, "rate");
 
-    write_answer(page, rows);
+    write_answer(page, one, rows);
     html_facts_begin(page);
     member_fact(page, "Keys", one, "keys", NUMBER_COUNT);
+    if (member_number(one, "unread_keys") > 0) {
+        member_fact(page, "Unread keys", one, "unread_keys", NUMBER_COUNT);
+    }
     member_fact(page, "Requests", one, "requests", NUMBER_COUNT);
     html_fact(page, "Rate", rate == 0 ? "by the trace" : number_text(rate, NUMBER_RATE).text);
     member_fact(page, "Memory", one, "hot_bytes", NUMBER_BYTES);
@@ -262,8 +276,7 @@ static void write_case(struct page *page, const json_t *one, const json_t *rows)
     }
     html_figure_begin(page, "Reads by tier",
                       "In the second half of the trace. The number is the share of the hard disk; "
-                      "lower is better. lru and belady are one cache of as many values as the SSD "
-                      "held, without memory beside it.");
+                      "lower is better. belady is one cache, whose hits are drawn as the SSD's.");
     draw_shares(page, rows, SVG_SIZE_WIDE);
     draw_shares(page, rows, SVG_SIZE_NARROW);
     end_figure(page, rows, 0, TIERS + 1);
@@ -334,6 +347,10 @@ void page_of_tiers(struct page *page, const json_t *results)
     const json_t *league = json_object_get(results, "league");
     size_t n = placement_n_cases(results);
 
+    if (!has_equal_room(results)) {
+        html_remark(page, "In these results of an earlier release, lru and belady count values and "
+                          "have no memory. So belady is no bound, and the gap flatters the rules.");
+    }
     if (n > 1) {
         draw_league(page, league);
         write_outcomes(table_begin(page, "All rows", true), json_object_get(results, "rows"), true);

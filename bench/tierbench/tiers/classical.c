@@ -1,0 +1,184 @@
+/* See classical.h. Each read and write brings its value into memory. The SSD's policy is offered a value
+ * only when that leaves memory, so the tiers waste little room on copies. It learns of every use of the
+ * values that it has. */
+#include "tierbench/tiers/classical.h"
+
+#include "tierbench/tiers/room.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+struct tier {
+    const struct policy_type *type;
+    struct policy *policy;
+    struct policy_node *nodes; /* By key */
+    uint64_t used_bytes, values;
+};
+
+struct store {
+    const struct placement_case *of;
+    struct tier hot, warm;
+    bool *exists; /* By key */
+    uint64_t keys;
+    bool is_demoting;
+};
+
+static bool tier_open(struct tier *tier, const struct policy_type *type, uint64_t bytes,
+                      uint64_t keys)
+{
+    tier->type = type;
+    tier->policy = type->create(bytes);
+    tier->nodes = calloc(keys, sizeof(*tier->nodes));
+    return tier->policy != NULL && tier->nodes != NULL;
+}
+
+static void tier_close(struct tier *tier)
+{
+    if (tier->policy != NULL) {
+        tier->type->destroy(tier->policy);
+    }
+    free(tier->nodes);
+}
+
+static bool tier_has(const struct tier *tier, uint64_t key)
+{
+    return tier->nodes[key].list != 0;
+}
+
+static void tier_remove(struct tier *tier, uint64_t key, bool evicted)
+{
+    if (tier_has(tier, key)) {
+        tier->type->remove(tier->policy, &tier->nodes[key], evicted);
+        tier->used_bytes -= tier->nodes[key].size;
+        tier->values--;
+    }
+}
+
+/* Returns the key that has left. */
+static uint64_t tier_evict(struct tier *tier)
+{
+    uint64_t key = (uint64_t)(tier->type->victim(tier->policy) - tier->nodes);
+
+    tier_remove(tier, key, true);
+    return key;
+}
+
+/* Whether the tier takes the value. If so, make room and call tier_insert(). */
+static bool tier_prepare(struct tier *tier, uint64_t key, uint32_t bytes, uint64_t room)
+{
+    if (bytes > room || (tier->type->admits != NULL && !tier->type->admits(tier->policy, bytes))) {
+        return false;
+    }
+    tier->nodes[key] =
+        (struct policy_node){.key_hash = XXH3_64bits(&key, sizeof(key)), .size = bytes};
+    if (tier->type->prepare != NULL) {
+        tier->type->prepare(tier->policy, tier->nodes[key].key_hash, bytes);
+    }
+    return true;
+}
+
+static void tier_insert(struct tier *tier, uint64_t key)
+{
+    tier->type->insert(tier->policy, &tier->nodes[key]);
+    tier->used_bytes += tier->nodes[key].size;
+    tier->values++;
+}
+
+static void warm_offer(struct store *store, uint64_t key)
+{
+    uint32_t bytes = room_warm_bytes(placement_value_bytes(store->of->trace, key));
+    uint64_t room = room_for_values(store->of->warm_bytes, store->keys, store->is_demoting);
+
+    if (tier_has(&store->warm, key) || !tier_prepare(&store->warm, key, bytes, room)) {
+        return;
+    }
+    while (store->warm.used_bytes + bytes > room) {
+        store->is_demoting = true;
+        tier_evict(&store->warm);
+    }
+    tier_insert(&store->warm, key);
+}
+
+static void key_use(struct store *store, uint64_t key)
+{
+    struct tier *hot = &store->hot, *warm = &store->warm;
+    uint32_t bytes = room_hot_bytes(placement_value_bytes(store->of->trace, key));
+
+    store->keys += !store->exists[key];
+    store->exists[key] = true;
+    if (tier_has(warm, key)) {
+        warm->type->hit(warm->policy, &warm->nodes[key]);
+    }
+    if (tier_has(hot, key)) {
+        hot->type->hit(hot->policy, &hot->nodes[key]);
+    } else if (tier_prepare(hot, key, bytes, store->of->hot_bytes)) {
+        while (hot->used_bytes + bytes > store->of->hot_bytes) {
+            warm_offer(store, tier_evict(hot));
+        }
+        tier_insert(hot, key);
+    } else {
+        warm_offer(store, key);
+    }
+}
+
+static void key_delete(struct store *store, uint64_t key)
+{
+    store->keys -= store->exists[key];
+    store->exists[key] = false;
+    tier_remove(&store->hot, key, false);
+    tier_remove(&store->warm, key, false);
+}
+
+static struct placement_figures store_play(struct store *store)
+{
+    struct placement_trace *trace = store->of->trace;
+    const uint64_t half = trace->source.requests_max / 2;
+    struct placement_figures figures = {0};
+    struct source_cursor cursor;
+    struct source_request request;
+
+    for (uint64_t key = 0; key < placement_keys(trace); key++) {
+        key_use(store, key);
+    }
+    source_rewind(&trace->source);
+    source_cursor_init(&cursor, 0);
+    for (uint64_t i = 0; source_next(&trace->source, &cursor, &request); i++) {
+        uint64_t key = request.key * trace->stride;
+        if (i >= half && request.op == 'r' && store->exists[key]) {
+            uint64_t *reads = tier_has(&store->hot, key)    ? &figures.hot_reads
+                              : tier_has(&store->warm, key) ? &figures.warm_reads
+                                                            : &figures.cold_reads;
+            ++*reads;
+        }
+        figures.warm_values += i >= half ? store->warm.values : 0;
+        if (request.op == 'd') {
+            key_delete(store, key);
+        } else if (request.op == 'w' || store->exists[key]) {
+            key_use(store, key);
+        }
+    }
+    figures.warm_values /= trace->source.requests_max - half;
+    return figures;
+}
+
+int placement_classical(const struct placement_case *of, const struct placement_row *row,
+                        struct placement_figures *ret_figures)
+{
+    const uint64_t keys = placement_keys(of->trace);
+    const struct policy_type *hot =
+        strcmp(row->policy, "auto") == 0 ? &policy_auto : policy_find(row->policy);
+    struct store store = {.of = of, .exists = calloc(keys, sizeof(bool))};
+    int error = -ENOMEM;
+
+    if (store.exists != NULL && tier_open(&store.hot, hot, of->hot_bytes, keys) &&
+        tier_open(&store.warm, row->classical, room_for_values(of->warm_bytes, keys, true), keys)) {
+        *ret_figures = store_play(&store);
+        error = 0;
+    }
+    tier_close(&store.warm);
+    tier_close(&store.hot);
+    free(store.exists);
+    return error;
+}

@@ -1,0 +1,21 @@
+/* The bytes that the engine needs for the keys and values of a case. The rows without an engine pay the
+ * same. These functions follow the engine's formats, and depend on no result. */
+#ifndef TIERKV_BENCH_TIERBENCH_TIERS_ROOM_H
+#define TIERKV_BENCH_TIERBENCH_TIERS_ROOM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define ROOM_INDEX_BYTES 35 /* A cold key on the SSD */
+
+/* A value in memory, with its key. */
+uint32_t room_hot_bytes(uint32_t value_bytes);
+
+/* A value on the SSD, beyond the entry that a cold key has in the index. */
+uint32_t room_warm_bytes(uint32_t value_bytes);
+
+/* The SSD's bytes for values, beside the index of `keys`. `is_demoting`: up to the low watermark, around
+ * which the engine stays once the SSD has been full. */
+uint64_t room_for_values(uint64_t warm_bytes, uint64_t keys, bool is_demoting);
+
+#endif
