@@ -4,7 +4,7 @@
 #include "base/form/rule.h"
 
 #include "base/form/spelling.h"
-#include "base/form/whole.h"
+#include "base/form/plain.h"
 #include "base/syntax/hint.h"
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"

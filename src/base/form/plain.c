@@ -1,5 +1,5 @@
-/* See whole.h. */
-#include "base/form/whole.h"
+/* See plain.h. */
+#include "base/form/plain.h"
 
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"

@@ -1,7 +1,7 @@
 /* What marks a value as a whole file, where neither a hint nor the schema says that its key is a setting. A broken file
  * has these marks, too. Private to this folder. */
-#ifndef TIERKV_BASE_FORM_WHOLE_H
-#define TIERKV_BASE_FORM_WHOLE_H
+#ifndef TIERKV_BASE_FORM_PLAIN_H
+#define TIERKV_BASE_FORM_PLAIN_H
 
 #include "base/form/form.h"
 #include "base/form/marker.h"
