@@ -29,11 +29,11 @@ static void expect(const char *script, const char *errors)
     "tierkv: warning: the prefix " prefix " also matches " names                                   \
     ". For the folder alone, write " prefix "/\n"
 
-/* `keys` NULL: no question may come before the result. Returns the exit code. */
+/* With job control, as if typed. `keys` NULL: no question may come before the result. Returns the exit code. */
 static int answer(const char *script, const char *keys)
 {
     static struct terminal terminal;
-    terminal_open((const char *const[]){"/bin/bash", "-ec", prelude, TIERKV_PATH, script, NULL},
+    terminal_open((const char *const[]){"/bin/bash", "-mec", prelude, TIERKV_PATH, script, NULL},
                   &terminal);
     if (keys != NULL) {
         terminal_await(&terminal, "also matches ");
@@ -93,6 +93,7 @@ static void a_terminal_is_asked_first(void **state)
     assert_int_equal(answer("t rollback --prefix app $(<mark)", "y\n"), 0);
     expect("test $(t get apple/a) = 1", "");
     assert_int_equal(answer("t erase --prefix app", "yes\n"), 0);
+    assert_int_equal(answer("set +m; t erase --prefix app; true", NULL), 0);
     assert_int_equal(answer("t erase --prefix app --force", NULL), 0);
     assert_int_equal(answer("t erase --prefix app </dev/null", NULL), 0);
     assert_int_equal(answer("t erase --prefix app >log 2>&1; grep apple/ log; cat log", NULL), 0);

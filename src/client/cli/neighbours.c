@@ -168,15 +168,16 @@ static bool folder_exists(struct neighbours *neighbours, const char *folder)
     return neighbours->has_own_folder;
 }
 
-/* A job in the background would be stopped when it reads. */
+/* A command that was typed at a shell leads its process group, and one in a script does not. A job in the background
+ * would be stopped when it reads. */
 static bool user_can_answer(void)
 {
     const pid_t foreground = tcgetpgrp(STDIN_FILENO);
-    return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
-           (foreground <= 0 || foreground == getpgrp());
+    return getpgrp() == getpid() && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) &&
+           isatty(STDERR_FILENO) && (foreground <= 0 || foreground == getpgrp());
 }
 
-/* A script may have inherited the terminal, so the wait ends. */
+/* Under ssh -t nobody may be there, so the wait ends. */
 static int user_ask(void)
 {
     char answer[16] = "";
