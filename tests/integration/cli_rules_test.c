@@ -319,6 +319,25 @@ static void a_schema_guards_the_settings_of_a_split_file(void **state)
            "sc/http/port at /http/port");
 }
 
+static void a_folder_has_files_and_a_split_file_has_settings(void **state)
+{
+    expect("echo '{\"type\":\"object\",\"properties\":{\"n\":{\"type\":\"integer\"},\"env\":{},"
+           "\"db\":{\"additionalProperties\":false}}}' >k.json; echo 'n: 1' >k.yaml;"
+           "for r in ka/ 'kb/*.yaml'; do t rule set \"$r\" --format yaml --schema k.json;"
+           "t import k.yaml --into ${r%/*}/; done; mkdir -p ka/env kb/db",
+           0, "");
+    expect("printf 'Not Found' >ka/env/prod; t import ka --into ka/", 4, "type object");
+    expect("echo 'n: 2' >ka/env/prod; t import ka --into ka/; t put ka/env/prod n", 4,
+           "type object");
+    expect("printf 1.2 >kb/db/VERSION; touch kb/db/NOTES; as reader import kb --into kb/ --dry-run;"
+           "t import kb --into kb/; t put kb/db/VERSION 1.3; t import k.yaml --into kb/",
+           0, "");
+    expect("t del ka/n; t put ka/n 3; t put ka/n 'n: 2'", 4, "at /n");
+    expect("t import k.yaml --into ka/prod/; echo 'n: x' >k.yaml; no 4 t import k.yaml --into "
+           "ka/prod/",
+           0, "the schema's root is 'ka/'");
+}
+
 /* Puts with tierkv keep a key's hint, and those in Consul's API drop it. */
 static void an_accepted_put_renders_a_file_that_fits(void **state)
 {
@@ -562,6 +581,7 @@ int main(void)
         cmocka_unit_test(a_lock_says_why_it_waits),
         cmocka_unit_test(a_split_document_is_held_against_the_rule_for_its_file),
         cmocka_unit_test(a_schema_guards_the_settings_of_a_split_file),
+        cmocka_unit_test(a_folder_has_files_and_a_split_file_has_settings),
         cmocka_unit_test(an_accepted_put_renders_a_file_that_fits),
         cmocka_unit_test(a_refused_import_names_the_root_the_document_and_a_way_for_overlays),
         cmocka_unit_test(a_schema_keeps_its_digits_and_needs_no_room_for_annotations),

@@ -4,22 +4,12 @@
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"
 
-#define EXTENSIONS                                                                                 \
-    ".json .yaml .yml .properties .env .toml .ini .conf .cfg .xml .html "                          \
-    ".css .js .svg .txt .md .csv .sql .sh .py .lua .tpl .pem .crt "
-
-/* Each extension of the list stands between a dot and a blank. */
-static bool has_extension(const struct form_key *key, const char *list)
+static bool has_extension(const struct form_key *key, const char *name)
 {
-    const char *dot = memrchr(key->key, '.', key->key_len);
-    const size_t n = dot != NULL ? (size_t)(key->key + key->key_len - dot) : 0;
+    const size_t n = strlen(name);
 
-    for (; n > 0 && *list != '\0'; list += strcspn(list, " ") + 1) {
-        if (strcspn(list, " ") == n && memcmp(list, dot, n) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return key->key_len > n && key->key[key->key_len - n - 1] == '.' &&
+           strncasecmp(key->key + key->key_len - n, name, n) == 0;
 }
 
 static const char *skip(const char *at, const char *end, const char *characters)
@@ -52,35 +42,21 @@ static bool line_is_member(enum form_syntax syntax, const char *at, const char *
                                              (sign + 1 == end || (unsigned char)sign[1] <= ' ')));
 }
 
-bool whole_is_document(enum form_syntax syntax, const struct form_key *key)
+bool plain_is_value(const struct form_rule *rule, const struct form_key *key)
 {
-    static const char *const extensions[] = {[FORM_NONE] = "",
-                                             [FORM_JSON] = ".json ",
-                                             [FORM_YAML] = ".yaml .yml .json ",
-                                             [FORM_PROPERTIES] = ".properties ",
-                                             [FORM_ENV] = ".env "};
     const size_t n = key->value_len;
-    const char *at = n > 0 ? key->value : "", *end = at + n;
+    const char *at = n > 0 ? key->value : "", *end = at + n, *line_end = memchr(at, '\n', n);
+    const bool is_array =
+        *at == '[' && form_check(FORM_JSON, NULL, at, n, &(struct form_fault){0}) == FORM_FITS;
 
-    if (has_extension(key, extensions[syntax]) || utf8_mark_bytes(at, n) > 0 ||
-        syntax_is_web_page(at, n) || (*at == '<' && memmem(at, n, "</", 2) != NULL)) {
-        return true;
+    if (*rule->suffix != '\0') {
+        return (is_array || line_end == NULL || line_end + 1 == end) && utf8_prefix(at, n) == n;
     }
-    if (*at == '[' && form_check(FORM_JSON, NULL, at, n, &(struct form_fault){0}) == FORM_FITS) {
+    if (n == 0 || has_extension(key, form_syntax_name(rule->syntax)) ||
+        (rule->syntax == FORM_YAML && has_extension(key, "yml")) || utf8_mark_bytes(at, n) > 0 ||
+        syntax_is_web_page(at, n) || (*at == '<' && memmem(at, n, "</", 2) != NULL)) {
         return false;
     }
-    const char *line_end = memchr(at, '\n', n);
-    if (line_end != NULL && (skip(line_end, end, "\r\n") < end || has_extension(key, EXTENSIONS))) {
-        return !text_begins(at, n, "-----BEGIN ");
-    }
-    return line_is_member(syntax, at, line_end != NULL ? line_end : end);
-}
-
-bool whole_is_file(const struct form_key *key)
-{
-    const size_t n = key->value_len;
-
-    return has_extension(key, EXTENSIONS) ||
-           (n > 0 && (memchr(key->value, '\n', n) != NULL || memchr(key->value, '\0', n) != NULL ||
-                      utf8_prefix(key->value, n) < n));
+    return is_array || (line_end != NULL ? text_begins(at, n, "-----BEGIN ")
+                                         : !line_is_member(rule->syntax, at, end));
 }

@@ -3,8 +3,8 @@
  * choose among the readings. */
 #include "base/form/rule.h"
 
-#include "base/form/spelling.h"
 #include "base/form/plain.h"
+#include "base/form/spelling.h"
 #include "base/syntax/hint.h"
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"
@@ -35,7 +35,7 @@ static bool document_fits(const struct form_rule *rule, const struct form_key *k
            (rule->schema == NULL || schema_validate(rule->schema, tree));
 }
 
-/* ---- Which keys are settings ---- */
+/* ---- What the writer and the schema declare ---- */
 
 size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len)
 {
@@ -164,23 +164,31 @@ static bool declares_path(struct walk *walk, const struct clause *clause,
     return does;
 }
 
-/* A document may have the name of one of its own properties. */
-static bool is_whole_document(const struct form_rule *rule, const struct form_key *key)
+/* WHOLE_NAMED: the schema names one of its members. Without `required`, a text such as "Note: hi" fits, too. */
+enum whole { WHOLE_NOT, WHOLE_FITS, WHOLE_NAMED };
+
+static enum whole whole_find(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
     struct form_key bare = *key;
     if (utf8_mark_bytes(key->value, key->value_len) > 0) {
         bare.value += strlen(SYNTAX_BOM);
         bare.value_len -= strlen(SYNTAX_BOM);
     }
-    const bool is_whole =
-        key->value_len > 0 &&
-        (!tree_is_flat(&tree) || memchr(key->value, '=', key->value_len) != NULL ||
-         memmem(key->value, key->value_len, ": ", 2) != NULL) &&
-        document_fits(rule, &bare, &tree) && tree.open[0].kind == TREE_OBJECT;
+    const bool fits = *rule->suffix == '\0' && key->value_len > 0 &&
+                      (!tree_is_flat(&tree) || memchr(key->value, '=', key->value_len) != NULL ||
+                       memmem(key->value, key->value_len, ": ", 2) != NULL) &&
+                      document_fits(rule, &bare, &tree) && tree.open[0].kind == TREE_OBJECT;
+    bool is_named = false;
 
+    for (size_t i = 0; fits && !is_named && i < tree.open[0].n; i++) {
+        is_named =
+            spelling_describes(&walk, rule->schema->root, names_path, &tree.open[0].members[i]);
+    }
+    pattern_matcher_free(walk.matcher);
     tree_free(&tree);
-    return is_whole;
+    return is_named ? WHOLE_NAMED : fits ? WHOLE_FITS : WHOLE_NOT;
 }
 
 /* Whether the value is one line that nobody has meant as an object, and the schema is about objects. */
@@ -202,30 +210,45 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
     return is_plain;
 }
 
-bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
+enum claim {
+    CLAIM_FILE, /* Or anything else that is no setting */
+    CLAIM_HINT,
+    CLAIM_VALUE,  /* The schema declares a single value at the path */
+    CLAIM_SECTION /* It names only the path's start, and a folder of files may have that name, too */
+};
+
+static enum claim claim_find(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     struct tree_node path;
-    const bool is_for_files = *rule->suffix != '\0';
+    const bool is_for_files = *rule->suffix != '\0', has_hint = form_key_has_hint(key);
 
     if (rule->schema == NULL || rule->is_former || (is_for_files && has_suffix(rule, key)) ||
-        form_key_is_marker(key) || !path_find(rule, key, &path)) {
-        return false;
+        (rule->takes_files && !has_hint) || form_key_is_marker(key) ||
+        !path_find(rule, key, &path)) {
+        return CLAIM_FILE;
     }
-    if (!is_for_files && form_key_has_hint(key)) {
-        return true;
+    if (!is_for_files && has_hint) {
+        return CLAIM_HINT;
     }
-    bool is_named = spelling_describes(&walk, rule->schema->root, names_path, &path);
-    /* A folder of files may have the name of a section. */
-    if (is_named && !form_key_has_hint(key) &&
-        (is_for_files ? whole_is_file(key) : whole_is_document(rule->syntax, key))) {
-        path.kind =
-            key->value_len == 2 && memcmp(key->value, "{}", 2) == 0 ? TREE_OBJECT : TREE_STRING;
-        is_named = spelling_describes(&walk, rule->schema->root, declares_path, &path);
-    }
+    const struct schema *root = rule->schema->root;
+    path.kind = key->value != NULL && key->value_len == 2 && memcmp(key->value, "{}", 2) == 0
+                    ? TREE_OBJECT
+                    : TREE_STRING;
+    const enum claim claim = !spelling_describes(&walk, root, names_path, &path) ? CLAIM_FILE
+                             : has_hint                                          ? CLAIM_HINT
+                             : spelling_describes(&walk, root, declares_path, &path)
+                                 ? CLAIM_VALUE
+                                 : CLAIM_SECTION;
     pattern_matcher_free(walk.matcher);
-    return is_named && (is_for_files || !is_whole_document(rule, key));
+    return claim;
+}
+
+bool form_rule_names(const struct form_rule *rule, const struct form_key *key)
+{
+    return claim_find(rule, &(struct form_key){.key = key->key, .key_len = key->key_len}) !=
+           CLAIM_FILE;
 }
 
 /* ---- Settings ---- */
@@ -385,6 +408,101 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
     return fits;
 }
 
+/* ---- What the store holds ---- */
+
+static bool fits_as_setting(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    const bool fits = setting_fits(rule, key, &walk, NULL);
+
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return fits;
+}
+
+static bool is_covered(const struct form_rule *rule, const struct form_key *key)
+{
+    return *rule->suffix != '\0' ? has_suffix(rule, key) : !form_key_is_marker(key);
+}
+
+enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum claim claim = claim_find(rule, key);
+
+    if (claim == CLAIM_FILE) {
+        return is_covered(rule, key) ? FORM_FILE : FORM_UNKNOWN;
+    }
+    return claim == CLAIM_HINT                    ? FORM_SETTING
+           : key->value == NULL                   ? FORM_UNKNOWN
+           : whole_find(rule, key) == WHOLE_NAMED ? FORM_FILE
+           : claim == CLAIM_VALUE                 ? FORM_SETTING
+                                                  : FORM_UNKNOWN;
+}
+
+/* Most APIs drop the hint. But a value that passes in only one way was stored in that way. */
+enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum form_kind shown = form_rule_shown_kind(rule, key);
+
+    if (shown != FORM_UNKNOWN || key->value == NULL || form_key_is_marker(key)) {
+        return shown;
+    }
+    const bool may_be_file = *rule->suffix != '\0' || whole_find(rule, key) != WHOLE_NOT;
+    if (!fits_as_setting(rule, key)) {
+        return may_be_file ? FORM_FILE : FORM_UNKNOWN;
+    }
+    /* A broken file may be older than the rule. */
+    return !may_be_file && plain_is_value(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
+}
+
+bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum claim claim = claim_find(rule, key);
+
+    if (claim == CLAIM_FILE || claim == CLAIM_HINT) {
+        return claim == CLAIM_HINT;
+    }
+    return *rule->suffix == '\0' ? whole_find(rule, key) == WHOLE_NOT
+                                 : claim == CLAIM_VALUE || fits_as_setting(rule, key);
+}
+
+static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
+                                bool of_neighbours)
+{
+    return rule->store_ask != NULL ? rule->store_ask(rule, key, of_neighbours) : FORM_UNKNOWN;
+}
+
+/* For CLAIM_VALUE and CLAIM_SECTION. `fits`: as a setting. FORM_UNKNOWN: the value passes in both ways. */
+static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
+                                  enum claim claim, bool fits)
+{
+    const enum whole whole = whole_find(rule, key);
+
+    if (claim == CLAIM_VALUE && whole == WHOLE_NOT) {
+        return FORM_SETTING;
+    }
+    if (fits && whole != WHOLE_NOT && utf8_mark_bytes(key->value, key->value_len) > 0) {
+        return FORM_FILE;
+    }
+    if (fits && (whole != WHOLE_NOT || *rule->suffix != '\0')) {
+        return FORM_UNKNOWN;
+    }
+    enum form_kind kind = store_ask(rule, key, false);
+    if (kind == FORM_UNKNOWN) {
+        kind =
+            claim == CLAIM_SECTION && whole == WHOLE_NAMED ? FORM_FILE : store_ask(rule, key, true);
+    }
+    /* What is neither a document nor a fitting setting must not pass because the schema lacks a `type`. */
+    return kind != FORM_UNKNOWN ? kind
+           : claim == CLAIM_VALUE || (whole == WHOLE_NOT && (plain_is_value(rule, key) ||
+                                                             (!fits && *rule->suffix == '\0')))
+               ? FORM_SETTING
+               : FORM_FILE;
+}
+
+/* ---- Verdicts ---- */
+
 struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -404,15 +522,20 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
 {
     struct tree tree = {.fault = ret_fault, .syntax = rule->syntax, .is_former = rule->is_former};
     struct walk walk = {.tree = &tree};
-    const bool is_setting = form_rule_is_setting(rule, key);
-    const bool is_document =
-        *rule->suffix != '\0' ? has_suffix(rule, key) : !form_key_is_marker(key);
-    const bool fits = is_setting ? setting_fits(rule, key, &walk, NULL)
-                                 : !is_document || document_fits(rule, key, &tree);
+    const enum claim claim = claim_find(rule, key);
+    bool fits = claim != CLAIM_FILE && setting_fits(rule, key, &walk, NULL);
+    const bool is_file = claim == CLAIM_FILE || (claim != CLAIM_HINT && !tree.is_out_of_memory &&
+                                                 kind_decide(rule, key, claim, fits) == FORM_FILE);
 
+    if (is_file && claim != CLAIM_FILE) {
+        tree_free(&tree);
+        *ret_fault = (struct form_fault){0};
+        tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
+    }
+    fits = is_file ? !is_covered(rule, key) || document_fits(rule, key, &tree) : fits;
     /* One plain value in place of a document was probably meant as a setting. */
-    if (!fits && !is_setting && *rule->suffix == '\0' && !rule->is_former && rule->schema != NULL &&
-        is_plain_value(rule, key)) {
+    if (!fits && is_file && *rule->suffix == '\0' && !rule->is_former && !rule->takes_files &&
+        rule->schema != NULL && is_plain_value(rule, key)) {
         const struct form_fault cause = *ret_fault;
         snprintf(ret_fault->message, sizeof(ret_fault->message),
                  "the schema names no such setting, so the value counts as a document: %.180s",

@@ -7,17 +7,33 @@
 #include "base/form/form.h"
 #include "base/form/marker.h"
 
+/* Among several keys, the later kind wins. */
+enum form_kind { FORM_UNKNOWN, FORM_FILE, FORM_SETTING };
+
 struct form_rule {
     enum form_syntax syntax;
     struct form_schema *schema;  /* May be NULL */
     const char *prefix, *suffix; /* Each may be empty */
-    bool is_former; /* Judge as release 0.4 does, because a member of the cluster may run that */
+    bool is_former;   /* Judge as release 0.4 does, because a member of the cluster may run that */
+    bool takes_files; /* The writer says that each value without a hint is a file */
+    /* Asked only if the writer and the schema leave the verdict open: form_rule_own_kind() of the stored key, or
+     * form_rule_shown_kind() of its neighbours. NULL: the store is empty */
+    enum form_kind (*store_ask)(const struct form_rule *rule, const struct form_key *key,
+                                bool of_neighbours);
+    void *store;
 };
 
 /* How many bytes of the key stand before its path in the file. SIZE_MAX: the rule has no settings there. */
 size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len);
 /* A quick look at the text of a schema. False: it names no setting with this path. */
 bool form_rule_may_name(const char *schema, const char *path, size_t n);
+/* Whether the schema has a place for the key, whatever its value and flags. */
+bool form_rule_names(const struct form_rule *rule, const struct form_key *key);
+
+/* What a stored key proves to its neighbours, and what it is itself. Its value may be NULL: it was not read. */
+enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key);
+enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key);
+/* Whether a stored key is part of the file that the rule's settings make. */
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key);
 
 /* How a file must write a setting, so that it fits. */

@@ -122,6 +122,7 @@ static int form_try(const struct plan *plan, const json_t *rule, bool *is_refuse
                     size_t *n_refused)
 {
     struct form_rule form = {0};
+    struct rulebook_store store = {.cli = plan->changes->cli};
     int code = CLI_OK;
     for (size_t i = 0; i < plan->n && code == CLI_OK && *n_refused < REFUSED_MAX; i++) {
         const struct tierkv_operation *put = &plan->operations[i];
@@ -136,6 +137,8 @@ static int form_try(const struct plan *plan, const json_t *rule, bool *is_refuse
             continue;
         }
         code = form.syntax == FORM_NONE ? rulebook_form_read(rule, &form) : CLI_OK;
+        form.takes_files = store.cli->client->writes_files;
+        rulebook_store_attach(&store, &form);
         const enum form_result result =
             code == CLI_OK ? form_rule_check(&form, &key, &fault) : FORM_FITS;
         code = result == FORM_NO_MEMORY ? cli_no_memory() : code;
@@ -150,6 +153,43 @@ static int form_try(const struct plan *plan, const json_t *rule, bool *is_refuse
     }
     form_schema_free(form.schema);
     return code;
+}
+
+static bool may_take_for_setting(const struct plan *plan, const json_t *rule)
+{
+    struct form_rule form = rulebook_form(rule);
+    bool may = false;
+    for (size_t i = 0; i < plan->n && !may && *form.suffix == '\0'; i++) {
+        const struct form_key key = {.key = plan->operations[i].key,
+                                     .key_len = plan->operations[i].key_len};
+        if (!rulebook_may_check(rule, key.key, key.key_len)) {
+            continue;
+        }
+        if (form.schema == NULL && rulebook_form_read(rule, &form) != CLI_OK) {
+            break;
+        }
+        may = form_rule_names(&form, &key);
+    }
+    form_schema_free(form.schema);
+    return may;
+}
+
+int rehearsal_files_check(const struct plan *plan)
+{
+    const json_t *rules = rulebook_read(plan->changes->cli);
+    bool *is_refused = calloc(plan->n + 1, sizeof(*is_refused));
+    size_t n_refused = 0;
+    int code = CLI_OK;
+    if (is_refused == NULL) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
+        const json_t *rule = json_array_get(rules, i);
+        code = may_take_for_setting(plan, rule) ? form_try(plan, rule, is_refused, &n_refused)
+                                                : CLI_OK;
+    }
+    free(is_refused);
+    return code == CLI_OK && n_refused > 0 ? refusals_report(plan, n_refused) : code;
 }
 
 /* In a transaction, the server looks at the sizes of values before it looks at the rights. */

@@ -451,6 +451,7 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .once = progress->has_id ? client->once : NULL,
         .by = call->write && client->by[0] != '\0' ? client->by : NULL,
         .note = call->write && client->note[0] != '\0' ? client->note : NULL,
+        .values = call->write && client->writes_files ? "tierkv-values: files" : NULL,
         .timeout_ms = call->sink != NULL ? call->silence_ms
                                          : call->wait_ms + (call->write ? left_ms : share_ms),
         .connect_timeout_ms = share_ms,

@@ -44,6 +44,7 @@ struct tierkv_client {
     /* The headers that give all writes an author and a reason in the history; empty: none */
     char by[sizeof("tierkv-by: ") + 3 * CALL_BY_BYTES_MAX];
     char note[sizeof("tierkv-note: ") + 3 * CALL_NOTE_BYTES_MAX];
+    bool writes_files; /* Tells the rules that each value is a whole file */
     char error_text[1536];
     /* Is told the reason of the first wait at a rate limit. May be NULL */
     void (*wait_tell)(const char *reason);

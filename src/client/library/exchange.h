@@ -22,6 +22,7 @@ struct exchange_request {
     const char *content_type; /* Of the body */
     const char *header;       /* One more line; NULL: none */
     const char *by;           /* The line that names the author; NULL: none */
+    const char *values;       /* The line that says what the values are; NULL: none */
     const char *note;         /* The line that gives the reason; NULL: none */
     const char *once;         /* The line of Idempotency-Key; NULL: none */
     uint64_t timeout_ms;      /* For the whole exchange; at least 1 */

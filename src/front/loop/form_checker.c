@@ -2,8 +2,9 @@
 #include "front/loop/form_checker.h"
 
 #include "base/clock.h"
-#include "base/form/rule.h"
+#include "base/text.h"
 #include "base/thread.h"
+#include "front/loop/form_store.h"
 #include "runtime/metrics.h"
 
 #include <stdlib.h>
@@ -16,6 +17,8 @@
 /* The parts of the budget that one lane may fill, and all together. */
 #define LANE_SHARE 8
 #define ALL_SHARE  2
+/* So many puts of a write may count as neighbours. */
+#define FELLOWS_MAX 64
 
 /* It exists while it has jobs. The job that is being checked is still its first. */
 struct lane {
@@ -39,8 +42,9 @@ struct form_checker {
     size_t lane_jobs_max;
     struct lane *lanes; /* The oldest first */
     size_t bytes;
-    uint64_t served_us;     /* Of the lane that was chosen last. A new lane begins there */
-    struct schemas schemas; /* The thread's own */
+    uint64_t served_us;      /* Of the lane that was chosen last. A new lane begins there */
+    struct schemas schemas;  /* The thread's own */
+    struct form_store store; /* The same */
 };
 
 /* ---- Which values a rule is about ---- */
@@ -65,7 +69,8 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
     return (struct form_rule){.syntax = rule->syntax,
                               .prefix = rule->prefix,
                               .suffix = rule->suffix,
-                              .is_former = job->is_former};
+                              .is_former = job->is_former,
+                              .takes_files = job->takes_files};
 }
 
 /* Markers are no documents, unless a suffix says so. Most keys beside a rule's files are no settings, and need not
@@ -166,12 +171,11 @@ static void schemas_follow(struct schemas *schemas, const struct rules *rules)
     *schemas = next;
 }
 
-static enum form_result rule_check(struct schemas *schemas, const struct form_job *job,
+static enum form_result rule_check(struct schemas *schemas, struct form_rule form,
                                    const struct rule *rule, const struct command_op *put,
                                    struct form_fault *ret_fault)
 {
     const struct form_key key = key_of(put);
-    struct form_rule form = form_of(job, rule);
 
     if (schemas == NULL || rule->schema == NULL) {
         return form_rule_check(&form, &key, ret_fault);
@@ -194,11 +198,63 @@ static enum form_result rule_check(struct schemas *schemas, const struct form_jo
 struct turn {
     struct form_job *job;
     struct schemas *schemas; /* NULL: the job is light, and is checked to its end */
+    struct form_store *store;
     uint64_t until_us;
     size_t n_seen;
     bool is_cut_short;
     int status;
 };
+
+struct fellows {
+    const struct form_rule *rule;
+    const char *except;
+    size_t n;
+    enum form_kind kind;
+};
+
+static bool fellow_ask(void *context, const struct command_op *put)
+{
+    struct fellows *fellows = context;
+    const struct form_key key = key_of(put);
+
+    if (key.key != fellows->except && text_begins(key.key, key.key_len, fellows->rule->prefix)) {
+        const enum form_kind kind = form_rule_shown_kind(fellows->rule, &key);
+        fellows->kind = kind > fellows->kind ? kind : fellows->kind;
+    }
+    return ++fellows->n < FELLOWS_MAX && fellows->kind != FORM_SETTING;
+}
+
+/* The neighbours are the keys of its folder, else those of the rule, else those of the same write. */
+static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
+                                bool of_neighbours)
+{
+    const struct turn *turn = rule->store;
+    struct form_job *job = turn->job;
+
+    if (!of_neighbours) {
+        return form_store_own_kind(turn->store, rule, key);
+    }
+    const char *slash = memrchr(key->key, '/', key->key_len);
+    const size_t n = slash != NULL ? (size_t)(slash + 1 - key->key) : 0;
+    const size_t root = form_rule_folder(rule, key->key, key->key_len);
+    if (job->asked_prefix == rule->prefix && job->asked_len == n &&
+        memcmp(job->asked_folder, key->key, n) == 0) {
+        return job->answer;
+    }
+    struct fellows fellows = {.rule = rule,
+                              .except = key->key,
+                              .kind = form_store_folder_kind(turn->store, rule, key->key, n)};
+    if (fellows.kind == FORM_UNKNOWN && root < n) {
+        fellows.kind = form_store_folder_kind(turn->store, rule, key->key, root);
+    }
+    if (fellows.kind == FORM_UNKNOWN) {
+        replica_operation_puts_visit(job->operation, fellow_ask, &fellows);
+    }
+    job->asked_prefix = rule->prefix;
+    job->asked_folder = key->key;
+    job->asked_len = (uint32_t)n;
+    return job->answer = fellows.kind;
+}
 
 static int refuse(struct replica_operation *operation, const struct rule *rule,
                   const struct command_op *put, const struct form_fault *fault)
@@ -233,8 +289,12 @@ static bool put_check(void *context, const struct command_op *put)
     }
     const size_t n = rules_of(job, put, rules);
     for (size_t i = 0; i < n && turn->status == 0; i++) {
-        const enum form_result result = rule_check(turn->schemas, job, rules[i], put, &fault);
-        turn->status = result == FORM_FITS     ? 0
+        struct form_rule form = form_of(job, rules[i]);
+        form.store_ask = store_ask;
+        form.store = turn;
+        const enum form_result result = rule_check(turn->schemas, form, rules[i], put, &fault);
+        turn->status = turn->store != NULL && turn->store->has_failed ? REPLICA_BUSY
+                       : result == FORM_FITS                          ? 0
                        : result == FORM_BROKEN ? refuse(job->operation, rules[i], put, &fault)
                                                : REPLICA_NO_MEMORY;
     }
@@ -254,13 +314,17 @@ int form_checker_check_now(struct form_job *job)
 /* True: the job is over, and its operation has a status. */
 static bool job_go_on(struct form_checker *checker, struct form_job *job, uint64_t now_us)
 {
-    struct turn turn = {.job = job, .schemas = &checker->schemas, .until_us = now_us + TURN_US};
+    struct turn turn = {.job = job,
+                        .schemas = &checker->schemas,
+                        .store = &checker->store,
+                        .until_us = now_us + TURN_US};
 
     if (atomic_load(&checker->thread.stopping)) {
         turn.status = REPLICA_SHUTDOWN;
     } else if (now_us / 1000 >= job->until_ms) {
         turn.status = REPLICA_BUSY;
     } else {
+        checker->store.has_failed = false;
         schemas_follow(&checker->schemas, job->rules);
         replica_operation_puts_visit(job->operation, put_check, &turn);
     }
@@ -378,15 +442,18 @@ static void checker_run(void *context)
     }
     thread_unlock(&checker->thread);
     schemas_follow(&checker->schemas, NULL);
+    form_store_close(&checker->store);
 }
 
-struct form_checker *form_checker_start(struct budget *budget, size_t lane_jobs_max)
+struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budget,
+                                        size_t lane_jobs_max)
 {
     struct form_checker *checker = calloc(1, sizeof(*checker));
 
     if (checker == NULL) {
         return NULL;
     }
+    checker->store.tiers = tiers;
     checker->budget = budget;
     checker->lane_jobs_max = lane_jobs_max;
     if (thread_start(&checker->thread, "forms", checker_run, checker) != 0) {

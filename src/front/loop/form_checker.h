@@ -6,17 +6,19 @@
 #ifndef TIERKV_FRONT_LOOP_FORM_CHECKER_H
 #define TIERKV_FRONT_LOOP_FORM_CHECKER_H
 
+#include "base/form/rule.h"
 #include "cluster/replica/operation.h"
 #include "runtime/budget.h"
 #include "state/rules/rules.h"
+#include "tiers/tiers.h"
 
 /* Begins as a light job without a rule. From form_checker_submit() until the operation returns, both belong to the checker. */
 struct form_job {
     /* Returns through its `reply`, with a `status` as of form_checker_check_now(), REPLICA_BUSY or REPLICA_SHUTDOWN */
     struct replica_operation *operation;
-    const struct rules *rules; /* Borrowed */
-    uint64_t until_ms;         /* Monotonic. Later nobody needs the result */
-    bool is_former;            /* As in struct form_rule */
+    const struct rules *rules;   /* Borrowed */
+    uint64_t until_ms;           /* Monotonic. Later nobody needs the result */
+    bool is_former, takes_files; /* As in struct form_rule */
 
     /* From form_checker_survey() */
     const struct rule *rule; /* That the first value must keep. NULL: there is nothing to check */
@@ -26,10 +28,15 @@ struct form_job {
     /* For form_checker.c */
     size_t n_checked; /* Of the puts */
     struct form_job *next;
+    /* The last answer about neighbours, for further puts in that folder */
+    const char *asked_prefix, *asked_folder;
+    uint32_t asked_len;
+    enum form_kind answer;
 };
 
-/* What waits counts in the budget, which is borrowed. NULL: out of memory or threads. */
-struct form_checker *form_checker_start(struct budget *budget, size_t lane_jobs_max);
+/* What waits counts in the budget. Borrows both. NULL: out of memory or threads. */
+struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budget,
+                                        size_t lane_jobs_max);
 /* Returns all operations that wait. Nobody submits any more. `checker` may be NULL. */
 void form_checker_stop(struct form_checker *checker);
 

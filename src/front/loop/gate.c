@@ -188,6 +188,16 @@ bool gate_returned(struct request *request, struct replica_operation *operation)
 
 /* ---- The entrance ---- */
 
+/* Looked up here, so that only a write which goes to the checker pays for it. */
+static bool declares_files(const h2o_req_t *req)
+{
+    const ssize_t at =
+        req != NULL ? h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-values"), -1) : -1;
+
+    return at >= 0 && h2o_memis(req->headers.entries[at].value.base,
+                                req->headers.entries[at].value.len, H2O_STRLIT("files"));
+}
+
 static int passage_begin(struct request *request, const struct form_job *job)
 {
     struct loop *loop = request->loop;
@@ -207,6 +217,7 @@ static int passage_begin(struct request *request, const struct form_job *job)
         (passage->guards = addressed(replica_guards_new(operation), operation)) == NULL) {
         status = REPLICA_NO_MEMORY;
     } else if (!job->is_light) {
+        passage->job.takes_files = declares_files(request->req);
         passage->job.until_ms = clock_now_ms() + loop->server->options.request_timeout_ms;
         status = form_checker_submit(loop->server->form_checker, &passage->job);
     }

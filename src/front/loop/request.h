@@ -20,7 +20,7 @@
 
 struct request {
     bool waits;     /* Neither answered nor vanished */
-    h2o_req_t *req; /* For HTTP only; the front never reads it. NULL once it does not wait */
+    h2o_req_t *req; /* For HTTP only; the gate reads one header. NULL once it does not wait */
     /* Answers a request that the server gives up, for the reason of a REPLICA_ code. It no longer waits. */
     void (*refused)(struct request *request, int status);
     const char *

@@ -149,8 +149,8 @@ int http_server_start(const struct http_server_options *options, struct http_ser
         goto fail;
     }
     if (!rooms_shared_open(server) ||
-        (server->form_checker =
-             form_checker_start(server->budget, options->requests_in_flight_max / 2)) == NULL) {
+        (server->form_checker = form_checker_start(options->tiers, server->budget,
+                                                   options->requests_in_flight_max / 2)) == NULL) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }

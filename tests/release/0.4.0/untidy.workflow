@@ -28,6 +28,15 @@ $ tierkv rule set mixed/ --suffix .json --format json --schema schema.json > /de
     printf 'select 1;' > mixed/db/up.sql && echo 3 > mixed/db/VERSION && touch mixed/db/__init__.py && printf '\x89PNG' > mixed/port/logo && tierkv import mixed --into mixed/
 exit 0
 output 5 keys, revision N
+$ puts yaml/tls/app por '' $'Not Found\n' && puts yaml/tls/new por && puts yaml/tls/deep/new por && puts yaml/port 'port: 1' && \
+    puts mixed/db/VERSION 4 && puts mixed/db/NEW 4 && VISUAL='truncate -s3' TMPDIR=. tierkv edit yaml/tls/app > /dev/null
+exit 4
+output 422,400,400 422,400,400 422,400,400
+output 422,400,400
+output 422,400,400
+output 200,200,200
+output 200,200,200
+output 200,200,200
 
 # A file from Windows that is older than its rule.
 $ mkdir win && printf '\xef\xbb\xbf{"a": 1}\r\n' | tee win/{a,b}.json > /dev/null && tierkv import win --into win/ | revision > good && tierkv export win/ > dump && \
@@ -65,6 +74,12 @@ output 0
 broken in 0.5.0
 $ tierkv put pr/a 1 && at_terminal timeout 60 "$client" -t 60s del --prefix pr && tierkv list pr
 exit 0
+output revision N
+output 0
+broken in 0.5.0
+$ tierkv put pr/a 1 && tierkv put pr1/a 1 && at_terminal "$client" -t 60s del --prefix pr && tierkv list pr
+exit 0
+output revision N
 output revision N
 output 0
 broken in 0.5.0

@@ -22,8 +22,21 @@ exit 0
 output {"web":{"extra.json":"{\"a\": 4}"}}
 broken in 0.5.0
 
-# A forgotten slash at a terminal.
-$ tierkv put cart/a 1 && tierkv put carts/a 1 && at_terminal "$client" -t 60s del --prefix cart && tierkv list cart
+# Settings beside imported ones, and from APIs that drop the hint.
+$ echo '{"type":"object","required":["n"],"properties":{"n":{"type":"integer"},"db":{"type":"object","additionalProperties":false},"env":{"additionalProperties":{"type":"string"}}}}' > map.json && \
+    echo '{n: 1, env: {OLD: a}}' > map.yaml && for rule in map/ 'end/*.yaml'; do \
+    tierkv rule set "$rule" --format yaml --schema map.json && tierkv import map.yaml --into ${rule%/*}/ || exit; done > /dev/null
+exit 0
+$ puts map/env/OLD 'Note: hi' '' && puts map/env/NEW 'Note: hi' $'a\nb\n' && puts end/db $'a\n' && puts end/db/prot $'1\n' $'a\nb' && \
+    tierkv rule remove map/ > /dev/null && tierkv rule set map/ --format yaml --schema map.json > /dev/null
+exit 0
+output 200,200,200 200,200,200
+output 200,200,200 200,200,200
+output 422,400,400
+output 422,400,400 422,400,400
+
+# A forgotten slash in a command that leads its process group, as a typed one does.
+$ tierkv put cart/a 1 && tierkv put carts/a 1 && at_terminal exec "$client" -t 60s del --prefix cart && tierkv list cart
 exit 0
 output revision N
 output revision N

@@ -137,6 +137,7 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
                : code;
     code =
         code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
+    code = code == CLI_OK && input->is_folder ? rehearsal_files_check(&plan) : code;
     code = code == CLI_OK ? rollout_write(&plan, &outset, input->prefix) : code;
     rivals_free(&outset.rivals);
     if (code == CLI_OK && plan.n > 0 && !cli->dry_run && cli_item(cli, "rollout") != NULL) {
@@ -222,6 +223,7 @@ static int file_import(struct cli *cli, const char *path)
     static struct changes changes;
     struct input input;
     int code = input_read(cli, path, &input);
+    cli->client->writes_files = input.is_folder;
     for (bool is_due = code == CLI_OK; is_due; is_due = code == RIVALS_AGAIN) {
         changes = (struct changes){.cli = cli};
         code = input.is_export && !has_file_options(cli) && !cli->delete

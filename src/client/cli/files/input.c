@@ -159,6 +159,7 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     char *bytes = NULL;
     size_t n = 0;
     if (strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
+        input->is_folder = true;
         return cli->format == NULL
                    ? tree_read(path, settings)
                    : cli_usage_error(

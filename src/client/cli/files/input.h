@@ -24,7 +24,7 @@ struct input {
     bool may_be_page;  /* It may be the last page of a list, which nothing marks */
     bool has_flags;    /* Else its rows get notes as flags: notes.h */
     bool has_shapes;   /* They replace the stored shapes */
-    bool is_env;
+    bool is_env, is_folder;
     struct input_origin *origins; /* With has_shapes: one for each row */
     const char *path;
     char *document; /* With has_shapes: the bytes of the file */

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "client/cli/formats/formats.h"
+#include "client/cli/formats/shape.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/cli/rules/typing.h"
 #include "client/library/row.h"
@@ -23,24 +24,29 @@ static bool is_document(const json_t *rule, const struct input *input, const str
            rulebook_matches(rule, row->key, row->key_len);
 }
 
-/* Whether the schema names one of the input's keys. Without a value and a hint only the name decides. */
+/* Whether the schema names one of the input's keys. */
 static bool names_any(const struct form_rule *form, const struct input *input)
 {
     for (const struct tierkv_row *row = input->rows; row < input->rows + input->n; row++) {
-        if (form_rule_is_setting(form,
-                                 &(struct form_key){.key = row->key, .key_len = row->key_len})) {
+        if (form_rule_names(form, &(struct form_key){.key = row->key, .key_len = row->key_len})) {
             return true;
         }
     }
     return false;
 }
 
+/* Whether the input goes into a folder that is no section of the schema. */
+static bool is_astray(const struct form_rule *form, const struct input *input)
+{
+    return input->prefix != NULL &&
+           form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
+           !names_any(form, input);
+}
+
 static void future_explain(const struct form_rule *form, const struct input *input,
                            const struct form_fault *fault)
 {
-    if (input->prefix != NULL &&
-        form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
-        !names_any(form, input)) {
+    if (is_astray(form, input)) {
         fprintf(stderr,
                 "tierkv: the schema's root is '%s', not '%s'. Set the rule on the prefix of the "
                 "import\n",
@@ -196,6 +202,32 @@ static int future_check(struct cli *cli, const json_t *rule, const struct form_r
 
 /* ---- One rule ---- */
 
+/* Nothing would check a file in a folder that the schema does not describe. So its settings must fit as at the root. */
+static int astray_check(const json_t *rule, const struct form_rule *form, const struct input *input)
+{
+    const json_t *schema = json_object_get(rule, "schema");
+    if (!input->has_shapes || !is_astray(form, input) ||
+        json_object_size(json_object_get(schema, "additionalProperties")) > 0 ||
+        json_object_size(json_object_get(schema, "patternProperties")) > 0) {
+        return CLI_OK;
+    }
+    struct form_rule moved = *form;
+    moved.prefix = input->prefix;
+    for (size_t i = 0; i < input->n; i++) {
+        struct form_key key = rulebook_key(&input->rows[i]);
+        struct form_fault fault;
+        key.flags = shape_to_flags(input->origins[i].shape, 1);
+        if (form_rule_names(&moved, &key) && form_rule_check(&moved, &key, &fault) == FORM_BROKEN) {
+            fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input),
+                    row_text(rule, "name"));
+            rulebook_fault_write(stderr, &fault);
+            future_explain(form, input, &fault);
+            return CLI_REFUSED;
+        }
+    }
+    return CLI_OK;
+}
+
 /* `key`: the one that the file would have as one value. NULL: it is not split. */
 static int rule_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
                       const struct input *input, const char *key)
@@ -206,9 +238,12 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     if (!is_its_file && is_for_files && key != NULL && names_any(form, input)) {
         return unchecked_tell(rule, "the file's name lacks the rule's suffix");
     }
+    if (!is_its_file && (form->schema == NULL || is_for_files)) {
+        return CLI_OK;
+    }
     if (!is_its_file) {
-        return form->schema != NULL && !is_for_files ? future_check(cli, rule, form, input, false)
-                                                     : CLI_OK;
+        const int code = future_check(cli, rule, form, input, false);
+        return code == CLI_OK ? astray_check(rule, form, input) : code;
     }
     const bool is_guarded =
         form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;

@@ -13,6 +13,7 @@
 /* The server counts so much for the index entry of each key. */
 #define INDEX_BYTES 36
 #define DOUBTS_MAX  20
+#define LISTED_MAX  256
 
 const json_t *rulebook_read(struct cli *cli)
 {
@@ -142,6 +143,34 @@ int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
     }
     *ret_form = form;
     return CLI_OK;
+}
+
+static enum form_kind store_ask(const struct form_rule *form, const struct form_key *key,
+                                bool of_neighbours)
+{
+    struct rulebook_store *store = form->store;
+    const struct tierkv_list_options options = {
+        .prefix = form->prefix, .prefix_len = strlen(form->prefix), .limit = LISTED_MAX, .peek = 1};
+    struct tierkv_rows *page = NULL;
+    if (!of_neighbours) { /* The key may be older than the rule, so a misfit proves nothing */
+        return form_rule_shown_kind(form, key);
+    }
+    if (!store->has_listed && tierkv_list(store->cli->client, &options, &page) == 0) {
+        for (size_t i = 0; i < page->n && store->kind != FORM_SETTING; i++) {
+            const struct form_key stored = rulebook_key(&page->rows[i]);
+            const enum form_kind kind = form_rule_shown_kind(form, &stored);
+            store->kind = kind > store->kind ? kind : store->kind;
+        }
+        tierkv_rows_free(page);
+    }
+    store->has_listed = true;
+    return store->kind;
+}
+
+void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form)
+{
+    form->store_ask = store_ask;
+    form->store = store;
 }
 
 void rulebook_fault_write(FILE *out, const struct form_fault *fault)

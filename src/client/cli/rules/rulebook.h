@@ -30,6 +30,15 @@ struct form_rule rulebook_form(const json_t *rule);
 struct form_key rulebook_key(const struct tierkv_row *row);
 /* With the schema: call form_schema_free(). An exit code; failures are reported. */
 int rulebook_form_read(const json_t *rule, struct form_rule *ret_form);
+
+/* Answers a rule's questions about the store, by one list of its first keys. */
+struct rulebook_store {
+    struct cli *cli;
+    bool has_listed;
+    enum form_kind kind;
+};
+void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form);
+
 /* Returns a function that prints doubts about the thing of this name, until the next call. It falls silent after a few. */
 form_tell *rulebook_warner(const char *name);
 /* Writes the place, the message and a newline. */

@@ -146,13 +146,45 @@ static void a_declared_or_imported_setting_may_look_like_a_file(void **state)
 static void a_suffix_leaves_other_files_alone(void **state)
 {
     rule_set(FORM_JSON, ".json", WEB);
+    breaks("web/http/prot", "3\n", "/http/prot", "not allowed");
+    rule.takes_files = true;
     fits("web/http/schema.sql", "select 1;");
     fits("web/http/VERSION", "3\n");
+    rule.takes_files = false;
     fits("web/http/logo", "\x89PNG");
     fits("web/name/README", "a\nb");
     breaks("web/http/port", "80\n", "/http/port", "integer");
     flags = FORM_HINT_WIDE;
     breaks("web/http/schema.sql", "a\nb", "/http/schema.sql", "not allowed");
+}
+
+static enum form_kind kinds[2]; /* Of the key, and of its neighbours */
+static unsigned n_asked;
+
+static enum form_kind store_ask(const struct form_rule *asker, const struct form_key *key,
+                                bool of_neighbours)
+{
+    n_asked++;
+    return kinds[of_neighbours];
+}
+
+static void the_store_decides_only_what_is_in_doubt(void **state)
+{
+    rule_set(FORM_YAML, "", WEB);
+    rule.store_ask = store_ask;
+    fits("web/http/port", "80");
+    fits("web/shop", "http: {port: 1, tls: true}");
+    fits("web/labels/a", "http: {port: 1, tls: true}");
+    breaks("web/http/port", "x", "/http/port", "integer");
+    assert_int_equal(n_asked, 0);
+    breaks("web/http/port", "http: {port: 1, tls: true}", "/http/port", "integer");
+    kinds[1] = FORM_FILE;
+    fits("web/http/port", "http: {port: 1, tls: true}");
+    breaks("web/labels/a", "htt", "", "type object");
+    kinds[0] = FORM_SETTING;
+    fits("web/labels/a", "Note: hi");
+    rule.takes_files = true;
+    breaks("web/name", "htt", "", "type object");
 }
 
 static void a_mixed_cluster_judges_as_the_former_release(void **state)
@@ -327,6 +359,7 @@ int main(void)
         cmocka_unit_test(a_folder_named_like_a_section_has_documents),
         cmocka_unit_test(a_declared_or_imported_setting_may_look_like_a_file),
         cmocka_unit_test(a_suffix_leaves_other_files_alone),
+        cmocka_unit_test(the_store_decides_only_what_is_in_doubt),
         cmocka_unit_test(a_mixed_cluster_judges_as_the_former_release),
         cmocka_unit_test(dotted_names_and_placeholders_are_read_as_spring_does),
         cmocka_unit_test(a_choice_names_the_place_of_its_closest_schema),
