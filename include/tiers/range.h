@@ -17,7 +17,7 @@ struct tiers_row {
     size_t value_len;
     const void *value; /* NULL: it was not asked for, or lies on the cold disk */
 
-    /* Only in a page whose tiers_range_options ask for them */
+    /* Only in a page whose tiers_range_options ask for them. A row with its value always has `tier`: where the page has read that */
     uint8_t tier;      /* enum tiers_tier: the fastest one that has the value */
     uint8_t heat;      /* 0 to 15: about how often the key was accessed recently */
     bool matches;      /* It contains the text */

@@ -28,6 +28,8 @@ struct profiler {
     uint64_t dropped_seen;
     uint64_t due_ms; /* Of the next step of a simulation */
 
+    _Atomic uint64_t scanned[TIERS_TIER_COLD + 1]; /* Any thread */
+
     struct thread thread; /* Its lock guards the rest */
     struct tiers_curve curve;
     struct hit_windows windows;
@@ -37,6 +39,19 @@ struct profiler {
     struct policy_choice_decision decision;
     uint64_t switches;
 };
+
+void profiler_scanned(struct profiler *profiler, enum tiers_tier tier, uint64_t n)
+{
+    assert(tier <= TIERS_TIER_COLD);
+    profiler->scanned[tier] += n;
+}
+
+static void scans_add(const struct profiler *profiler, struct tiers_stats *stats)
+{
+    stats->hits_hot += profiler->scanned[TIERS_TIER_HOT];
+    stats->hits_warm += profiler->scanned[TIERS_TIER_WARM];
+    stats->hits_cold += profiler->scanned[TIERS_TIER_COLD];
+}
 
 /* ---- Opening and closing ---- */
 
@@ -187,6 +202,7 @@ static bool profiler_update(struct profiler *profiler)
             simulation_step(profiler, now_ms, stats.hits_hot + stats.hits_warm + stats.hits_cold);
     }
     thread_lock(&profiler->thread);
+    scans_add(profiler, &stats);
     const uint64_t totals[HIT_WINDOWS_COUNTERS] = {stats.hits_hot, stats.hits_warm, stats.hits_cold,
                                                    stats.misses};
     hit_windows_read(&profiler->windows, now_ms, totals);
@@ -264,6 +280,7 @@ void profiler_placement(struct profiler *profiler, struct tiers_placement *place
 
     engine_counters_sum(profiler->tiers, &stats);
     uint64_t now_ms = engine_now_ms(profiler->tiers);
+    scans_add(profiler, &stats);
     const uint64_t totals[HIT_WINDOWS_COUNTERS] = {stats.hits_hot, stats.hits_warm, stats.hits_cold,
                                                    stats.misses};
     placement->total = hits_of(totals, now_ms - profiler->opened_ms);
@@ -309,6 +326,7 @@ void profiler_policy_switched(struct profiler *profiler, int error)
 
 void profiler_stats(struct profiler *profiler, struct tiers_stats *stats)
 {
+    scans_add(profiler, stats);
     thread_lock(&profiler->thread);
     stats->policy_switches = profiler->switches;
     stats->samples = profiler->curve.samples;

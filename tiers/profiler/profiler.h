@@ -38,7 +38,10 @@ void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve);
 /* Any thread. Fills in the recent hits and the policy. */
 void profiler_placement(struct profiler *profiler, struct tiers_placement *placement);
 
-/* Any thread. Fills in the profiler's counters. */
+/* Any thread. Counts reads of a scan. They show in the hits, but not in engine_counters_sum, which placement goes by. */
+void profiler_scanned(struct profiler *profiler, enum tiers_tier tier, uint64_t n);
+
+/* Any thread. Fills in the profiler's counters, and adds the reads of scans to the hits. */
 void profiler_stats(struct profiler *profiler, struct tiers_stats *stats);
 
 /* Mover. Returns the policy to switch the hot tier to, or NULL. After a try, call

@@ -15,6 +15,8 @@
 #define MEMORY_BYTES_FIRST (16u << 10)
 #define MEMORY_BYTES_MAX   (256u << 10)
 #define SEARCH_BYTES       4096
+/* Reading so much of a scattered folder takes about as long as a seek. */
+#define SEEK_BYTES (256u << 10)
 
 /* ---- Memory ---- */
 
@@ -260,6 +262,20 @@ static bool hot_copy(const struct page_query *query, struct tiers_row *row,
     return row->value != NULL;
 }
 
+/* The same from those that await their promotion. */
+static bool offer_copy(const struct page_query *query, struct tiers_row *row,
+                       const struct warm_item *item, void *room)
+{
+    const struct tiers_record *record = NULL;
+    if (mover_offered(query->tiers->mover, item, &record)) {
+        if (record->value_len == row->value_len) {
+            value_set(query, row, memcpy(room, tiers_record_value(record), row->value_len));
+        }
+        tiers_record_release(record);
+    }
+    return row->value != NULL;
+}
+
 /* Copies a value, or remembers where it lies. `room` is memory for it. */
 static int value_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
                      const struct row *found, const void *value, unsigned char *room)
@@ -274,11 +290,15 @@ static int value_add(struct page *page, const struct page_query *query, struct w
                              .digest = found->item.digest,
                              .location = found->item.location};
     if (!found->item.cold) {
+        row->tier =
+            query->options.details || query->options.skips_cold ? row->tier : TIERS_TIER_WARM;
         return inline_put(page, query, &cold, snapshot, &found->item);
     }
-    if (hot_copy(query, row, &cold) || query->options.skips_cold) {
+    if (hot_copy(query, row, &cold) || query->options.skips_cold ||
+        offer_copy(query, row, &found->item, room)) {
         return 0;
     }
+    row->tier = TIERS_TIER_COLD;
     if (!query->reads_cold) {
         return TIERS_PENDING;
     }
@@ -307,6 +327,26 @@ static int row_add(struct page *page, const struct page_query *query, struct war
     return with_value
                ? value_add(page, query, snapshot, found, described->value, key + row->key_len)
                : 0;
+}
+
+/* The page's last row, `found`, needs the cold disk. Adds up what it and the following rows would cost. */
+static int seeks_count(struct rows *rows, const struct row *found, const struct page_query *query,
+                       unsigned char bound[TIERS_LONG_KEY_BYTES_MAX], struct page *page)
+{
+    int error = 0;
+    for (size_t n = page->n; error == 0 && n <= query->keys_max; n++) {
+        struct tiers_row row;
+        rows_describe(found, &row);
+        const size_t name_len = folder_len(query, &row);
+        if (name_len > 0) {
+            error = folder_leave(rows, row.key, name_len, bound);
+        } else if (found->record == NULL && found->item.cold) {
+            page->seeks += 1 + row.value_len / SEEK_BYTES;
+        }
+        error = error ? error : rows_next(rows, &found);
+    }
+    page->more = error == 0;
+    return TIERS_PENDING;
 }
 
 static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
@@ -339,6 +379,9 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
         }
         bytes_left -= bytes < bytes_left ? bytes : bytes_left;
         error = row_add(page, query, snapshot, found, &row, with_value);
+        if (error == TIERS_PENDING) {
+            return seeks_count(&rows, found, query, bound, page);
+        }
         if (error == 0 && name_len > 0) {
             error = folder_leave(&rows, row.key, name_len, bound);
         }

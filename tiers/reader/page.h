@@ -50,6 +50,7 @@ struct page {
     struct page_cold *cold;
     size_t n_cold;
     size_t n_cold_max;
+    size_t seeks;               /* After TIERS_PENDING: see tiers_reader_range_seeks */
     struct page_memory *memory; /* Keys and values */
     size_t n_damaged;           /* Values that failed their check */
     size_t n_awaited;        /* Those of them that are being repaired. Their rows have no value */

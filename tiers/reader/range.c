@@ -15,6 +15,7 @@
 #include "cold/read_queue.h"
 #include "damage.h"
 #include "reader/page.h"
+#include "tiers/lists.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -54,6 +55,9 @@ struct range_read {
     unsigned attempts;
     size_t n_submitted; /* Of the page's cold values */
     size_t n_reading;   /* Of those, under way */
+    uint64_t last_run;  /* By the reader's runs_begun */
+    bool is_abandoned;  /* See tiers_reader_range_abandon */
+    uint64_t evict_bytes;
     struct page page;
     struct page_query query;
 };
@@ -182,18 +186,36 @@ static bool run_submit(struct range_read *read, size_t end)
     return true;
 }
 
-/* Starts as many runs as the limits allow. Any run has room while half of the depth is free. */
-static void cold_submit(struct range_read *read)
+/* The pages take turns, run by run, so that a short one does not wait for all of a long one. NULL: none has a run left. */
+static struct range_read *run_choose(const struct reader_ranges *ranges)
 {
-    const struct reader_ranges *ranges = &read->reader->ranges;
+    struct range_read *chosen = NULL;
+    for (struct range_read *read = ranges->first; read != NULL; read = read->next) {
+        if (read->stage == RANGE_COLD && read->range != NULL && read->status == 0 &&
+            read->n_submitted < read->page.n_cold &&
+            (chosen == NULL || read->last_run < chosen->last_run)) {
+            chosen = read;
+        }
+    }
+    return chosen;
+}
+
+/* Starts as many runs as the limits allow. Any run has room while half of the depth is free. */
+static void cold_submit(struct reader_ranges *ranges)
+{
+    struct range_read *read = run_choose(ranges);
+    if (read == NULL) {
+        return;
+    }
     const struct tiers *tiers = read->reader->tiers;
     const uint64_t get_ms = atomic_load_explicit(&tiers->cold_get_ms, memory_order_relaxed);
     const size_t runs_max =
         get_ms != 0 && engine_now_ms(tiers) < get_ms + FEW_RUNS_MS ? RUNS_MAX_FEW : RUNS_MAX;
-    while (read->status == 0 && read->n_submitted < read->page.n_cold &&
-           ranges->n_cold <= READER_RANGE_DEPTH / 2 && ranges->n_runs < runs_max &&
+    while (read != NULL && ranges->n_cold <= READER_RANGE_DEPTH / 2 && ranges->n_runs < runs_max &&
            ranges->cold_bytes < COLD_BYTES_MAX &&
            run_submit(read, run_end(&read->page, read->n_submitted))) {
+        read->last_run = ++ranges->runs_begun;
+        read = run_choose(ranges);
     }
 }
 
@@ -219,9 +241,6 @@ static void stale_find(struct range_read *read)
 
 static void cold_advance(struct range_read *read)
 {
-    if (read->range != NULL) {
-        cold_submit(read);
-    }
     if (read->n_reading > 0) {
         return;
     }
@@ -365,9 +384,35 @@ void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *
     range->operation_ = NULL;
 }
 
+void tiers_reader_range_abandon(struct tiers_reader *reader, struct tiers_range *range,
+                                uint64_t evict_bytes)
+{
+    struct range_read *read = range->operation_;
+    tiers_reader_range_cancel(reader, range);
+    read->is_abandoned = true;
+    read->evict_bytes = evict_bytes;
+}
+
+size_t tiers_reader_range_seeks(const struct tiers_reader *reader)
+{
+    return reader->ranges.seeks;
+}
+
+static void values_stash(struct range_read *read)
+{
+    for (size_t i = 0; i < read->page.n; i++) {
+        const struct tiers_row *row = &read->page.rows[i];
+        if (row->tier == TIERS_TIER_COLD && row->value != NULL) {
+            const struct tiers_access access = {row->key, row->key_len, row->value, row->value_len};
+            tiers_reader_stash(read->reader, read->query.space, &access, &read->evict_bytes);
+        }
+    }
+}
+
 /* Goes on with all pages, and takes a complete one out of the list. NULL: there is none. */
 static struct range_read *range_take(struct reader_ranges *ranges)
 {
+    cold_submit(ranges);
     for (struct range_read **at = &ranges->first; *at != NULL; at = &(*at)->next) {
         struct range_read *read = *at;
         if (read->stage == RANGE_COLD) {
@@ -397,7 +442,10 @@ void reader_ranges_complete(struct tiers_reader *reader)
             range->more = read->page.more;
             range->position = read->page.position;
             range->operation_ = NULL;
+            reader->ranges.seeks = read->page.seeks;
             range->done(range, read->status);
+        } else if (read->is_abandoned) {
+            values_stash(read);
         }
         range_return(&reader->ranges, read);
     }

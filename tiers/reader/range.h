@@ -18,6 +18,8 @@ struct reader_ranges {
     size_t n_cold;            /* Cold values under way */
     size_t n_runs;            /* The same, with neighbours counted as one */
     uint64_t cold_bytes;
+    uint64_t runs_begun;
+    size_t seeks; /* Of the page that is being answered */
 };
 
 struct tiers_reader;

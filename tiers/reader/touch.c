@@ -4,6 +4,8 @@
  * A touch reports no failure. A key that it cannot look up now only misses one access. */
 #include "reader/private.h"
 
+#include "profiler/profiler.h"
+#include "tiers/lists.h"
 #include "tiers/repair.h"
 
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
@@ -172,4 +174,48 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
 void tiers_reader_hits_add(struct tiers_reader *reader, size_t n)
 {
     engine_count(&reader->counters.hits_hot, n);
+}
+
+void tiers_reader_scanned(struct tiers_reader *reader, enum tiers_tier tier, size_t n)
+{
+    profiler_scanned(reader->tiers->profiler, tier, n);
+}
+
+uint64_t tiers_reader_budget(const struct tiers_reader *reader, enum tiers_tier tier)
+{
+    const struct engine_budgets *budgets = &reader->tiers->budgets;
+    return tier == TIERS_TIER_HOT ? budgets->hot_bytes : budgets->warm_bytes;
+}
+
+void tiers_reader_stash(struct tiers_reader *reader, enum tiers_space space,
+                        const struct tiers_access *access, uint64_t *evict_bytes)
+{
+    if (!engine_key_valid(reader->tiers, space, access->key, access->key_len)) {
+        return;
+    }
+    struct query query = {.space = space,
+                          .key = access->key,
+                          .key_len = access->key_len,
+                          .hash = record_key_hash(space, access->key, access->key_len)};
+    const struct tiers_record *found = NULL;
+    struct tiers_record *record = NULL;
+    struct warm_item item;
+    enum stage stage = STAGE_WARM;
+    const bool was_quiet = reader->quiet;
+    reader->quiet = true;
+    const int status = reader_lookup(reader, &query, false, &found, &item, &stage);
+    reader->quiet = was_quiet;
+    if (status == 0) {
+        tiers_record_release(found);
+    } else if (status == TIERS_PENDING && stage == STAGE_COLD &&
+               reader_record_make(&query, &item, access->value, access->value_len, &record) == 0) {
+        struct hot *hot = reader->tiers->hot;
+        bool is_admitted = hot_admit(hot, query.hash, record, query.ticket, true);
+        if (!is_admitted && record->charge <= *evict_bytes) {
+            *evict_bytes -= record->charge;
+            is_admitted = hot_admit(hot, query.hash, record, query.ticket, false);
+        }
+        engine_count(&reader->counters.promoted_hot_keys, is_admitted);
+        tiers_record_release(record);
+    }
 }
