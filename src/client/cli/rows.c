@@ -152,7 +152,7 @@ static bool is_folder_marker(const struct tierkv_row *row, size_t skip)
            (row->key_len == skip || !shape_is_in_flags(row->flags));
 }
 
-int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
+int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *revision,
                      struct transients *transients, struct settings *settings)
 {
     const size_t skip = strlen(prefix);
@@ -160,6 +160,7 @@ int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
     struct rows rows;
     struct typing typing = {0};
     rows_open(&rows, cli, prefix, skip, *revision);
+    rows.options.peek = peeks;
     rows.silent = true;
     if (rows.status == 0) {
         rows.status = typing_read(cli, prefix, &typing);

@@ -45,7 +45,8 @@ static uint64_t cluster_id_of(const json_t *object)
 static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
                       struct settings *layer)
 {
-    const int status = rows_to_settings(cli, prefix, revision, &(struct transients){0}, layer);
+    const int status =
+        rows_to_settings(cli, prefix, false, revision, &(struct transients){0}, layer);
     const size_t skip = strlen(prefix);
     const bool covers_stage =
         skip < strlen(STAGE_FOLDER) && strncmp(prefix, STAGE_FOLDER, skip) == 0;

@@ -91,8 +91,9 @@ static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot
         }
         uint64_t revision = strtoull(entry->d_name, NULL, 10);
         struct settings then = {0};
-        const bool is_read = !snapshot->is_cached && rows_to_settings(sync->output.cli, prefix,
-                                                                      &revision, NULL, &then) == 0;
+        const bool is_read =
+            !snapshot->is_cached &&
+            rows_to_settings(sync->output.cli, prefix, true, &revision, NULL, &then) == 0;
         if (!sweep_adopt(path, is_read ? &then : &snapshot->layers[0])) {
             cli_report_errno(path);
         }

@@ -169,7 +169,7 @@ int export_files(struct cli *cli, const char *prefix)
         return cli_no_memory();
     }
     struct transients transients = {0};
-    const int status = rows_to_settings(cli, folder, &revision, &transients, &settings);
+    const int status = rows_to_settings(cli, folder, true, &revision, &transients, &settings);
     int code = status == 0 ? CLI_OK : cli_report(cli, status);
     const struct format *format = cli->to == NULL ? format_named(cli->format) : NULL;
     if (code == CLI_OK && transients.n_freed > 0 && !can_express(format, &settings)) {
