@@ -175,7 +175,7 @@ static void list_answer(struct runner *runner)
         if (!replica_is_importing(call->replica)) {
             cursor->revision = page->revision;
         }
-        cursor->is_folder = page->is_folder && !call->peeks;
+        cursor->peeks = call->peeks;
         cursor->from_len = page->next.n;
         cursor->from = page->next.at;
         end = stpcpy(end, ",\"next\":\"");
@@ -207,6 +207,7 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
     }
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
     const char *from = cursor->from;
+    list->runner.call.peeks |= cursor->peeks;
     list->runner.call.peeks |= cursor->details; /* Or the answer would change what it tells */
     kv_range(
         &list->runner.call,
@@ -226,8 +227,7 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
                           .bytes_enough = BYTES_MAX,
                           .bytes_max = SIZE_MAX,
                           .skips_hidden = true,
-                          .relists = true,
-                          .is_folder = cursor->is_folder});
+                          .relists = true});
     runner_run(&list->runner);
 }
 

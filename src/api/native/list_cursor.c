@@ -3,7 +3,7 @@
  *   u8 version, u8 values, u64 revision, u16 limit, u16 prefix_len, u16 from_len, u8 delimiter_len,
  *   from, delimiter
  *
- * `values` is 0 without values, 1 with them, and 2 with those of a folder. WITH_DETAILS may be added.
+ * `values` is 0 without values, 1 if it peeks at them, and 2 if it reads them. WITH_DETAILS may be added.
  */
 #include "api/native/list_cursor.h"
 
@@ -24,7 +24,7 @@ size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CU
 
     bytes_put(&out, CURSOR_VERSION, 1);
     bytes_put(&out,
-              (cursor->values && cursor->is_folder ? 2 : cursor->values) |
+              (cursor->values && !cursor->peeks ? 2 : cursor->values) |
                   (cursor->details ? WITH_DETAILS : 0),
               1);
     bytes_put(&out, cursor->revision, 8);
@@ -45,7 +45,7 @@ static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor
 
     *cursor = (struct list_cursor){.values = (values & ~WITH_DETAILS) != 0,
                                    .details = (values & WITH_DETAILS) != 0,
-                                   .is_folder = values == 2};
+                                   .peeks = values != 2};
     cursor->revision = bytes_get(&in, 8);
     cursor->limit = bytes_get(&in, 2);
     cursor->prefix_len = bytes_get(&in, 2);

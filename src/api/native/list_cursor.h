@@ -12,7 +12,7 @@ struct list_cursor {
     uint64_t revision; /* 0: the present one */
     uint64_t limit;
     bool values, details;
-    bool is_folder;    /* See kv_list.is_folder. Only with values */
+    bool peeks;        /* An earlier page did */
     size_t prefix_len; /* All keys begin with these bytes of `from` */
     size_t from_len;
     size_t delimiter_len; /* 0: none */

@@ -26,7 +26,7 @@ struct watch_state {
     struct part *parts; /* The last one first */
     watch_state_done done;
     void *owner;
-    bool values, more, is_folder;
+    bool values, more;
     size_t from_len;       /* Where the next page begins */
     const char *from;      /* In `bytes`, or in the last part */
     unsigned char bytes[]; /* Of the keys */
@@ -67,7 +67,6 @@ static bool part_add(struct watch_state *state, const struct kv_page *page)
     memcpy(part->from, state->from, state->from_len);
     state->parts = part;
     state->more = page->more;
-    state->is_folder = page->is_folder;
     state->from = memcpy(part->from + part->from_len, page->next.at, page->next.n);
     state->from_len = page->next.n;
     return true;
@@ -161,8 +160,7 @@ void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_m
     kv_range(&state->runner.call, &range,
              &(struct kv_list){.from = {state->from, state->from_len},
                                .bytes_enough = bytes_max,
-                               .bytes_max = SIZE_MAX,
-                               .is_folder = state->is_folder});
+                               .bytes_max = SIZE_MAX});
     runner_run(&state->runner);
 }
 

@@ -49,7 +49,8 @@ struct kv_call {
     /* From the runner. Pointers are borrowed. */
     const struct kv_host *host;
     struct tiers *tiers;
-    struct tiers_reader *reader; /* Counts reads by folder. NULL: nobody does */
+    struct tiers_reader *reader;   /* Counts reads by folder. NULL: nobody does */
+    struct list_sizes *list_sizes; /* With a reader */
     const struct replica *replica;
     const struct client_identity *identity;
     /* The client's, or empty. The runner gives it to the call's writes: see replica_operation_id_add() */

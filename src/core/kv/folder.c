@@ -1,16 +1,32 @@
-/* See folder.h. The keys of a shared answer lie in one part of a blob, each behind its length as a uint16_t. */
+/* See folder.h. The notes of a shared answer lie in one part of a blob: a struct list_part, and then each key behind a
+ * struct note. A cold value follows its key, so that its promotion needs no second read of the disk. */
 #include "core/kv/folder.h"
 
+#include "base/number.h"
 #include "core/kv/call.h"
-#include "core/watch/ranges.h"
+#include "core/kv/list_sizes.h"
+#include "tiers/lists.h"
 #include "tiers/observer.h"
 
 #include <string.h>
+#include <xxhash.h>
 
 /* The sample of a shared answer: its first uses, then one in so many, and one after each pause. */
 #define SAMPLE_FIRST    8
 #define SAMPLE_STRIDE   64
 #define SAMPLE_PAUSE_MS 250
+/* Keys that one sample or one abandoned list looks up. The loop does nothing else meanwhile. */
+#define STEP_KEYS_MAX 8192
+/* A larger part of the budget is not worth notes: no loop keeps such an answer. */
+#define NOTED_PART 16
+/* A list is short up to this part of either tier. */
+#define SHORT_PART 16
+/* An abandoned list may evict this part of the hot tier. */
+#define STASH_PART 4
+
+struct note {
+    uint32_t key_len, value_len;
+};
 
 /* Accesses on their way to the engine. */
 struct batch {
@@ -33,31 +49,10 @@ static void batch_add(struct batch *batch, struct tiers_access access)
     }
 }
 
-static bool is_prefix(const struct kv_span *span)
-{
-    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
-    const size_t n = range_prefix_end(span->from.at, span->from.n, end);
-
-    return bytes_compare(span->to, (struct kv_bytes){(const char *)end, n}) == 0;
-}
-
-/* etcd has no cursor. Its clients begin a later page at the last key and a zero byte, or at least name the
- * revision of the first page. */
-static bool is_later_page(const struct kv_range *range, const struct kv_span *span)
-{
-    const struct kv_bytes key = range->key;
-
-    if (range->is_prefix || key.n == 0 || (key.n == 1 && key.at[0] == '\0')) {
-        return false;
-    }
-    return (key.at[key.n - 1] == '\0' || range->revision > 0) && !is_prefix(span);
-}
-
 /* The read of a single key counts by itself. */
 bool folder_is_asked(const struct kv_range *range, const struct kv_span *span)
 {
-    return !span->single && !span->empty && !range->keys_only && !range->count_only &&
-           !is_later_page(range, span);
+    return !span->single && !span->empty && !range->keys_only && !range->count_only;
 }
 
 static bool is_counted(const struct kv_call *call)
@@ -71,38 +66,122 @@ static bool is_key(const struct kv_row *row)
     return row->mod_revision != 0;
 }
 
-void folder_count(struct kv_call *call, const struct kv_rows *rows)
+static struct tiers_access access_of(const struct kv_row *row)
+{
+    return (struct tiers_access){row->key.at, row->key.n, row->value.n > 0 ? row->value.at : "",
+                                 row->value.n};
+}
+
+/* A folder leaves room for other values, on the SSD or in memory. */
+static struct list_limits limits_of(const struct kv_call *call)
+{
+    const uint64_t hot = tiers_reader_budget(call->reader, TIERS_TIER_HOT);
+    const uint64_t warm = tiers_reader_budget(call->reader, TIERS_TIER_WARM);
+
+    return (struct list_limits){.short_bytes = number_least(hot, warm) / SHORT_PART,
+                                .folder_bytes = number_most(warm - warm / 4, hot / 2)};
+}
+
+static struct list_part part_of(const struct folder_answer *answer)
+{
+    const struct kv_rows *rows = answer->rows;
+    const struct kv_bytes from = answer->span->from, to = answer->span->to;
+    struct list_part part = {.name = XXH3_64bits_withSeed(to.at, to.n, answer->filter),
+                             .from = list_mark_of(from, to),
+                             .last =
+                                 list_mark_of(rows->n > 0 ? rows->rows[rows->n - 1].key : from, to),
+                             .more = answer->more,
+                             .is_unbounded = to.n == 0};
+
+    for (size_t i = 0; i < rows->n; i++) {
+        part.bytes += rows->rows[i].key.n + rows->rows[i].value.n;
+    }
+    if (answer->more && rows->n > 0 && answer->count > rows->n) {
+        part.rest_bytes = part.bytes / rows->n * (answer->count - rows->n);
+    }
+    return part;
+}
+
+bool folder_judge(struct kv_call *call, const struct folder_answer *answer)
+{
+    if (!is_counted(call)) {
+        return false;
+    }
+    const struct list_part part = part_of(answer);
+    return list_sizes_note(call->list_sizes, &part, limits_of(call));
+}
+
+void folder_count(struct kv_call *call, const struct kv_row *rows, size_t n, bool is_folder)
 {
     if (!is_counted(call)) {
         return;
     }
     struct batch batch = {.reader = call->reader};
-    for (size_t i = 0; i < rows->n; i++) {
-        const struct kv_row *row = &rows->rows[i];
-        if (is_key(row)) {
-            batch_add(&batch,
-                      (struct tiers_access){row->key.at, row->key.n,
-                                            row->value.n > 0 ? row->value.at : "", row->value.n});
+    size_t scanned[TIERS_TIER_COLD + 1] = {0};
+    for (size_t i = 0; i < n; i++) {
+        if (is_folder && is_key(&rows[i])) {
+            batch_add(&batch, access_of(&rows[i]));
         }
+        scanned[rows[i].tier] += is_key(&rows[i]);
     }
     batch_send(&batch);
+    for (enum tiers_tier tier = TIERS_TIER_HOT; !is_folder && tier <= TIERS_TIER_COLD; tier++) {
+        tiers_reader_scanned(call->reader, tier, scanned[tier]);
+    }
 }
 
-bool folder_keys_note(struct kv_call *call)
+void folder_abandon(struct kv_call *call, bool is_reading)
 {
+    const struct fetch *fetch = &call->fetch;
+
+    if (!is_counted(call) || call->range.space != TIERS_SPACE_USER) {
+        if (is_reading) {
+            tiers_reader_range_cancel(call->reader, &call->range);
+        }
+        return;
+    }
+    const bool is_scan = fetch->span.to.n == 0 || fetch->bytes > limits_of(call).folder_bytes;
+    uint64_t evict_bytes =
+        is_scan ? 0 : tiers_reader_budget(call->reader, TIERS_TIER_HOT) / STASH_PART;
+    for (size_t i = 0, n = 0; i < fetch->rows.n && n < STEP_KEYS_MAX; i++) {
+        if (fetch->rows.rows[i].tier == TIERS_TIER_COLD) {
+            const struct tiers_access access = access_of(&fetch->rows.rows[i]);
+            tiers_reader_stash(call->reader, TIERS_SPACE_USER, &access, &evict_bytes);
+            n++;
+        }
+    }
+    if (is_reading) {
+        tiers_reader_range_abandon(call->reader, &call->range, evict_bytes);
+    }
+}
+
+/* ---- Shared answers ---- */
+
+bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer)
+{
+    const struct budget *budget = call->account.budget;
+    const struct list_part part = part_of(answer);
     struct kv_page *page = &call->page;
     struct text text = {0};
 
+    for (size_t i = 0; i < answer->rows->n; i++) {
+        page->n_keys += is_key(&answer->rows->rows[i]);
+    }
+    if (page->n_keys == 0 || (budget != NULL && part.bytes > budget_max(budget) / NOTED_PART)) {
+        return true;
+    }
     if ((page->keys = blob_new(&call->account)) == NULL) {
         return false;
     }
-    for (size_t i = 0; i < page->rows.n; i++) {
-        const struct kv_row *row = &page->rows.rows[i];
-        const uint16_t n = (uint16_t)row->key.n;
+    text_add(&text, (const char *)&part, sizeof(part));
+    for (size_t i = 0; i < answer->rows->n; i++) {
+        const struct kv_row *row = &answer->rows->rows[i];
+        const bool has_value = row->tier == TIERS_TIER_COLD && is_counted(call);
+        const struct note note = {(uint32_t)row->key.n, has_value ? (uint32_t)row->value.n : 0};
         if (is_key(row)) {
-            text_add(&text, (const char *)&n, sizeof(n));
-            text_add(&text, row->key.at, n);
-            page->n_keys++;
+            text_add(&text, (const char *)&note, sizeof(note));
+            text_add(&text, row->key.at, note.key_len);
+            text_add(&text, access_of(row).value, note.value_len);
         }
     }
     if (!blob_add(page->keys, &text)) {
@@ -112,33 +191,48 @@ bool folder_keys_note(struct kv_call *call)
     return true;
 }
 
-static void keys_touch(struct tiers_reader *reader, const struct blob_part *keys)
+static struct tiers_access note_take(const char **at)
 {
+    struct note note;
+    const char *key = *at + sizeof(note);
+
+    memcpy(&note, *at, sizeof(note));
+    *at = key + note.key_len + note.value_len;
+    return (struct tiers_access){key, note.key_len, note.value_len > 0 ? key + note.key_len : NULL,
+                                 note.value_len};
+}
+
+static void keys_touch(struct tiers_reader *reader, const struct kv_page *page,
+                       struct folder_sample *sample)
+{
+    const size_t first =
+        page->n_keys > STEP_KEYS_MAX && sample->next < page->n_keys ? sample->next : 0;
+    const char *at = page->keys->parts->bytes + sizeof(struct list_part);
     struct batch batch = {.reader = reader};
 
-    for (const char *at = keys->bytes; at < keys->bytes + keys->n;) {
-        uint16_t n;
-        memcpy(&n, at, sizeof(n));
-        batch_add(&batch, (struct tiers_access){.key = at + sizeof(n), .key_len = n});
-        at += sizeof(n) + n;
+    sample->next = number_least(first + STEP_KEYS_MAX, page->n_keys);
+    for (size_t i = 0; i < sample->next; i++) {
+        const struct tiers_access access = note_take(&at);
+        if (i >= first) {
+            batch_add(&batch, access);
+        }
     }
     batch_send(&batch);
+    tiers_reader_hits_add(reader, page->n_keys - (sample->next - first));
 }
 
 /* Shows the observer at most TIERS_OBSERVED_SHARE keys, which stand for their neighbours. */
 static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t turn)
 {
     const uint32_t stride = 1 + (uint32_t)(page->n_keys / TIERS_OBSERVED_SHARE);
-    const char *at = page->keys->parts->bytes;
+    const char *at = page->keys->parts->bytes + sizeof(struct list_part);
 
     for (size_t i = 0; i < page->n_keys; i++) {
-        uint16_t n;
-        memcpy(&n, at, sizeof(n));
+        const struct tiers_access access = note_take(&at);
         if ((turn + i) % stride == 0) {
-            tiers_reader_observer_tell(
-                reader, &(struct tiers_observed){at + sizeof(n), n, TIERS_TIER_HOT, stride});
+            tiers_reader_observer_tell(reader, &(struct tiers_observed){access.key, access.key_len,
+                                                                        TIERS_TIER_HOT, stride});
         }
-        at += sizeof(n) + n;
     }
 }
 
@@ -148,14 +242,23 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page,
     if (page->n_keys == 0 || !is_counted(call)) {
         return;
     }
-    if (++sample->n_answers > SAMPLE_FIRST && sample->n_answers % SAMPLE_STRIDE != 0 &&
-        now_ms - sample->touched_ms < SAMPLE_PAUSE_MS) {
+    const bool is_sampled = ++sample->n_answers <= SAMPLE_FIRST ||
+                            sample->n_answers % SAMPLE_STRIDE == 0 ||
+                            now_ms - sample->touched_ms >= SAMPLE_PAUSE_MS;
+    if (is_sampled && page->keys != NULL) {
+        struct list_part part;
+        memcpy(&part, page->keys->parts->bytes, sizeof(part));
+        sample->is_folder = list_sizes_note(call->list_sizes, &part, limits_of(call));
+        sample->touched_ms = now_ms;
+    }
+    if (!sample->is_folder || page->keys == NULL) {
+        tiers_reader_scanned(call->reader, TIERS_TIER_HOT, page->n_keys);
+    } else if (is_sampled) {
+        keys_touch(call->reader, page, sample);
+    } else {
         tiers_reader_hits_add(call->reader, page->n_keys);
         if (tiers_reader_observer_draw(call->reader)) {
             keys_observe(call->reader, page, sample->n_answers);
         }
-        return;
     }
-    sample->touched_ms = now_ms;
-    keys_touch(call->reader, page->keys->parts);
 }

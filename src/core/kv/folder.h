@@ -1,27 +1,43 @@
-/* Reads by folder. A range with values and at most FOLDER_KEYS_MAX keys is a read of each key: it moves them to
- * faster tiers, and shows in the hit rates. A longer one is a scan, which moves nothing. Part of a call. */
+/* What a list with values means for the tiers. Each of its keys shows in the hit rates. The list of a folder is also a
+ * read of each key, which moves it to faster tiers. A scan moves nothing. list_sizes.h tells them apart. Part of a
+ * call. A call that peeks counts nothing. */
 #ifndef TIERKV_CORE_KV_FOLDER_H
 #define TIERKV_CORE_KV_FOLDER_H
 
 #include "core/kv/request.h"
 #include "core/kv/step.h"
 
-#define FOLDER_KEYS_MAX 1000
-
-/* Whether the request counts if it turns out to be short enough. `span` is that of the request. */
+/* Whether the request is such a list. `span` is that of the request. */
 bool folder_is_asked(const struct kv_range *range, const struct kv_span *span);
-/* Counts a read of each of these rows, unless the call peeks. */
-void folder_count(struct kv_call *call, const struct kv_rows *rows);
+
+/* One answer of a list. */
+struct folder_answer {
+    const struct kv_span *span; /* From where this answer begins */
+    const struct kv_rows *rows;
+    uint64_t count;  /* Of the span's keys, or less if that is not known */
+    uint64_t filter; /* Stands for the way in which it leaves out keys; 0: it has all */
+    bool more;
+};
+
+/* Once for each answer. True: it is of a folder. */
+bool folder_judge(struct kv_call *call, const struct folder_answer *answer);
+/* Counts rows of that answer. */
+void folder_count(struct kv_call *call, const struct kv_row *rows, size_t n, bool is_folder);
+/* The call is given up during KV_STEP_READ. Keeps the cold values that it has read in memory, for a retry.
+ * `is_reading`: the engine has call->range, which this cancels. */
+void folder_abandon(struct kv_call *call, bool is_reading);
 
 /* ---- Shared answers ---- */
 
-/* Notes the keys of call->page.rows in call->page.keys. False: there is no room. */
-bool folder_keys_note(struct kv_call *call);
+/* Notes the answer in call->page.keys and n_keys. False: there is no room. */
+bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer);
 
 /* Of one question. Begins as zeros. */
 struct folder_sample {
     uint64_t n_answers;
     uint64_t touched_ms;
+    size_t next; /* The key with which the next sample begins */
+    bool is_folder;
 };
 
 /* The call was given this page, which another one has read. Every answer counts in the hit rates, but only a

@@ -33,8 +33,9 @@ struct listing {
     struct kv_view view;  /* Of `rest` */
     uint64_t fingerprint; /* Of the view, if it skips hidden keys */
     bool has_view;
-    uint64_t least; /* The answer must be at least as new */
-    size_t encoded; /* Rows */
+    uint64_t least;            /* The answer must be at least as new */
+    size_t encoded, counted;   /* Rows */
+    bool is_judged, is_folder; /* See folder.h */
 
     bool waits;
     struct kv_wait wait;
@@ -286,6 +287,37 @@ static enum kv_step page_finish(struct kv_call *call)
     return view_changed ? read_begin(call) : KV_STEP_DONE;
 }
 
+/* Counts the rows before `end`. An attempt after a wait for memory does not count them again. */
+static void rows_count(struct kv_call *call, size_t end)
+{
+    struct listing *listing = call->listing;
+
+    if (listing->is_judged && listing->counted < end) {
+        folder_count(call, &call->page.rows.rows[listing->counted], end - listing->counted,
+                     listing->is_folder);
+        listing->counted = end;
+    }
+}
+
+/* False: there is no room. */
+static bool rows_judge(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    const struct folder_answer answer = {.span = &listing->rest,
+                                         .rows = &call->page.rows,
+                                         .count = call->page.count,
+                                         .filter = listing->fingerprint +
+                                                   2 * listing->list.separator.n +
+                                                   (call->fetch.search != NULL),
+                                         .more = call->page.more};
+
+    if (!listing->is_judged) {
+        listing->is_judged = true;
+        listing->is_folder = folder_judge(call, &answer);
+    }
+    return call->question.n == 0 || folder_keys_note(call, &answer);
+}
+
 /* Other requests get their turn between the parts. */
 static enum kv_step page_encode(struct kv_call *call)
 {
@@ -301,6 +333,7 @@ static enum kv_step page_encode(struct kv_call *call)
         page->has_folded |= begins_folded;
         listing->list.encode(&text, row, listing->encoded == 0 || begins_folded);
     }
+    rows_count(call, listing->encoded);
     if (listing->encoded < page->n && select_keeps_order(&listing->range) &&
         listing->list.separator.n == 0) {
         arena_trim(&call->read, page->rows.rows[listing->encoded].key.at);
@@ -333,7 +366,7 @@ static enum kv_step page_refetch(struct kv_call *call)
     return page_fetch(call);
 }
 
-static enum kv_step page_make(struct kv_call *call, bool is_folder)
+static enum kv_step page_make(struct kv_call *call)
 {
     struct listing *listing = call->listing;
     const struct fetch *fetch = &call->fetch;
@@ -352,60 +385,28 @@ static enum kv_step page_make(struct kv_call *call, bool is_folder)
                  fetch->next.n},
         .revision = fetch->revision,
         .present = fetch->present,
-        .is_exact = !fetch->is_inexact,
-        .is_folder = is_folder};
+        .is_exact = !fetch->is_inexact};
     if (call->page.next.at == NULL ||
         (encodes && (call->page.blob = blob_new(&call->account)) == NULL)) {
         return kv_fail_memory(call);
     }
-    if (is_folder) {
-        if (call->question.n > 0 && !folder_keys_note(call)) {
-            return kv_fail_memory(call);
-        }
-        folder_count(call, &call->page.rows);
+    if (folder_is_asked(&listing->range, &listing->span) && !rows_judge(call)) {
+        return kv_fail_memory(call);
     }
     if (listing->list.folds_last && listing->list.separator.n > 0 && call->page.n > 1) {
         qsort(call->page.rows.rows, call->page.n, sizeof(struct kv_row), folded_last_compare);
     }
     listing->encoded = 0;
-    return encodes ? page_encode(call) : page_finish(call);
+    if (encodes) {
+        return page_encode(call);
+    }
+    rows_count(call, call->page.n);
+    return page_finish(call);
 }
 
-static enum kv_step rest_counted(struct kv_call *call)
-{
-    return call->status != 0 ? kv_fail_with(call, KV_TIERS, call->status)
-                             : page_make(call, !call->range.more);
-}
-
-/* Finds out whether the range is a folder. If the answer ends early for its bytes, the other keys decide. */
 static enum kv_step page_fetched(struct kv_call *call)
 {
-    const struct listing *listing = call->listing;
-    const struct fetch *fetch = &call->fetch;
-
-    if (fetch->is_lost) {
-        return fetch_lost(call, page_refetch);
-    }
-    if (!folder_is_asked(&listing->range, &listing->span) ||
-        (fetch->search != NULL ? fetch->count : fetch->rows.n) > FOLDER_KEYS_MAX) {
-        return page_make(call, false);
-    }
-    if (bytes_compare(listing->rest.from, listing->span.from) != 0) {
-        return page_make(call, listing->list.is_folder);
-    }
-    if (fetch->next.n == 0 || fetch->rows.n == fetch->keep || fetch->rows.n == FOLDER_KEYS_MAX ||
-        fetch->view != NULL) {
-        return page_make(call, fetch->next.n == 0);
-    }
-    const size_t n = FOLDER_KEYS_MAX - fetch->rows.n;
-    call->range = (struct tiers_range){.space = TIERS_SPACE_USER,
-                                       .from = fetch->next.at,
-                                       .from_len = fetch->next.n,
-                                       .to = listing->span.to.at,
-                                       .to_len = listing->span.to.n,
-                                       .keys_max = n,
-                                       .bytes_max = n * TIERS_LONG_KEY_BYTES_MAX};
-    return kv_go(call, rest_counted, KV_STEP_READ);
+    return call->fetch.is_lost ? fetch_lost(call, page_refetch) : page_make(call);
 }
 
 static enum kv_step page_fetch(struct kv_call *call)
@@ -473,8 +474,7 @@ static bool question_make(struct kv_call *call)
         (uint64_t)range->max_create_revision,
         range->sort_order | range->sort_target << 4 | (unsigned)range->keys_only << 8 |
             (unsigned)range->count_only << 9 | (unsigned)list->counts << 10 |
-            (unsigned)list->accepts_inexact << 11 | (unsigned)list->folds_last << 12 |
-            (unsigned)list->is_folder << 13};
+            (unsigned)list->accepts_inexact << 11 | (unsigned)list->folds_last << 12};
     size_t n = sizeof(numbers) + sizeof(uint32_t) + list->separator.n;
 
     for (size_t i = 0; i < listing->view.n; i++) {

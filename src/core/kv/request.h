@@ -56,7 +56,6 @@ struct kv_list {
     bool allows_blind;   /* The same, even if the caller may read no key of the range */
     bool takes_row;      /* A single key with a small value is not encoded: the call gets its row */
     bool accepts_inexact; /* If the history cannot tell, some rows may be newer than the revision */
-    bool is_folder;       /* With `from`: the page before was of a folder */
     /* The client lists the keys anew after KV_COMPACTED. So it gets that in place of KV_DENIED: see secret.h */
     bool relists;
     bool details; /* Rows say where they lie. The answer is not shared */
@@ -75,8 +74,7 @@ struct kv_page {
     bool is_exact;
     bool may_hide;     /* The caller may not read all keys that there can be in the range */
     bool has_folded;   /* See kv_list.folds_last */
-    bool is_folder;    /* The range is short enough to count as a read of each key: see folder.h */
-    struct blob *keys; /* Of a folder, for the calls that share the answer; or NULL */
+    struct blob *keys; /* For the calls that share the answer: see folder.h. May be NULL */
     size_t n_keys;
 };
 

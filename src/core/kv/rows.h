@@ -11,7 +11,7 @@ struct kv_row {
     uint64_t create_revision, mod_revision, version, flags, expires_ms;
     struct tiers_claims claims;
     uint32_t value_bytes; /* Also if the value was not read */
-    /* Only with kv_list.details. Tier and heat are the key's present ones, as in struct tiers_row */
+    /* With kv_list.details; the tier also with a value. Tier and heat are the key's present ones, as in struct tiers_row */
     uint8_t tier, heat;
     bool is_gone; /* It was deleted since, and lies in no tier */
 };

@@ -273,9 +273,14 @@ static enum kv_step answer_end(struct kv_call *call, enum kv_error error)
     }
     for (size_t i = 0; i < call->txn.n_reads; i++) {
         const struct kv_read *read = call->txn.reads[i];
-        if (read->may_be_folder && read->is_shown && read->values && read->rows.n == read->count &&
-            read->count <= FOLDER_KEYS_MAX) {
-            folder_count(call, &read->rows);
+        if (read->may_be_folder && read->is_shown && read->values) {
+            const struct folder_answer answer = {.span = &read->span,
+                                                 .rows = &read->rows,
+                                                 .count = read->count,
+                                                 .filter =
+                                                     read->search != NULL || read->skips_hidden,
+                                                 .more = read->rows.n < read->count};
+            folder_count(call, read->rows.rows, read->rows.n, folder_judge(call, &answer));
         }
     }
     return KV_STEP_DONE;

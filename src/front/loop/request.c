@@ -576,6 +576,15 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
 #define LOOK_US         1000000
 #define CUT_OFF_LOOK_US 100000
 
+void request_abandon(struct request *request)
+{
+    metrics_add(METRIC_REQUESTS_VANISHED, 1);
+    if (request->vanished != NULL) {
+        request->vanished(request);
+    }
+    give_up(request, REPLICA_UNKNOWN, "the client has ended its side of the connection");
+}
+
 /* Ends the requests that must know of it, if their clients are gone. */
 static void vanished_look(struct loop *loop)
 {
@@ -584,9 +593,7 @@ static void vanished_look(struct loop *loop)
     for (; request != NULL; request = next) {
         next = request->newer;
         if (request->vanished != NULL && request_is_abandoned(request)) {
-            metrics_add(METRIC_REQUESTS_VANISHED, 1);
-            request->vanished(request);
-            give_up(request, REPLICA_UNKNOWN, "the client has ended its side of the connection");
+            request_abandon(request);
         }
     }
 }

@@ -98,6 +98,9 @@ static inline bool request_is_abandoned(struct request *request)
     return request->waits && request->is_abandoned != NULL && request->is_abandoned(request);
 }
 
+/* Ends a request that is abandoned. */
+void request_abandon(struct request *request);
+
 /* Call this before an answer is sent: the request then no longer waits. Returns the h2o_req_t. */
 h2o_req_t *request_take(struct request *request);
 

@@ -3,17 +3,17 @@
  * Most reads are answered at once. So the steps run in a loop, and do not call each other. A runner that
  * another one wakes goes on in the loop's next turn, where nothing else is under way.
  *
- * A page is first read without the cold disk. If it needs that disk, its call takes one of a few turns there,
- * and keeps it to its end. A call waits for its turn without memory. So cold lists fill neither the budget nor
- * the engine's places for pages. */
+ * A page is first read without the cold disk. If it needs that disk, its call waits for a turn there: see runner_cold.c. */
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
+#include "core/kv/folder.h"
 #include "core/kv/recall.h"
 #include "front/loop/caller.h"
 #include "front/loop/watching_private.h"
 #include "runtime/metrics.h"
 #include "state/damage/hidden.h"
+#include "tiers/lists.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -25,11 +25,6 @@
 #define LOOK_MS 1
 /* After so long, a call takes less memory than it would like. */
 #define MODEST_MS 200
-/* Turns at the cold disk: at most so many for a loop. The server has two, or one for each such part of its
- * budget. */
-#define COLD_TURNS_MAX   8
-#define COLD_TURNS_LEAST 2
-#define COLD_TURN_BYTES  (8u << 20)
 /* Of the server. */
 #define SCANS_MAX 2
 
@@ -74,6 +69,7 @@ void runner_open(struct runner *runner, struct request *request, runner_done *do
     call->host = &host;
     call->tiers = server->options.tiers;
     call->reader = request->loop->reader;
+    call->list_sizes = server->list_sizes;
     call->replica = server->options.replica;
     call->identity = &request->caller->identity;
     call->request_id = (struct kv_bytes){(const char *)request->id,
@@ -150,30 +146,17 @@ static void page_bytes_give(struct runner *runner)
     }
 }
 
-static bool cold_turn_take(struct runner *runner)
+void runner_reading_end(struct runner *runner)
 {
-    struct http_server *server = runner->loop->server;
-    struct runners *runners = runner->loop->runners;
-    const size_t most = budget_max(server->budget) / COLD_TURN_BYTES;
-    size_t taken = atomic_load(&server->cold_turns);
-
-    do {
-        if (runners->cold_turns == COLD_TURNS_MAX || (taken >= most && taken >= COLD_TURNS_LEAST)) {
-            return false;
-        }
-    } while (!atomic_compare_exchange_weak(&server->cold_turns, &taken, taken + 1));
-    runners->cold_turns++;
-    runner->has_cold_turn = true;
-    return true;
-}
-
-static void cold_turn_end(struct runner *runner)
-{
-    if (runner->has_cold_turn) {
-        runner->has_cold_turn = false;
-        runner->loop->runners->cold_turns--;
-        atomic_fetch_sub(&runner->loop->server->cold_turns, 1);
+    if (runner->has_cold_turn && runner->step == KV_STEP_READ) {
+        folder_abandon(&runner->call, runner->page_bytes > 0);
+    } else if (runner->page_bytes > 0) {
+        tiers_reader_range_cancel(runner->loop->reader, &runner->call.range);
     }
+    if (runner->page_bytes > 0) {
+        page_bytes_give(runner);
+    }
+    runner_cold_end(runner, true);
 }
 
 bool runner_scan_admit(struct runner *runner)
@@ -202,11 +185,7 @@ void runner_close(struct runner *runner)
     if (runner->call.contender != 0 && !atomic_load(&runner->loop->stopping)) {
         request_send_off(runner->loop, kv_call_withdraw(&runner->call));
     }
-    if (runner->page_bytes > 0) {
-        tiers_reader_range_cancel(runner->loop->reader, &runner->call.range);
-        page_bytes_give(runner);
-    }
-    cold_turn_end(runner);
+    runner_reading_end(runner);
     scan_end(runner);
     runner_watch_end(runner);
     shared_range_leave(runner);
@@ -253,18 +232,13 @@ static h2o_linklist_t *page_queue(const struct runner *runner)
     return runner->has_cold_turn ? &runners->cold_pages : &runners->pages;
 }
 
-static void cold_turn_await(struct runner *runner)
+/* After TIERS_PENDING. The engine has not looked beyond the keys of one page. */
+static size_t seeks_expected(const struct kv_call *call)
 {
-    struct runners *runners = runner->loop->runners;
+    const bool goes_on =
+        call->range.more && call->fetch.keep > call->fetch.rows.n + call->range.keys_max;
 
-    if (h2o_linklist_is_empty(&runners->cold) && cold_turn_take(runner)) {
-        runner_queue(runner, &runners->cold_pages);
-        return;
-    }
-    if (kv_call_rewind(&runner->call)) {
-        runner->step = KV_STEP_AGAIN;
-    }
-    runner_queue(runner, &runners->cold);
+    return goes_on ? SIZE_MAX : tiers_reader_range_seeks(call->reader);
 }
 
 static void page_done(struct tiers_range *range, int status)
@@ -276,8 +250,9 @@ static void page_done(struct tiers_range *range, int status)
     if (!runner->request->waits) {
         shared_range_leave(runner);
     } else if (status == TIERS_PENDING) {
-        cold_turn_await(runner);
+        runner_cold_await(runner, seeks_expected(&runner->call));
     } else {
+        runner_cold_pace(runner);
         runner_run(runner);
     }
 }
@@ -314,6 +289,7 @@ static bool page_read(struct runner *runner)
         return true;
     }
     runner->page_bytes = bytes;
+    runner->cold.page_ms = runner->has_cold_turn ? clock_now_ms() : 0;
     range->done = page_done;
     range->owner = runner;
     call->status = runner->has_cold_turn
@@ -329,23 +305,13 @@ static bool page_read(struct runner *runner)
     return call->status != TIERS_BUSY;
 }
 
-/* The call goes on with its page, or begins again if it was rewound. */
-static bool cold_turn_begin(struct runner *runner)
-{
-    if (!cold_turn_take(runner)) {
-        runner_queue(runner, &runner->loop->runners->cold);
-        return false;
-    }
-    return runner->step != KV_STEP_READ || page_read(runner);
-}
-
 /* A call that waits for another one gives up its turn, which the other one may need. */
 static bool share_ask(struct runner *runner)
 {
     const bool is_done = shared_range_ask(runner, true);
 
     if (!is_done) {
-        cold_turn_end(runner);
+        runner_cold_end(runner, false);
     }
     return is_done;
 }
@@ -447,7 +413,7 @@ static bool step_begin(struct runner *runner)
         runner_queue(runner, &runners->room);
         return false;
     case KV_STEP_WATCH:
-        cold_turn_end(runner);
+        runner_cold_end(runner, false);
         account_settle(&runner->call.account);
         return !runner_watch_begin(runner);
     case KV_STEP_SHARE:
@@ -457,7 +423,7 @@ static bool step_begin(struct runner *runner)
         account_settle(&runner->call.account);
         return true;
     case KV_STEP_OUTSIDE:
-        cold_turn_end(runner);
+        runner_cold_end(runner, false);
         runner->call.outside(&runner->call);
         return false;
     case KV_STEP_DONE:
@@ -465,7 +431,7 @@ static bool step_begin(struct runner *runner)
         break;
     }
     assert(runner->step == KV_STEP_DONE);
-    cold_turn_end(runner);
+    runner_cold_end(runner, false);
     scan_end(runner);
     shared_range_leave(runner);
     if (kv_recall(&runner->call)) {
@@ -527,6 +493,12 @@ static bool is_ready(struct runner *runner)
     return true;
 }
 
+static bool give_up(struct runner *runner)
+{
+    request_abandon(runner->request);
+    return false;
+}
+
 static bool ask_again(struct runner *runner)
 {
     return shared_range_ask(runner, false);
@@ -557,17 +529,18 @@ static bool any_waits(const struct loop *loop)
 
     return loop->busy_warm.first != NULL || loop->busy_cold.first != NULL ||
            runners->pages.next != &runners->pages ||
-           runners->cold_pages.next != &runners->cold_pages ||
-           runners->cold.next != &runners->cold || runners->room.next != &runners->room;
+           runners->cold_pages.next != &runners->cold_pages || runners->room.next != &runners->room;
 }
 
 int runners_sleep_ms(const struct loop *loop, int ms)
 {
     const struct runners *runners = loop->runners;
 
-    if (runners->ready.next != &runners->ready || runners->asking.next != &runners->asking) {
+    if (runners->ready.next != &runners->ready || runners->asking.next != &runners->asking ||
+        runners->deserted.next != &runners->deserted) {
         return 0;
     }
+    ms = runners->cold.next != &runners->cold && ms > COLD_LOOK_MS ? COLD_LOOK_MS : ms;
     return any_waits(loop) && ms > LOOK_MS ? LOOK_MS : ms;
 }
 
@@ -578,18 +551,21 @@ void runners_turn(struct loop *loop)
     if (runners->n_key_turns > 0) {
         key_turns_serve(runners);
     }
+    if (!h2o_linklist_is_empty(&runners->cold)) {
+        runners_cold_serve(runners);
+    }
     if (runners->n_kept > 0) {
         shared_ranges_trim(loop, false);
     }
     if (runners_sleep_ms(loop, LOOK_MS + 1) > LOOK_MS) {
         return;
     }
+    queue_serve(&runners->deserted, give_up, false);
     queue_serve(&runners->asking, ask_again, false);
     queue_serve(&runners->ready, is_ready, false);
     request_busy_retry(loop);
     queue_serve(&runners->pages, page_read, true);
     queue_serve(&runners->cold_pages, page_read, true);
-    queue_serve(&runners->cold, cold_turn_begin, true);
     const uint64_t now = clock_now_ms();
     if (now - runners->room_ms >= LOOK_MS) {
         runners->room_ms = now;
@@ -611,6 +587,7 @@ bool runners_open(struct loop *loop)
     h2o_linklist_init_anchor(&runners->pages);
     h2o_linklist_init_anchor(&runners->cold_pages);
     h2o_linklist_init_anchor(&runners->cold);
+    h2o_linklist_init_anchor(&runners->deserted);
     h2o_linklist_init_anchor(&runners->room);
     h2o_linklist_init_anchor(&runners->kept);
     h2o_linklist_init_anchor(&runners->key_turns);

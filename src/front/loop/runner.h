@@ -8,6 +8,7 @@
 #define TIERKV_FRONT_LOOP_RUNNER_H
 
 #include "core/kv/kv.h"
+#include "front/loop/cold_turn.h"
 #include "front/loop/request.h"
 
 struct runner;
@@ -33,6 +34,11 @@ struct runner {
     struct runner_watch *watch;   /* NULL: it waits for no change */
     struct shared_range *reading; /* Which it reads for others, too */
     bool reads_past;
+    struct {
+        struct cold_turn turn;
+        h2o_linklist_t in_loop;
+        uint64_t asked_ms, page_ms; /* When it has asked for the turn, and for the present page */
+    } cold;
     h2o_timeout_entry_t timer;
 };
 
@@ -50,6 +56,9 @@ static inline struct runner *runner_of(struct kv_call *call)
 {
     return (struct runner *)call;
 }
+
+/* For cold_turns_new(). */
+void runner_cold_came(struct cold_turn *turn);
 
 /* ---- Called by the loop ---- */
 

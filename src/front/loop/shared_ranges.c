@@ -157,7 +157,8 @@ static bool answer_keep(struct shared_range *range, const struct kv_call *call)
     const size_t bytes = page_bytes(&call->page), most = budget_max(server->budget) / KEPT_PART;
     const struct range_keys keys = span_keys(call->span.from, call->span.to);
 
-    if (bytes > most / 2 || call->page.next.n > sizeof(range->next_key)) {
+    if (call->page.blob->bytes > most / 2 || bytes > most ||
+        call->page.next.n > sizeof(range->next_key)) {
         return false;
     }
     for (struct shared_range *oldest; atomic_load(&server->kept_bytes) + bytes > most;

@@ -2,10 +2,12 @@
 #include "front/server/server.h"
 
 #include "base/clock.h"
+#include "core/kv/list_sizes.h"
 #include "core/watch/audience.h"
 #include "front/http/entry.h"
 #include "front/http/h2o/guard.h"
 #include "front/loop/form_checker.h"
+#include "front/loop/runner.h"
 #include "front/server/handshake.h"
 #include "front/server/metrics_port.h"
 #include "front/server/patrol.h"
@@ -141,10 +143,12 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     login_term_set_ttl(options->login_ttl_ms);
     server->logins = logins_start();
     server->audience = audience_new();
-    if (server->loops == NULL || server->logins == NULL || server->audience == NULL ||
-        server->options.listen == NULL || server->options.etcd_listen == NULL ||
-        server->options.name == NULL || server->options.allowed_origins == NULL ||
-        handshakes_open(server) != 0) {
+    server->cold_turns = cold_turns_new(options->buffers_bytes_max, runner_cold_came);
+    server->list_sizes = list_sizes_new();
+    if (server->cold_turns == NULL || server->list_sizes == NULL || server->loops == NULL ||
+        server->logins == NULL || server->audience == NULL || server->options.listen == NULL ||
+        server->options.etcd_listen == NULL || server->options.name == NULL ||
+        server->options.allowed_origins == NULL || handshakes_open(server) != 0) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -207,6 +211,8 @@ void http_server_free(struct http_server *server)
     }
     pthread_mutex_destroy(&server->watching_mutex);
     audience_free(server->audience);
+    cold_turns_free(server->cold_turns);
+    list_sizes_free(server->list_sizes);
     rooms_shared_close(server);
     handshakes_close(server);
     h2o_config_dispose(&server->config);

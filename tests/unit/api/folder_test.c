@@ -91,28 +91,50 @@ static void every_shared_answer_counts(void **state)
     hits_expect(f, 80 * 20);
 }
 
-static void scans_and_lists_without_values_count_for_nothing(void **state)
+static void long_and_paged_lists_count(void **state)
 {
     struct fixture *f = start_with_folders(state);
 
     assert_int_equal(pages_list(f, "/key?prefix=all/"), 2);
     assert_int_equal(pages_list(f, "/key?prefix=all/&limit=400"), 3);
     stream_read(f, "/watch?prefix=all/&initial", "all/1000");
-    assert_int_equal(hits_of(f), 0);
-    expect_counted(f, "GET", "/key?prefix=all/&limit=2000", NULL, 0);
+    hits_expect(f, 3 * 1001);
+    expect_counted(f, "GET", "/key?prefix=all/&limit=2000", NULL, 1001);
+    expect_counted(f, "GET", "/v1/kv/all/?recurse", NULL, 1001);
+    expect_counted(f, "POST", "/v3/kv/range", "{" ALL ",\"limit\":500}", 500);
+    expect_counted(f, "POST", "/v3/kv/txn", "{\"success\":[{\"request_range\":{" ALL "}}]}", 1001);
+    /* The last page: behind "all/0990", and from it on at a revision. */
+    expect_counted(f, "POST", "/v3/kv/range",
+                   "{\"key\":\"YWxsLzA5OTAA\",\"range_end\":\"YWxsMA==\"}", 10);
+    expect_counted(f, "POST", "/v3/kv/range",
+                   "{\"key\":\"YWxsLzA5OTA=\",\"range_end\":\"YWxsMA==\",\"revision\":2}", 11);
+}
+
+static void lists_without_values_count_for_nothing(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
     expect_counted(f, "GET", "/key?prefix=app/&values=false", NULL, 0);
-    expect_counted(f, "GET", "/v1/kv/all/?recurse", NULL, 0);
     expect_counted(f, "GET", "/v1/kv/app/?keys", NULL, 0);
-    expect_counted(f, "POST", "/v3/kv/range", "{" ALL ",\"limit\":500}", 0);
     expect_counted(f, "POST", "/v3/kv/range", "{" APP ",\"keys_only\":true}", 0);
     expect_counted(f, "POST", "/v3/kv/range", "{" APP ",\"count_only\":true}", 0);
-    expect_counted(f, "POST", "/v3/kv/txn", "{\"success\":[{\"request_range\":{" ALL "}}]}", 0);
-    /* The last page: behind "all/0990", and from it on at a revision. Then "app/0001" alone. */
-    expect_counted(f, "POST", "/v3/kv/range",
-                   "{\"key\":\"YWxsLzA5OTAA\",\"range_end\":\"YWxsMA==\"}", 0);
-    expect_counted(f, "POST", "/v3/kv/range",
-                   "{\"key\":\"YWxsLzA5OTA=\",\"range_end\":\"YWxsMA==\",\"revision\":2}", 0);
+    /* "app/0001" alone */
     expect_counted(f, "POST", "/v3/kv/range", "{\"key\":\"YXBwLzAwMDE=\",\"count_only\":true}", 0);
+}
+
+static void repeated_scans_show_in_the_hits_and_move_nothing(void **state)
+{
+    struct fixture *f = *state;
+
+    cold_keys_write(f, "cold/", 302);
+    (void)start(state);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(pages_list(f, "/key?prefix=cold/&limit=50"), 7);
+        assert_int_equal(http_get_status(f->address, "/v1/kv/?recurse"), 200);
+    }
+    hits_expect(f, 6 * 302);
+    assert_true(stats_of(f).hits_cold > 0);
+    assert_int_equal(stats_of(f).promoted_hot_keys + stats_of(f).promoted_warm_keys, 0);
 }
 
 static void head_and_peek_move_nothing(void **state)
@@ -141,7 +163,6 @@ static void a_folder_counts_whole_if_its_bytes_need_several_answers(void **state
 
     cold_keys_write(f, "wide/", 1001);
     (void)start(state);
-    assert_int_equal(pages_list(f, "/key?prefix=wide/"), 2);
     assert_int_equal(pages_list(f, "/key?prefix=wide/0&peek"), 2);
     assert_int_equal(hits_of(f), 0);
     assert_int_equal(pages_list(f, "/key?prefix=wide/0&limit=2000"), 2);
@@ -180,12 +201,30 @@ static void a_folder_leaves_the_cold_disk_by_shared_answers_alone(void **state)
     WAIT_UNTIL(http_get_status(f->address, path) == 200 && !needs_the_disk(f, folder));
 }
 
+static void a_folder_that_is_read_in_pages_leaves_the_cold_disk(void **state)
+{
+    struct fixture *f = *state;
+    unsigned folder = 0;
+    char path[64];
+
+    cold_keys_write(f, "cold/", 600);
+    (void)start(state);
+    while (!needs_the_disk(f, folder)) {
+        assert_true(++folder < 60);
+    }
+    snprintf(path, sizeof(path), "/key?prefix=cold/%03u&limit=4", folder);
+    WAIT_UNTIL(pages_list(f, path) == 3 && !needs_the_disk(f, folder));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         COLD_TEST(a_complete_list_is_a_read_of_each_key),
         COLD_TEST(every_shared_answer_counts),
-        COLD_TEST(scans_and_lists_without_values_count_for_nothing),
+        COLD_TEST(long_and_paged_lists_count),
+        COLD_TEST(repeated_scans_show_in_the_hits_and_move_nothing),
+        COLD_TEST(a_folder_that_is_read_in_pages_leaves_the_cold_disk),
+        COLD_TEST(lists_without_values_count_for_nothing),
         COLD_TEST(head_and_peek_move_nothing),
         COLD_TEST(a_folder_counts_whole_if_its_bytes_need_several_answers),
         COLD_TEST(a_folder_leaves_the_cold_disk_by_shared_answers_alone),

@@ -1,6 +1,8 @@
 /* A cold disk that answers nothing slows only the requests that need it. */
 #include "unit/front/cold_fixture.h"
 
+#include <sys/socket.h>
+
 #define CROWD 60
 
 static struct fixture *start_with_cold_keys(void **state)
@@ -93,12 +95,74 @@ static void a_list_reads_neighbours_on_the_disk_together(void **state)
     assert_in_range(cold_disk.reads - before, 1, 150);
 }
 
+/* Sends a GET, and waits until it is at the disk. */
+static int cold_get_begin(struct fixture *f, const char *path)
+{
+    const unsigned before = cold_disk.reads;
+    const int fd = get_send(f, path, "");
+
+    WAIT_UNTIL(cold_disk.reads > before);
+    return fd;
+}
+
+/* The first of the folders of ten keys that lies only on the cold disk. */
+static unsigned cold_folder_find(struct fixture *f)
+{
+    for (unsigned folder = 0;; folder++) {
+        char path[64];
+        snprintf(path, sizeof(path), "/key?prefix=cold/%03u&details&values=false", folder);
+        struct http_answer answer = run(f, HTTP_1_1, "GET", path, NULL);
+        const bool is_cold =
+            strstr(answer.body, "\"hot\"") == NULL && strstr(answer.body, "\"warm\"") == NULL;
+        http_free(&answer);
+        assert_true(folder < CROWD);
+        if (is_cold) {
+            return folder;
+        }
+    }
+}
+
+static void a_retry_does_not_read_what_an_abandoned_list_has_read(void **state)
+{
+    ((struct fixture *)*state)->options.request_timeout_ms = 600000;
+    struct fixture *f = start_with_cold_keys(state);
+    char path[64];
+
+    snprintf(path, sizeof(path), "/key?prefix=cold/%03u", cold_folder_find(f));
+    const int fd = cold_get_begin(f, path);
+    assert_int_equal(shutdown(fd, SHUT_WR), 0);
+    assert_int_equal(status_read(fd), 503);
+    cold_disk_release();
+    WAIT_UNTIL(stats_of(f).promoted_hot_keys == 10);
+    cold_disk_hold();
+    assert_int_equal(http_get_status(f->address, path), 200);
+}
+
+static void a_short_list_reaches_the_disk_beside_long_ones(void **state)
+{
+    struct fixture *f = start_with_cold_keys(state);
+    char path[64];
+    int fds[4] = {cold_get_begin(f, "/key?prefix=cold/&limit=1000")};
+
+    fds[1] = get_send(f, "/key?prefix=cold/&limit=1001", "");
+    fds[2] = get_send(f, "/key?prefix=cold/&limit=1002", "");
+    others_are_answered(f);
+    snprintf(path, sizeof(path), "/key?prefix=cold/%03u", cold_folder_find(f));
+    fds[3] = cold_get_begin(f, path);
+    cold_disk_release();
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(status_read(fds[i]), 200);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         COLD_TEST(lists_of_warm_folders_pass_those_of_cold_ones),
         COLD_TEST(cold_reads_leave_room_for_other_requests),
         COLD_TEST(a_list_reads_neighbours_on_the_disk_together),
+        COLD_TEST(a_retry_does_not_read_what_an_abandoned_list_has_read),
+        COLD_TEST(a_short_list_reaches_the_disk_beside_long_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,131 @@
+/* See list_sizes.h. A pass is measured by the answers that get further than all before. So clients that page through
+ * one list at the same time add its bytes once. */
+#include "core/kv/list_sizes.h"
+
+#include "base/number.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SETS 128
+#define WAYS 16
+
+struct entry {
+    uint64_t name;
+    uint64_t used; /* By the set's `uses`; 0: the entry is free */
+    struct list_mark first, reached;
+    uint64_t pass_bytes;  /* From `first` to `reached` */
+    uint64_t whole_bytes; /* After the last complete pass; 0: there was none */
+    bool has_ended;       /* The present pass */
+};
+
+struct list_sizes {
+    pthread_mutex_t mutexes[SETS];
+    uint64_t uses[SETS];
+    struct entry entries[SETS][WAYS];
+};
+
+struct list_sizes *list_sizes_new(void)
+{
+    struct list_sizes *sizes = calloc(1, sizeof(*sizes));
+
+    for (size_t i = 0; sizes != NULL && i < SETS; i++) {
+        pthread_mutex_init(&sizes->mutexes[i], NULL);
+    }
+    return sizes;
+}
+
+void list_sizes_free(struct list_sizes *sizes)
+{
+    for (size_t i = 0; sizes != NULL && i < SETS; i++) {
+        pthread_mutex_destroy(&sizes->mutexes[i]);
+    }
+    free(sizes);
+}
+
+/* The more bytes a key shares with the bound, the later it comes. */
+struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to)
+{
+    size_t shared = 0;
+
+    while (shared < key.n && shared < to.n && key.at[shared] == to.at[shared]) {
+        shared++;
+    }
+    struct list_mark mark = {{(unsigned char)(shared >> 8), (unsigned char)shared}};
+    if (shared < key.n) {
+        memcpy(mark.bytes + 2, key.at + shared, number_least(key.n - shared, sizeof(mark) - 2));
+    }
+    return mark;
+}
+
+/* In doubt it does, so that a scan never seems smaller than it is. */
+static bool gets_further(const struct entry *entry, const struct list_mark *last)
+{
+    const int order = memcmp(last, &entry->reached, sizeof(*last));
+
+    return order > 0 || (order == 0 && last->bytes[sizeof(*last) - 1] != 0);
+}
+
+/* Returns whether these keys were listed before. */
+static bool entry_measure(struct entry *entry, const struct list_part *part)
+{
+    const bool is_repeated = entry->whole_bytes > 0 || !gets_further(entry, &part->last);
+    const bool begins = memcmp(&part->from, &entry->first, sizeof(part->from)) == 0;
+
+    if (begins && (entry->has_ended || !part->more)) {
+        entry->reached = (struct list_mark){0};
+        entry->pass_bytes = 0;
+        entry->has_ended = false;
+    }
+    if (!entry->has_ended && gets_further(entry, &part->last)) {
+        entry->reached = part->last;
+        entry->pass_bytes += part->bytes;
+    }
+    if (!entry->has_ended && !part->more) {
+        /* A pass in pages may have skipped some. */
+        entry->whole_bytes = number_most(entry->pass_bytes, begins ? 0 : entry->whole_bytes / 2);
+        entry->has_ended = true;
+    }
+    return is_repeated;
+}
+
+/* The entry of that name, or else the one unused for longest. */
+static struct entry *entry_choose(struct entry set[WAYS], uint64_t name)
+{
+    struct entry *oldest = set;
+
+    for (struct entry *entry = set; entry < set + WAYS; entry++) {
+        if (entry->name == name) {
+            return entry;
+        }
+        oldest = entry->used < oldest->used ? entry : oldest;
+    }
+    return oldest;
+}
+
+bool list_sizes_note(struct list_sizes *sizes, const struct list_part *part,
+                     struct list_limits limits)
+{
+    const size_t set = part->name % SETS;
+    const bool is_short = !part->more && part->bytes <= limits.short_bytes;
+    bool is_folder = true;
+
+    pthread_mutex_lock(&sizes->mutexes[set]);
+    struct entry *entry = entry_choose(sizes->entries[set], part->name);
+    const bool is_known =
+        entry->name == part->name && memcmp(&part->from, &entry->first, sizeof(part->from)) >= 0;
+    if (is_known || !is_short) {
+        if (!is_known) {
+            *entry = (struct entry){.name = part->name, .first = part->from};
+        }
+        entry->used = ++sizes->uses[set];
+        const bool is_repeated = entry_measure(entry, part);
+        const uint64_t bytes = number_most(number_most(entry->pass_bytes, entry->whole_bytes),
+                                           part->bytes + part->rest_bytes);
+        is_folder =
+            is_repeated && bytes <= (part->is_unbounded ? limits.short_bytes : limits.folder_bytes);
+    }
+    pthread_mutex_unlock(&sizes->mutexes[set]);
+    return is_folder;
+}

@@ -1,0 +1,85 @@
+/* A runner's turn at the cold disk (cold_turn.h), on the side of its loop.
+ *
+ * A call waits for its turn without memory, and keeps the turn until it has its answer, but not while that is sent. So
+ * cold lists fill neither the budget nor the engine's places for pages. */
+#include "front/loop/runner_private.h"
+
+#include "base/clock.h"
+
+/* An HTTP/1 client that has only ended its sending looks like one that has gone. It is served for so long. */
+#define HALF_CLOSED_MS 1000
+
+void runner_cold_came(struct cold_turn *turn)
+{
+    struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct runner, cold.turn, turn)->loop;
+
+    loop->runners->cold_has_come = true;
+    inbox_wake(loop->inbox);
+}
+
+void runner_cold_await(struct runner *runner, size_t seeks)
+{
+    struct loop *loop = runner->loop;
+
+    runner->cold.asked_ms = clock_now_ms();
+    h2o_linklist_insert(&loop->runners->cold, &runner->cold.in_loop);
+    cold_turn_ask(loop->server->cold_turns, &runner->cold.turn, seeks);
+    if (!runner->cold.turn.has_come && kv_call_rewind(&runner->call)) {
+        runner->step = KV_STEP_AGAIN;
+    }
+}
+
+void runner_cold_pace(struct runner *runner)
+{
+    const struct tiers_range *range = &runner->call.range;
+
+    for (size_t i = 0; runner->has_cold_turn && range->values && i < range->n; i++) {
+        if (range->rows[i].tier == TIERS_TIER_COLD) {
+            cold_turn_pace(runner->loop->server->cold_turns, &runner->cold.turn,
+                           clock_now_ms() - runner->cold.page_ms);
+            return;
+        }
+    }
+}
+
+void runner_cold_end(struct runner *runner, bool is_given_up)
+{
+    if (h2o_linklist_is_linked(&runner->cold.in_loop)) {
+        h2o_linklist_unlink(&runner->cold.in_loop);
+        cold_turn_leave(runner->loop->server->cold_turns, &runner->cold.turn, is_given_up);
+        runner->has_cold_turn = false;
+    }
+}
+
+static void turn_look(struct runner *runner, uint64_t now_ms)
+{
+    struct runners *runners = runner->loop->runners;
+
+    if (!runner->request->waits) {
+        runner_reading_end(runner);
+        shared_range_leave(runner);
+    } else if (!runner->cold.turn.has_come) {
+        return;
+    } else if (now_ms - runner->cold.asked_ms >= HALF_CLOSED_MS &&
+               request_is_abandoned(runner->request)) {
+        runner_queue(runner, &runners->deserted);
+    } else if (!runner->has_cold_turn) {
+        runner->has_cold_turn = true;
+        runner_queue(runner, runner->step == KV_STEP_READ ? &runners->cold_pages : &runners->ready);
+    }
+}
+
+void runners_cold_serve(struct runners *runners)
+{
+    const uint64_t now_ms = clock_now_ms();
+
+    if (!atomic_exchange(&runners->cold_has_come, false) &&
+        now_ms - runners->cold_looked_ms < COLD_LOOK_MS) {
+        return;
+    }
+    runners->cold_looked_ms = now_ms;
+    for (h2o_linklist_t *at = runners->cold.next, *next; at != &runners->cold; at = next) {
+        next = at->next;
+        turn_look(H2O_STRUCT_FROM_MEMBER(struct runner, cold.in_loop, at), now_ms);
+    }
+}

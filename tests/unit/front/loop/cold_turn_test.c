@@ -1,0 +1,87 @@
+/* The order in which lists get the cold disk. */
+#include "front/loop/cold_turn.h"
+
+#include "lib/test.h"
+
+#define LISTS 8
+
+static struct cold_turns *turns;
+static struct cold_turn lists[LISTS];
+static unsigned told; /* A bit for each list whose turn has come */
+
+static void came(struct cold_turn *turn)
+{
+    told |= 1u << (turn - lists);
+}
+
+/* Six lists of one size ask. The budget is for four. */
+static int set_up(void **state)
+{
+    told = 0;
+    turns = cold_turns_new(32 << 20, came);
+    for (size_t i = 0; i < 6; i++) {
+        cold_turn_ask(turns, &lists[i], 1000);
+    }
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    for (size_t i = 0; i < LISTS; i++) {
+        if (lists[i].lane != NULL) {
+            cold_turn_leave(turns, &lists[i], false);
+        }
+    }
+    cold_turns_free(turns);
+    return 0;
+}
+
+static void a_slow_disk_serves_one_after_the_other(void **state)
+{
+    cold_turn_pace(turns, &lists[0], 500);
+    cold_turn_leave(turns, &lists[1], false);
+    assert_int_equal(told, 0x01);
+    cold_turn_leave(turns, &lists[0], false);
+    assert_int_equal(told, 0x05);
+}
+
+static void the_newest_follows_one_that_was_given_up_but_not_twice(void **state)
+{
+    cold_turn_leave(turns, &lists[0], true);
+    assert_int_equal(told, 0x21);
+    cold_turn_leave(turns, &lists[5], true);
+    assert_int_equal(told, 0x23);
+}
+
+static void shorter_and_longer_lists_do_not_wait_for_them(void **state)
+{
+    cold_turn_ask(turns, &lists[6], 10);
+    cold_turn_ask(turns, &lists[7], SIZE_MAX);
+    assert_int_equal(told, 0xc1);
+}
+
+static void a_quick_disk_serves_as_many_as_the_budget_allows_until_it_slows(void **state)
+{
+    for (int i = 0; i < 100; i++) {
+        cold_turn_pace(turns, &lists[0], 1);
+    }
+    assert_int_equal(told, 0x0f);
+    for (size_t i = 0; i < 4; i++) {
+        cold_turn_pace(turns, &lists[i], 500);
+        cold_turn_leave(turns, &lists[i], false);
+    }
+    assert_int_equal(told, 0x1f);
+}
+
+#define TURN_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TURN_TEST(a_slow_disk_serves_one_after_the_other),
+        TURN_TEST(the_newest_follows_one_that_was_given_up_but_not_twice),
+        TURN_TEST(shorter_and_longer_lists_do_not_wait_for_them),
+        TURN_TEST(a_quick_disk_serves_as_many_as_the_budget_allows_until_it_slows),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
