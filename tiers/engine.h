@@ -112,6 +112,7 @@ struct tiers {
     struct tiers_options options;
     struct engine_budgets budgets;
     _Atomic uint64_t kept_free_bytes; /* See tiers_room_keep */
+    _Atomic uint64_t lent_bytes;      /* Of the hot tier, to compaction */
     atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */
     atomic_bool may_have_runs;        /* They begin with compression */
     struct hot *hot;
@@ -207,8 +208,10 @@ int engine_options_complete(struct tiers_options *options, char *error_text,
  * Only the limit of the hot tier is left to hot_resize. */
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options);
 
-/* In open.c. Takes the memory of the heat and of the warm tier's filters from the hot tier. Any thread. */
+/* In open.c. Takes the memory of the heat, the warm tier's filters and lent_bytes from the hot tier. Any thread. */
 void engine_memory_reserve(struct tiers *tiers);
+/* In open.c. The most that lent_bytes may be. */
+uint64_t engine_memory_spare(struct tiers *tiers);
 
 /* What the index may take of the warm tier's budget. The rest is for values, however large the index is. */
 static inline uint64_t engine_index_room(uint64_t budget_bytes)

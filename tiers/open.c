@@ -288,11 +288,21 @@ static uint64_t beyond(uint64_t bytes, uint64_t free_bytes)
     return bytes > free_bytes ? bytes - free_bytes : 0;
 }
 
-void engine_memory_reserve(struct tiers *tiers)
+static uint64_t memory_reserved(struct tiers *tiers)
 {
     struct warm_usage usage;
     warm_usage(tiers->warm, &usage);
-    hot_reserve(tiers->hot, beyond(heat_bytes(tiers->heat) + usage.filter_bytes, HEAT_BYTES_FREE));
+    return beyond(heat_bytes(tiers->heat) + usage.filter_bytes, HEAT_BYTES_FREE);
+}
+
+void engine_memory_reserve(struct tiers *tiers)
+{
+    hot_reserve(tiers->hot, memory_reserved(tiers) + tiers->lent_bytes);
+}
+
+uint64_t engine_memory_spare(struct tiers *tiers)
+{
+    return beyond(tiers->budgets.hot_bytes / 2, memory_reserved(tiers));
 }
 
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options)

@@ -87,6 +87,12 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
                       const struct tiers_meta *meta, const void *value, size_t value_len,
                       const struct cold_frame *frame, struct cold_location *ret_location);
 
+/* While it `holds`, appends are written only at a sync or when all buffers are full, so that reads between them cost
+ * no seeks. Those writes let readers go between them. */
+void cold_hold(struct cold *cold, bool holds);
+/* Any thread. Whether a cold_reader has read within the last seconds. */
+bool cold_is_in_demand(const struct cold *cold);
+
 /* Starts writing the buffered records, so that a cold_sync soon afterwards waits less. That
  * cold_sync reports any failure. */
 void cold_flush(struct cold *cold);
@@ -136,8 +142,8 @@ void cold_abandon(struct cold *cold);
 /* Seals the active segment, if there is one. All its records must be synced. */
 void cold_seal(struct cold *cold);
 
-/* Whether the disk has little free space. `kept_bytes`: see tiers_room_keep. */
-bool cold_room_is_short(const struct cold *cold, uint64_t kept_bytes);
+/* What the disk can take before it is short of space. `kept_bytes`: see tiers_room_keep. */
+uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes);
 /* Sets room aside for copies that will free more than they take. Returns how much of `bytes` fits. Appends
  * use that room while `uses` is set; other appends leave it free, beside the reserve. There is one claim at a
  * time. */

@@ -459,3 +459,14 @@ void cold_files_refuse_direct(struct cold_files *files, int fd)
     atomic_store(&files->direct, false);
     (void)fcntl(fd, F_SETFL, flags & ~O_DIRECT);
 }
+
+int cold_files_read(struct cold_files *files, const struct cold_file *file, void *bytes,
+                    size_t n_bytes, uint64_t offset)
+{
+    ssize_t n = file_read(file->fd, bytes, n_bytes, offset);
+    if (n < 0 && errno == EINVAL) {
+        cold_files_refuse_direct(files, file->fd);
+        n = file_read(file->fd, bytes, n_bytes, offset);
+    }
+    return n < 0 ? uring_status(errno) : (size_t)n < n_bytes ? TIERS_CORRUPT : 0;
+}

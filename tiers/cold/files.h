@@ -109,5 +109,8 @@ void cold_files_dictionary_note(struct cold_files *files, struct cold_file *file
  * O_DIRECT that way. Turns it off for `fd` and for files opened later. Then repeat the
  * operation. */
 void cold_files_refuse_direct(struct cold_files *files, int fd);
+/* Any thread. Reads whole blocks of an acquired file, and waits for them. TIERS_CORRUPT: it ends before them. */
+int cold_files_read(struct cold_files *files, const struct cold_file *file, void *bytes,
+                    size_t n_bytes, uint64_t offset);
 
 #endif

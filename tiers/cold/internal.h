@@ -40,6 +40,7 @@ struct cold_buffer {
     uint32_t length;  /* Filled */
     uint32_t written; /* Of those; a multiple of COLD_BLOCK_BYTES */
     unsigned tries;   /* Without progress */
+    bool is_held;     /* Complete, but not yet submitted */
 };
 
 /* A segment that grew since the last sync. */
@@ -63,6 +64,7 @@ struct cold {
     uint32_t read_queue;
     _Atomic uint64_t read_bytes_max;
     _Atomic uint64_t read_bytes; /* Any thread */
+    _Atomic uint64_t demand_ms;  /* Any thread. cold_is_in_demand holds until then */
 
     struct cold_dictionaries dictionaries; /* Any thread */
 
@@ -82,6 +84,7 @@ struct cold {
     unsigned char *memory;                     /* Of all buffers */
     struct cold_buffer buffers[COLD_BUFFERS];
     unsigned filling;       /* Index of the buffer that takes the next bytes */
+    bool holds;             /* See cold_hold */
     bool in_hurry;          /* A buffer beyond the kept ones was used since cold_write_rest */
     unsigned char *scratch; /* For one encoded record that does not fit into the filling buffer */
     size_t scratch_size;
@@ -112,7 +115,7 @@ int cold_write_take(struct cold *cold, size_t n_bytes);
 int cold_write_put(struct cold *cold, const unsigned char *bytes, size_t n_bytes);
 /* Starts to write the filling buffer, padded to whole blocks. */
 int cold_write_flush(struct cold *cold);
-/* Waits until no write is under way. */
+/* Waits until no write is held or under way. */
 int cold_write_drain(struct cold *cold);
 /* Frees the memory of the extra buffers, if no bytes are buffered. */
 void cold_write_rest(struct cold *cold);

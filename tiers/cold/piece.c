@@ -2,10 +2,8 @@
 #include "cold/piece.h"
 
 #include "base/bytes.h"
-#include "base/file.h"
 #include "cold/internal.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -32,12 +30,7 @@ static int blocks_read(struct cold_piece *piece, uint64_t end)
     if (piece->bytes == NULL) {
         return TIERS_NO_MEMORY;
     }
-    ssize_t n = file_read(piece->file->fd, piece->bytes, n_bytes, piece->begin);
-    if (n < 0 && errno == EINVAL) {
-        cold_files_refuse_direct(&piece->cold->files, piece->file->fd);
-        n = file_read(piece->file->fd, piece->bytes, n_bytes, piece->begin);
-    }
-    return n < 0 ? uring_status(errno) : (size_t)n < n_bytes ? TIERS_CORRUPT : 0;
+    return cold_files_read(&piece->cold->files, piece->file, piece->bytes, n_bytes, piece->begin);
 }
 
 static const unsigned char *next_bytes(const struct cold_piece *piece)

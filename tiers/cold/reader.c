@@ -26,6 +26,9 @@
 /* Each fetch keeps a buffer of this size. A larger record gets its own. */
 #define FETCH_BYTES (16u << 10)
 
+/* Compaction yields for this long after a read. */
+#define DEMAND_MS 2000
+
 /* With fewer fetches under way a request starts at once. */
 #define EAGER_FETCHES 4
 
@@ -470,6 +473,8 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
     request->done = done;
     request->owner = owner;
     reader->n_requests++;
+    atomic_store_explicit(&reader->cold->demand_ms, clock_now_ms() + DEMAND_MS,
+                          memory_order_relaxed);
     atomic_fetch_add_explicit(&reader->cold->read_bytes, request->length, memory_order_relaxed);
     cold_read_queue_add(&reader->queue, request);
     if (reader->delivering || reader->held) {
@@ -483,4 +488,9 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
             reader->ring); /* The disk must not lack this read while the owner sleeps */
     }
     return 0;
+}
+
+bool cold_is_in_demand(const struct cold *cold)
+{
+    return clock_now_ms() < atomic_load_explicit(&cold->demand_ms, memory_order_relaxed);
 }

@@ -315,6 +315,17 @@ static void item_describe(const struct header *header, const unsigned char *byte
     ret_item->value_len = header->value_len;
 }
 
+struct cold_frame cold_record_frame(const unsigned char *bytes)
+{
+    struct header header;
+    if (header_read(bytes, &header) != 0 || (header.flags & FLAG_COMPRESSED) == 0) {
+        return (struct cold_frame){0};
+    }
+    return (struct cold_frame){.bytes = bytes + COLD_RECORD_HEADER_BYTES + header.key_len,
+                               .n_bytes = header.stored_len,
+                               .dictionary = header.dictionary};
+}
+
 void cold_record_peek(const unsigned char *bytes, struct cold_item *ret_item)
 {
     struct header header = {0};

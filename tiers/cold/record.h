@@ -73,6 +73,9 @@ uint32_t cold_record_dictionary(const unsigned char *bytes);
  * but cold_record_size must have accepted the header. `ret_item` points into `bytes`. */
 void cold_record_peek(const unsigned char *bytes, struct cold_item *ret_item);
 
+/* The compressed value of an intact record, if it has one. It points into `bytes`. */
+struct cold_frame cold_record_frame(const unsigned char *bytes);
+
 /* Whether exactly these bytes are a record with a valid checksum. Decompresses nothing. */
 bool cold_record_is_intact(const unsigned char *bytes, size_t n_bytes);
 

@@ -3,6 +3,7 @@
  * Demotion leaves a reserve. If both tiers share a disk, moving values to the cold tier frees no space.
  * Only deletes do, and they need some. So does compaction, which may borrow half of what is left.
  */
+#include "base/number.h"
 #include "cold/internal.h"
 
 #include <sys/statvfs.h>
@@ -25,12 +26,13 @@ static uint64_t less(uint64_t from, uint64_t bytes)
     return from > bytes ? from - bytes : 0;
 }
 
-bool cold_room_is_short(const struct cold *cold, uint64_t kept_bytes)
+uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes)
 {
     uint64_t disk_bytes;
     const uint64_t free_bytes = disk_free(cold, &disk_bytes);
-    return free_bytes / 2 < RESERVE_BYTES || free_bytes / 2 < kept_bytes ||
-           (free_bytes < SHORT_BYTES && free_bytes < disk_bytes / 4);
+    const uint64_t left_bytes =
+        number_least(number_most(RESERVE_BYTES, kept_bytes), UINT64_MAX / 2);
+    return less(free_bytes, number_most(2 * left_bytes, number_least(SHORT_BYTES, disk_bytes / 4)));
 }
 
 uint64_t cold_room_claim(struct cold *cold, uint64_t bytes)

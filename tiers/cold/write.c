@@ -29,6 +29,9 @@ _Static_assert(COLD_BUFFERS *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for
 _Static_assert(COLD_BUFFERS_KEPT *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0,
                "what is given back is whole pages");
 
+/* Held buffers under way. The first reader after a quiet time waits for them. */
+#define HELD_DEPTH 2
+
 /* Blocks are allocated in pieces of these sizes. Segments then lie in few pieces on the disk, and
  * urgent writes seldom wait for the file system's journal. */
 #define PREALLOCATE_BYTES_MIN ((uint64_t)8 << 20)
@@ -172,8 +175,40 @@ static bool ring_wait(struct cold *cold)
     return result >= 0;
 }
 
+void cold_hold(struct cold *cold, bool holds)
+{
+    cold->holds = holds;
+}
+
+/* Submits the held buffers in the order of the file. Beside readers, only one is under way at a time. */
+static void held_submit(struct cold *cold)
+{
+    for (;;) {
+        struct cold_buffer *first = NULL;
+        unsigned n_under_way = 0;
+        for (size_t i = 0; i < COLD_BUFFERS; i++) {
+            struct cold_buffer *buffer = &cold->buffers[i];
+            buffer->is_held &= cold->failure == 0;
+            n_under_way += buffer->op.under_way;
+            if (buffer->is_held && (first == NULL || buffer->offset < first->offset)) {
+                first = buffer;
+            }
+        }
+        if (first == NULL) {
+            return;
+        }
+        if (n_under_way < (cold_is_in_demand(cold) ? 1 : HELD_DEPTH)) {
+            first->is_held = false;
+            buffer_submit(first);
+        } else {
+            (void)ring_wait(cold);
+        }
+    }
+}
+
 int cold_write_drain(struct cold *cold)
 {
+    held_submit(cold);
     for (size_t i = 0; i < COLD_BUFFERS; i++) {
         while (cold->buffers[i].op.under_way && ring_wait(cold)) {
         }
@@ -181,11 +216,11 @@ int cold_write_drain(struct cold *cold)
     return cold->failure;
 }
 
-/* The first buffer that is not being written; COLD_BUFFERS: none. */
+/* The first buffer that is neither held nor being written; COLD_BUFFERS: none. */
 static unsigned buffer_free(const struct cold *cold)
 {
     unsigned i = 0;
-    while (i < COLD_BUFFERS && cold->buffers[i].op.under_way) {
+    while (i < COLD_BUFFERS && (cold->buffers[i].op.under_way || cold->buffers[i].is_held)) {
         i++;
     }
     return i;
@@ -254,7 +289,13 @@ int cold_write_flush(struct cold *cold)
         write_failed(cold, ENOSPC);
         return cold->failure;
     }
-    buffer_submit(buffer);
+    buffer->is_held = cold->holds;
+    if (!cold->holds) {
+        buffer_submit(buffer);
+    }
+    if (buffer_free(cold) == COLD_BUFFERS) {
+        held_submit(cold);
+    }
 
     uring_reap(cold->ring);
     unsigned filling = buffer_free(cold);

@@ -7,6 +7,8 @@
  * producer runs then. When no live byte is left, one transaction deletes the segment's row. Then
  * the file goes; a reader that has it open may finish first.
  *
+ * A scan keeps the order of the records. compact_order.c feeds the same batches in key order, from several segments.
+ *
  * A full disk may lack room for all live records of a segment. Then a scan that verifies every record
  * copies only those of a tail that fit. One transaction shortens the row, and then the file loses that
  * tail. This makes room for a longer one. If not even a tail fits, the fetcher brings the live values to
@@ -68,6 +70,7 @@ static void failure_note(struct mover *mover, int error)
 static void compaction_pause(struct mover *mover, int error)
 {
     failure_note(mover, error);
+    mover_order_fail(mover, error);
     mover->compaction.retry_ms = engine_now_ms(mover->tiers) + RETRY_MS;
 }
 
@@ -290,14 +293,8 @@ static void tail_end(struct mover *mover)
  * has failed. */
 static bool records_take(struct mover *mover, const struct compact_batch *batch)
 {
-    static const struct copies_texts texts = {
-        .look_up = "records could not be looked up",
-        .append = "live records could not be rewritten",
-        .sync = "compacted records could not be made durable",
-    };
-    rate_pay(&mover->compaction.rate, batch->scanned + batch->bytes);
     damage_report(mover, batch->damages, batch->damage);
-    if (!mover_copies_take(mover, &batch->copies, &texts)) {
+    if (compact_batch_take(batch) != 0) {
         compaction_pause(mover, batch->copies.error);
         if (batch->copies.error == TIERS_NO_SPACE) {
             fill_evacuate(mover->tiers->fill, mover->compaction.current->segment);
@@ -311,12 +308,10 @@ static bool records_take(struct mover *mover, const struct compact_batch *batch)
 static bool records_point(struct mover *mover, const struct compact_batch *batch)
 {
     int error = compact_batch_point(batch);
-    if (!mover_copies_pointed(mover, error, "compacted records could not be indexed")) {
+    if (error) {
         compaction_pause(mover, error);
-        return false;
     }
-    engine_count(&mover->tiers->counters.compacted_bytes, batch->bytes);
-    return true;
+    return error == 0;
 }
 
 /* Whether compaction may work now. */
@@ -331,7 +326,7 @@ static bool compaction_is_allowed(struct mover *mover)
 }
 
 /* With a limit, no batch is prepared ahead: its bytes count only when its turn comes. */
-static bool compaction_is_unlimited(const struct mover *mover)
+bool mover_compact_is_unlimited(const struct mover *mover)
 {
     return mover->compaction.rate.bytes_per_second_max == 0 &&
            mover->copies.rate.bytes_per_second_max == 0;
@@ -362,7 +357,7 @@ static const struct compact_batch *records_move(struct mover *mover)
     const struct compact_batch *current = NULL;
     struct producer producer;
     bool several = compaction->batches[BATCHES_AT_ONCE - 1] != NULL && !mover->copies.one_by_one &&
-                   compaction_is_unlimited(mover);
+                   mover_compact_is_unlimited(mover);
     unsigned n_wanted = 1;
     unsigned n = 0;
     bool finished = false;
@@ -461,7 +456,7 @@ static bool segment_compact(struct mover *mover, const struct warm_segment *segm
     return true;
 }
 
-bool mover_compact_step(struct mover *mover)
+static bool segments_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_compaction *compaction = &mover->compaction;
@@ -491,4 +486,14 @@ bool mover_compact_step(struct mover *mover)
     }
     free(segments);
     return has_worked;
+}
+
+/* Free space matters more than order. But later writes must not hold up a caller. */
+bool mover_compact_step(struct mover *mover)
+{
+    if (mover->compaction.order.is_asked) {
+        const bool has_ordered = compaction_is_allowed(mover) && mover_order_step(mover);
+        return segments_step(mover) || has_ordered;
+    }
+    return segments_step(mover) || (compaction_is_allowed(mover) && mover_order_step(mover));
 }

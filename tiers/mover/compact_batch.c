@@ -10,6 +10,7 @@
 #include "mover/compact_batch.h"
 
 #include "base/key.h"
+#include "cold/gather.h"
 #include "cold/header.h"
 #include "damage.h"
 #include "mover/private.h"
@@ -19,6 +20,10 @@
 #include <string.h>
 
 #define KEY_ARENA_BYTES (2u << 20)
+
+/* A sync costs about three seeks. So a batch of gathered records grows part by part while no other work waits. */
+#define GATHERED_PART_BYTES (4u << 20)
+#define GATHERED_BYTES_MAX  (64u << 20)
 
 struct compact_batch *compact_batch_open(struct mover *mover)
 {
@@ -73,8 +78,9 @@ static int item_append(struct compact_batch *batch, const struct cold_item *item
                                     .space = (uint8_t)item->space,
                                     .mod_revision = item->meta.mod_revision,
                                     .from = item->location};
-    int error = cold_append(batch->mover->tiers->cold, item->space, item->key, item->key_len,
-                            &item->meta, item->value, item->value_len, &moved->to);
+    int error =
+        cold_append_frame(batch->mover->tiers->cold, item->space, item->key, item->key_len,
+                          &item->meta, item->value, item->value_len, &item->frame, &moved->to);
     if (error) {
         return error;
     }
@@ -85,11 +91,11 @@ static int item_append(struct compact_batch *batch, const struct cold_item *item
     return 0;
 }
 
-static bool batch_full(const struct compact_batch *batch, uint64_t scanned)
+static bool batch_full(const struct compact_batch *batch, uint64_t bytes_max)
 {
-    return batch->n == MOVER_BATCH_ITEMS_MAX || batch->bytes >= MOVER_BATCH_BYTES_MAX ||
+    return batch->n == MOVER_BATCH_ITEMS_MAX || batch->bytes >= bytes_max ||
            batch->keys_used + TIERS_LONG_KEY_BYTES_MAX > KEY_ARENA_BYTES ||
-           scanned >= MOVER_BATCH_BYTES_MAX;
+           batch->scanned >= bytes_max;
 }
 
 static void damage_text_keep(struct compact_batch *batch)
@@ -136,8 +142,8 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
                       struct compact_tail *tail)
 {
     uint64_t begin = cold_scan_bytes_read(scan);
-    while (batch->scan_status == 0 && !batch_full(batch, batch->scanned)) {
-        struct cold_item item;
+    while (batch->scan_status == 0 && !batch_full(batch, MOVER_BATCH_BYTES_MAX)) {
+        struct cold_item item = {0};
         int live = record_next(batch, scan, verify, &item);
         batch->scanned = cold_scan_bytes_read(scan) - begin;
         if (live < 0) {
@@ -160,6 +166,42 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
     return 0;
 }
 
+/* As batch_fill, for one part. TIERS_PENDING: another one may follow. A record may have died since it was gathered.
+ * It must not be copied then: a purge may have passed. */
+static int part_fill(struct compact_batch *batch, struct cold_gather *gather)
+{
+    for (uint64_t bytes = 0; bytes < GATHERED_PART_BYTES; cold_gather_advance(gather)) {
+        struct cold_item item = {0};
+        if (batch->scan_status != 0 || batch_full(batch, GATHERED_BYTES_MAX)) {
+            return 0;
+        }
+        const int status = cold_gather_get(gather, &item);
+        batch->scan_status = status == TIERS_STALE ? 0 : status;
+        batch->failed_segment = item.location.segment;
+        const int live = status == 0 ? item_live(batch, &item) : 0;
+        if (live < 0 || status == TIERS_NOT_FOUND) {
+            return live;
+        }
+        const int error = live > 0 ? item_append(batch, &item) : 0;
+        if (error) {
+            batch->copies.step = COPIES_APPEND;
+            return error == TIERS_BUSY && batch->n > 0 ? 0 : error;
+        }
+        bytes += item.key_len + item.value_len;
+    }
+    return TIERS_PENDING;
+}
+
+/* Call it between mover_cold_enter and mover_cold_leave. */
+static bool part_may_follow(struct mover *mover)
+{
+    mover_cold_leave(mover);
+    const bool may = mover_compact_is_unlimited(mover) && !mover_is_called(mover) &&
+                     !mover_flush_due(mover) && !mover_demote_allowed(mover);
+    mover_cold_enter(mover);
+    return may;
+}
+
 static int moved_compare(const void *a, const void *b)
 {
     const struct compact_moved *x = a, *y = b;
@@ -169,8 +211,8 @@ static int moved_compare(const void *a, const void *b)
     return key_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
-void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,
-                           struct compact_tail *tail)
+/* False: there is no snapshot. */
+static bool batch_begin(struct compact_batch *batch)
 {
     batch->n = 0;
     batch->bytes = 0;
@@ -180,14 +222,53 @@ void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, 
     batch->scan_status = 0;
     batch->copies.step = COPIES_LOOK_UP;
     batch->copies.error = warm_read_begin(batch->read);
-    if (batch->copies.error == 0) {
-        batch->copies.error = batch_fill(batch, scan, verify, tail);
-        warm_read_end(batch->read);
-    }
+    cold_hold(batch->mover->tiers->cold, true);
+    return batch->copies.error == 0;
+}
+
+static void batch_end(struct compact_batch *batch)
+{
     /* A transaction takes its keys in order. A key has one live record, and may have a kept one. */
     qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
     /* The records found so far are saved, whatever has stopped the scan. */
     copies_sync(&batch->copies, batch->mover->tiers->cold, batch->n > 0);
+    cold_hold(batch->mover->tiers->cold, false);
+}
+
+void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,
+                           struct compact_tail *tail)
+{
+    if (batch_begin(batch)) {
+        batch->copies.error = batch_fill(batch, scan, verify, tail);
+        warm_read_end(batch->read);
+    }
+    batch_end(batch);
+}
+
+void compact_batch_gather(struct compact_batch *batch, struct cold_gather *gather)
+{
+    mover_cold_enter(batch->mover);
+    if (batch_begin(batch)) {
+        int status = part_fill(batch, gather);
+        while (status == TIERS_PENDING) {
+            status = part_may_follow(batch->mover) ? part_fill(batch, gather) : 0;
+        }
+        batch->copies.error = status;
+        warm_read_end(batch->read);
+    }
+    batch_end(batch);
+    mover_cold_leave(batch->mover);
+}
+
+int compact_batch_take(const struct compact_batch *batch)
+{
+    static const struct copies_texts texts = {
+        .look_up = "records could not be looked up",
+        .append = "live records could not be rewritten",
+        .sync = "compacted records could not be made durable",
+    };
+    rate_pay(&batch->mover->compaction.rate, batch->scanned + batch->bytes);
+    return mover_copies_take(batch->mover, &batch->copies, &texts) ? 0 : batch->copies.error;
 }
 
 /* ---- Pointing ---- */
@@ -211,7 +292,7 @@ static int moved_point(struct warm_write *write, enum tiers_space space,
 }
 
 /* The transaction also has the rows of the segments that grew. */
-int compact_batch_point(const struct compact_batch *batch)
+static int pointers_move(const struct compact_batch *batch)
 {
     struct mover *mover = batch->mover;
     struct warm_write *write = NULL;
@@ -233,4 +314,13 @@ int compact_batch_point(const struct compact_batch *batch)
     }
     mover_merge_follow(mover, batch->moved[batch->n - 1].key, batch->moved[batch->n - 1].key_len);
     return mover_copies_commit(mover, write, error);
+}
+
+int compact_batch_point(const struct compact_batch *batch)
+{
+    const int error = pointers_move(batch);
+    if (mover_copies_pointed(batch->mover, error, "compacted records could not be indexed")) {
+        engine_count(&batch->mover->tiers->counters.compacted_bytes, batch->bytes);
+    }
+    return error;
 }

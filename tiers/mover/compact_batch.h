@@ -12,6 +12,7 @@
 #include "mover/copies.h"
 #include "warm/warm.h"
 
+struct cold_gather;
 struct mover;
 
 /* A live record that was appended again. */
@@ -46,6 +47,7 @@ struct compact_batch {
      * TIERS_CORRUPT: there is damage, and `verify` was not set. Others: the scan cannot
      * continue. */
     int scan_status;
+    uint64_t failed_segment; /* Of the gathered record that has stopped the batch */
     struct copies copies;
 };
 
@@ -60,7 +62,13 @@ void compact_batch_close(struct compact_batch *batch);
 void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,
                            struct compact_tail *tail);
 
-/* Moves the pointers that still lead to the old places. Mover thread. */
+/* The same for the next records that were gathered. It ends early if other work waits, and behind a record that
+ * cannot be read. Mover thread. */
+void compact_batch_gather(struct compact_batch *batch, struct cold_gather *gather);
+
+/* Mover thread. Both return 0, or a failure that they have reported. The first counts a prepared batch against the
+ * limits. The second moves the pointers that still lead to the old places. */
+int compact_batch_take(const struct compact_batch *batch);
 int compact_batch_point(const struct compact_batch *batch);
 
 #endif

@@ -43,7 +43,7 @@ static bool segment_excluded(const void *context, uint64_t id)
 {
     const struct choice *choice = context;
     const struct tiers *tiers = choice->mover->tiers;
-    return cold_segment_active(tiers->cold, id) ||
+    return cold_segment_active(tiers->cold, id) || mover_order_has(choice->mover, id) ||
            (id == fill_segment(tiers->fill) && id >= choice->mover->compaction.thorough.id_end) ||
            mover_trouble_waits(choice->mover, id, choice->now_ms);
 }
@@ -58,7 +58,7 @@ static bool disk_is_short(struct mover *mover)
 {
     mover_cold_enter(mover);
     const bool is_short =
-        cold_room_is_short(mover->tiers->cold, atomic_load(&mover->tiers->kept_free_bytes));
+        cold_room_spare(mover->tiers->cold, atomic_load(&mover->tiers->kept_free_bytes)) == 0;
     mover_cold_leave(mover);
     return is_short;
 }

@@ -1,9 +1,9 @@
 /* Defragmentation on request: see include/tiers/defragment.h. Mover thread, except for the two public
  * functions.
  *
- * The happy path: wait until the changes before the request are flushed. Have compaction rewrite the
- * segments that exist at that time. Pack the warm tier. A round gets one step in each step of the mover,
- * so that other work cannot starve it, nor it other work.
+ * The happy path: wait until the changes before the request are flushed. Have compaction merge the
+ * scattered segments by key, and then rewrite the others that are partly dead. Pack the warm tier. A round gets one
+ * step in each step of the mover, so that other work cannot starve it, nor it other work.
  *
  * Failures: a phase that fails ends, and the next one follows: a full cold disk must not keep the SSD
  * from shrinking. The round reports the first failure. A mover that hangs cannot answer, so
@@ -98,7 +98,9 @@ static int cold_step(struct mover *mover)
         return PHASE_IS_HELD_UP;
     }
     const bool more = mover_compact_step(mover);
-    const int status = mover_compact_thorough_status(mover);
+    const int status = mover->defragment.phase == DEFRAGMENT_ORDER
+                           ? mover_order_status(mover)
+                           : mover_compact_thorough_status(mover);
     return status != TIERS_PENDING ? status : more ? PHASE_GOES_ON : PHASE_RESTS;
 }
 
@@ -159,7 +161,11 @@ static void phase_end(struct mover *mover, int status)
     struct mover_defragment *defragment = &mover->defragment;
     defragment->failure = defragment->failure != 0 ? defragment->failure : status;
     if (defragment->phase == DEFRAGMENT_FLUSH) {
+        defragment->phase = DEFRAGMENT_ORDER;
+        mover_order_ask(mover);
+    } else if (defragment->phase == DEFRAGMENT_ORDER) {
         defragment->phase = DEFRAGMENT_COLD;
+        mover_order_end(mover);
         mover_compact_thorough_begin(mover);
     } else if (defragment->phase == DEFRAGMENT_COLD) {
         defragment->phase = DEFRAGMENT_WARM;
@@ -177,8 +183,8 @@ bool mover_defragment_step(struct mover *mover)
         return false;
     }
     int status = defragment->phase == DEFRAGMENT_FLUSH  ? flush_step(mover)
-                 : defragment->phase == DEFRAGMENT_COLD ? cold_step(mover)
-                                                        : warm_step(mover);
+                 : defragment->phase == DEFRAGMENT_WARM ? warm_step(mover)
+                                                        : cold_step(mover);
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     if (status != PHASE_IS_HELD_UP) {
         defragment->free_ms = now_ms;

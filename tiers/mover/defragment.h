@@ -8,7 +8,13 @@
 struct mover;
 
 /* A round goes through the phases in this order, and then back to DEFRAGMENT_IDLE. */
-enum defragment_phase { DEFRAGMENT_IDLE, DEFRAGMENT_FLUSH, DEFRAGMENT_COLD, DEFRAGMENT_WARM };
+enum defragment_phase {
+    DEFRAGMENT_IDLE,
+    DEFRAGMENT_FLUSH,
+    DEFRAGMENT_ORDER,
+    DEFRAGMENT_COLD,
+    DEFRAGMENT_WARM
+};
 
 /* All zeros at first. */
 struct mover_defragment {

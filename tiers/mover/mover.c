@@ -53,6 +53,7 @@ void mover_close(struct mover *mover)
     thread_stop(&mover->thread);
     mover_promote_close(mover);
     mover_compact_abandon(mover);
+    mover_order_end(mover);
     mover_purge_close(mover);
     mover_scrub_close(mover);
     mover_scrub_warm_close(mover);
@@ -177,6 +178,7 @@ static uint64_t longest_sleep_ms(struct mover *mover)
     const uint64_t waits_ms[] = {
         mover_copies_wait_ms(mover, now_ms),
         mover_compact_wait_ms(mover, now_ms),
+        mover_order_wait_ms(mover, now_ms),
         mover_scrub_wait_ms(mover, now_ms),
     };
     for (size_t i = 0; i < sizeof(waits_ms) / sizeof(*waits_ms); i++) {

@@ -165,6 +165,13 @@ static void each_scenario_does_its_kind_of_work(void **state)
     assert_true(text.warm_stored_bytes < text.warm_value_bytes);
 }
 
+static void no_crash_harms_a_compaction_in_key_order(void **state)
+{
+    const struct tiers_stats stats = stats_of(*state, SCENARIO_ORDER);
+    assert_in_range(stats.compacted_bytes, stats.cold_live_bytes / 4 * 3, UINT32_MAX);
+    every_point(*state, SCENARIO_ORDER);
+}
+
 static unsigned points_count(struct scenario *scenario, enum scenario_kind kind,
                              enum libc_kind wanted)
 {
@@ -206,6 +213,8 @@ int main(void)
         cmocka_unit_test(no_crash_harms_a_demotion),
         cmocka_unit_test(no_crash_harms_a_promotion),
         cmocka_unit_test(no_crash_harms_a_compaction),
+        cmocka_unit_test_setup_teardown(no_crash_harms_a_compaction_in_key_order, scenario_scatter,
+                                        scenario_runs_use),
         cmocka_unit_test(no_crash_harms_compression),
         cmocka_unit_test(no_crash_harms_a_purge),
         cmocka_unit_test(no_crash_harms_a_minor_merge),

@@ -56,6 +56,7 @@ enum scenario_kind {
     SCENARIO_SCRUB,      /* A damaged record is found, and the rest of its segment saved */
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
     SCENARIO_PURGE,       /* The same, and then a purge of all keys */
+    SCENARIO_ORDER,       /* Scattered values and kept versions are merged by key */
     SCENARIO_MINOR,       /* New runs are merged in short steps, and more come meanwhile */
     SCENARIO_MAJOR,       /* The same into the base, with large values */
     SCENARIO_MIGRATION,   /* The same for rows, without being asked to */
@@ -141,7 +142,8 @@ static inline struct scenario_change scenario_change(enum scenario_kind kind, ui
         .value_len = (uint32_t)((random >> 40) % 11000),
     };
     /* Small values: the warm tier stays in its budget, so that nothing but dying happens. */
-    if (kind == SCENARIO_COMPACTION || kind == SCENARIO_FLUSH || kind == SCENARIO_SCRUB) {
+    if (kind == SCENARIO_COMPACTION || kind == SCENARIO_FLUSH || kind == SCENARIO_SCRUB ||
+        kind == SCENARIO_ORDER) {
         change.value_len %= 100;
     }
     if (kind == SCENARIO_MINOR) {
@@ -205,12 +207,12 @@ static inline struct model *scenario_model_at(enum scenario_kind kind, uint64_t 
 
 static inline uint64_t scenario_end(enum scenario_kind kind)
 {
-    return kind == SCENARIO_OPENING   ? 4
-           : kind == SCENARIO_PREPARE ? SCENARIO_BASE
-           : kind == SCENARIO_SCRUB   ? SCENARIO_BASE + 4
-           : kind == SCENARIO_MINOR   ? SCENARIO_BASE + 10
-           : kind > SCENARIO_MINOR    ? SCENARIO_BASE + 8
-                                      : SCENARIO_BASE + 12;
+    return kind == SCENARIO_OPENING                           ? 4
+           : kind == SCENARIO_PREPARE                         ? SCENARIO_BASE
+           : kind == SCENARIO_SCRUB || kind == SCENARIO_ORDER ? SCENARIO_BASE + 4
+           : kind == SCENARIO_MINOR                           ? SCENARIO_BASE + 10
+           : kind > SCENARIO_MINOR                            ? SCENARIO_BASE + 8
+                                                              : SCENARIO_BASE + 12;
 }
 
 /* ---- Checking ---- */
@@ -635,6 +637,9 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         scenario_purge(scenario);
     } else if (kind == SCENARIO_PROMOTION) {
         scenario_fill(scenario);
+    } else if (kind == SCENARIO_ORDER) {
+        mover_order_ask(f->tiers->mover);
+        scenario_work(scenario);
     }
     return true;
 }
@@ -948,6 +953,21 @@ static inline void scenario_prepare(struct scenario *scenario, enum scenario_lay
     assert_true(stats.warm_keys > stats.cold_keys + 10);
     fixture_close(scenario->f);
     scenario_place(scenario, scenario->work);
+}
+
+/* A prepared state in runs whose values have gone cold a few at a time. scenario_runs_use ends it. */
+static inline int scenario_scatter(void **state)
+{
+    struct scenario *scenario = *state;
+    snprintf(scenario->base, sizeof(scenario->base), "%s/apart", scenario->f->folder);
+    scenario_place(scenario, scenario->base);
+    assert_int_equal(scenario_open(scenario), 0);
+    scenario->f->tiers->budgets.warm_bytes = 128u << 10;
+    scenario_model_set(scenario, SCENARIO_PREPARE, 0);
+    assert_true(scenario_run(scenario, SCENARIO_PREPARE));
+    fixture_close(scenario->f);
+    scenario_place(scenario, scenario->work);
+    return 0;
 }
 
 static inline int scenario_set_up(void **state)

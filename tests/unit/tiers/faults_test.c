@@ -164,6 +164,11 @@ static void no_failure_harms_a_compaction(void **state)
     every_point(*state, SCENARIO_COMPACTION);
 }
 
+static void no_failure_harms_a_compaction_in_key_order(void **state)
+{
+    every_point(*state, SCENARIO_ORDER);
+}
+
 static void no_failure_harms_a_minor_merge(void **state)
 {
     every_point(*state, SCENARIO_MINOR);
@@ -466,6 +471,8 @@ int main(void)
         cmocka_unit_test(no_failure_harms_a_demotion),
         cmocka_unit_test(no_failure_harms_a_promotion),
         cmocka_unit_test(no_failure_harms_a_compaction),
+        cmocka_unit_test_setup_teardown(no_failure_harms_a_compaction_in_key_order,
+                                        scenario_scatter, scenario_runs_use),
         cmocka_unit_test(no_failure_harms_a_minor_merge),
         cmocka_unit_test(no_failure_harms_a_major_merge),
         cmocka_unit_test(no_failure_harms_the_punching_of_holes),

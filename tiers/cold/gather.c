@@ -1,0 +1,213 @@
+/* See cold/gather.h. No block is read twice in a row: for a hard disk, one block back is a seek. */
+#include "cold/gather.h"
+
+#include "base/number.h"
+#include "base/zero_pages.h"
+#include "cold/internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Sorting this many takes some tens of milliseconds. */
+#define PLACES_MAX (1u << 18)
+/* With the copy that qsort makes. */
+#define PLACE_BYTES (2 * sizeof(struct gather_place))
+/* A read goes on over a gap of this size. */
+#define GAP_BYTES (64u << 10)
+
+struct cold_gather {
+    struct cold *cold;
+    size_t capacity;
+    struct gather_place *places; /* At the start of the memory. Size 0: left out */
+    size_t n, n_read, n_taken;
+    size_t used;        /* By the records, which fill the memory from its end */
+    uint32_t part_read; /* Bytes of the first record that is not complete */
+    unsigned char *buffer;
+};
+
+static int place_compare(const void *a, const void *b)
+{
+    const struct gather_place *x = a, *y = b;
+    if (x->segment != y->segment) {
+        return x->segment < y->segment ? -1 : 1;
+    }
+    return (x->offset > y->offset) - (x->offset < y->offset);
+}
+
+static int turn_compare(const void *a, const void *b)
+{
+    const struct gather_place *x = a, *y = b;
+    return (x->at > y->at) - (x->at < y->at);
+}
+
+void gather_places_sort(struct gather_place *places, size_t n)
+{
+    qsort(places, n, sizeof(*places), place_compare);
+}
+
+struct cold_gather *cold_gather_new(struct cold *cold, size_t bytes)
+{
+    struct cold_gather *gather = malloc(sizeof(*gather));
+    struct gather_place *places = malloc(bytes);
+    unsigned char *buffer = aligned_alloc(COLD_HUGE_PAGE_BYTES, COLD_HUGE_PAGE_BYTES);
+    if (gather == NULL || places == NULL || buffer == NULL) {
+        free(gather);
+        free(places);
+        free(buffer);
+        return NULL;
+    }
+    (void)madvise(buffer, COLD_HUGE_PAGE_BYTES, MADV_HUGEPAGE);
+    *gather = (struct cold_gather){
+        .cold = cold, .capacity = cold_align_down(bytes), .places = places, .buffer = buffer};
+    return gather;
+}
+
+void cold_gather_free(struct cold_gather *gather)
+{
+    if (gather != NULL) {
+        zero_pages_make(gather->places, gather->capacity);
+        free(gather->places);
+        free(gather->buffer);
+        free(gather);
+    }
+}
+
+void cold_gather_clear(struct cold_gather *gather)
+{
+    gather->n = gather->n_read = gather->n_taken = gather->used = gather->part_read = 0;
+}
+
+bool cold_gather_add(struct cold_gather *gather, const struct cold_location *location)
+{
+    if (location->bytes < COLD_RECORD_HEADER_BYTES ||
+        location->bytes + PLACE_BYTES > gather->capacity) {
+        return true;
+    }
+    if (gather->n == PLACES_MAX ||
+        gather->used + location->bytes + (gather->n + 1) * PLACE_BYTES > gather->capacity) {
+        return false;
+    }
+    gather->used += location->bytes;
+    gather->places[gather->n++] = (struct gather_place){location->segment, location->offset,
+                                                        location->bytes, (uint32_t)gather->used};
+    return true;
+}
+
+static unsigned char *record_of(const struct cold_gather *gather, const struct gather_place *place)
+{
+    return (unsigned char *)gather->places + gather->capacity - place->at;
+}
+
+static bool is_in(const struct cold_gather *gather, size_t i, uint64_t segment)
+{
+    return i < gather->n && gather->places[i].segment == segment;
+}
+
+static int blocks_read(struct cold_gather *gather, uint64_t segment, uint64_t begin, uint64_t end)
+{
+    struct cold_files *files = &gather->cold->files;
+    struct cold_file *file = NULL;
+    uint64_t file_bytes = 0;
+    int status = cold_files_acquire(files, segment, &file, &file_bytes);
+    if (status == 0) {
+        status = end > file_bytes && file->shortened
+                     ? TIERS_STALE
+                     : cold_files_read(files, file, gather->buffer, end - begin, begin);
+        cold_files_release(files, file);
+    }
+    return status;
+}
+
+/* Copies what the buffer has of the next records. */
+static void records_fill(struct cold_gather *gather, uint64_t segment, uint64_t begin, uint64_t end)
+{
+    for (; is_in(gather, gather->n_read, segment); gather->n_read++, gather->part_read = 0) {
+        const struct gather_place *place = &gather->places[gather->n_read];
+        const uint64_t from = place->offset + gather->part_read;
+        if (from < begin || from >= end) {
+            return;
+        }
+        const uint64_t n = number_least(place->bytes - gather->part_read, end - from);
+        memcpy(record_of(gather, place) + gather->part_read, gather->buffer + (from - begin), n);
+        gather->part_read += (uint32_t)n;
+        if (gather->part_read < place->bytes) {
+            return;
+        }
+    }
+}
+
+int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_segment)
+{
+    struct gather_place *places = gather->places;
+    if (gather->n_read == gather->n) {
+        qsort(places, gather->n, sizeof(*places), turn_compare);
+        return TIERS_NOT_FOUND;
+    }
+    if (gather->n_read == 0 && gather->part_read == 0) {
+        gather_places_sort(places, gather->n);
+    }
+    const uint64_t segment = *ret_segment = places[gather->n_read].segment;
+    const uint64_t begin = cold_align_down(places[gather->n_read].offset + gather->part_read);
+    const uint64_t limit = begin + COLD_BUFFER_BYTES;
+    uint64_t end = begin;
+    for (size_t i = gather->n_read;
+         is_in(gather, i, segment) && places[i].offset < number_least(end + GAP_BYTES, limit);
+         i++) {
+        end = number_most(end, cold_align_up(places[i].offset + places[i].bytes));
+    }
+    end = number_least(end, limit);
+    *bytes += end - begin;
+    const int status = blocks_read(gather, segment, begin, end);
+    if (status == 0) {
+        records_fill(gather, segment, begin, end);
+        return 0;
+    }
+    while (is_in(gather, gather->n_read, segment)) {
+        places[gather->n_read++].bytes = 0;
+    }
+    gather->part_read = 0;
+    return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
+}
+
+static int dictionary_get(struct cold *cold, uint64_t segment, uint32_t id,
+                          struct cold_dictionary **ret_dictionary)
+{
+    struct cold_file *file = NULL;
+    uint64_t file_bytes = 0;
+    int status = cold_files_acquire(&cold->files, segment, &file, &file_bytes);
+    if (status == 0) {
+        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, id, ret_dictionary);
+        cold_files_release(&cold->files, file);
+    }
+    return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
+}
+
+int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item)
+{
+    if (gather->n_taken == gather->n) {
+        return TIERS_NOT_FOUND;
+    }
+    const struct gather_place *place = &gather->places[gather->n_taken];
+    ret_item->location = (struct cold_location){place->segment, place->offset, place->bytes};
+    if (place->bytes == 0) {
+        return TIERS_STALE;
+    }
+    const unsigned char *record = record_of(gather, place);
+    const uint32_t id = cold_record_dictionary(record);
+    struct cold_dictionary *dictionary = NULL;
+    int status = id != 0 ? dictionary_get(gather->cold, place->segment, id, &dictionary) : 0;
+    if (status == 0) {
+        status =
+            cold_record_decode(gather->cold->codec, record, place->bytes, dictionary, ret_item);
+        cold_dictionary_release(dictionary);
+    }
+    if (status == 0) {
+        ret_item->frame = cold_record_frame(record);
+    }
+    return status;
+}
+
+void cold_gather_advance(struct cold_gather *gather)
+{
+    gather->n_taken++;
+}

@@ -1,0 +1,363 @@
+/* Compaction in key order: brings the cold values of neighbouring keys together. See compact.h. Mover thread.
+ *
+ * The happy path: a *pass* walks through the index and makes a plan (compact_plan.h). For each group of segments it
+ * walks again, and collects their records until its memory is full. It reads those in disk order. Batches
+ * (compact_batch.h) append them in key order, and move the pointers. Steps are short, and keep no snapshot.
+ *
+ * This file deletes nothing. compact.c drops the segments that have become empty, and scans those with a rest.
+ *
+ * Failures: a segment that cannot be read leaves its group, and is noted as damaged (mover/trouble.h). Any other
+ * failure, or a disk that is short of space, ends the work. A later pass finds what is left, also after a crash.
+ */
+#include "base/number.h"
+#include "cold/gather.h"
+#include "mover/compact_batch.h"
+#include "mover/compact_plan.h"
+#include "mover/private.h"
+#include "tiers/repair.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Unasked, one pass begins if demotion has added a quarter of the cold tier, and a segment's worth. */
+#define GROWTH_SHARE 4
+#define CHECK_MS     600000
+#define PASSES_ASKED 4
+
+/* Memory. The first part takes the place of the batches that a scan prepares ahead. The hot tier lends the rest. */
+#define OWN_BYTES         (8u << 20)
+#define LENT_BYTES_WANTED (56u << 20)
+#define LENT_BYTES_MAX    (248u << 20)
+
+#define STEP_KEYS  16384
+#define STEP_READS 4
+/* After a step, unasked work rests this many times as long. Asked work rests as long, while clients read the disk. */
+#define REST_FACTOR 4
+#define REST_MS_MAX 2000
+
+/* SURVEY comes once. Each group has COLLECT, READ and WRITE in turns, and DROP at its end. */
+enum stage { STAGE_SURVEY, STAGE_COLLECT, STAGE_READ, STAGE_WRITE, STAGE_DROP };
+
+struct compact_pass {
+    enum stage stage;
+    struct compact_plan *plan;
+    struct compact_batch *batch;
+    struct cold_gather *gather; /* NULL: no group has begun */
+    /* The walk has passed this key */
+    enum tiers_space space;
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
+    size_t key_len;
+    bool is_at_end;
+};
+
+/* ---- Passes and groups ---- */
+
+static void memory_borrow(struct tiers *tiers, uint64_t bytes)
+{
+    tiers->lent_bytes = bytes;
+    engine_memory_reserve(tiers);
+}
+
+static void pass_end(struct mover *mover)
+{
+    struct compact_pass *pass = mover->compaction.order.pass;
+    if (pass != NULL) {
+        compact_plan_free(pass->plan);
+        compact_batch_close(pass->batch);
+        cold_gather_free(pass->gather);
+        free(pass);
+        mover->compaction.order.pass = NULL;
+        memory_borrow(mover->tiers, 0);
+        mover_compact_soon(mover);
+    }
+}
+
+void mover_order_end(struct mover *mover)
+{
+    pass_end(mover);
+    mover->compaction.order.passes_left = 0;
+    mover->compaction.order.is_asked = false;
+}
+
+/* A lack of room is no failure: freeing space comes next, and needs less. */
+void mover_order_fail(struct mover *mover, int error)
+{
+    if (error != TIERS_NO_SPACE) {
+        mover->compaction.order.failure = error;
+    }
+    mover_order_end(mover);
+}
+
+static int pass_begin(struct mover *mover)
+{
+    struct warm_segment *segments = NULL;
+    size_t n = 0, n_sound = 0;
+    const int error = warm_segments(mover->tiers->warm, &segments, &n);
+    if (error) {
+        return error;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (!mover_trouble_is_noted(mover, segments[i].id)) {
+            segments[n_sound++] = segments[i];
+        }
+    }
+    struct compact_pass *pass = mover->compaction.order.pass = calloc(1, sizeof(*pass));
+    if (pass != NULL) {
+        pass->plan = compact_plan_new(segments, n_sound);
+        pass->batch = compact_batch_open(mover);
+        pass->space = TIERS_SPACE_USER;
+    }
+    free(segments);
+    return pass != NULL && pass->plan != NULL && pass->batch != NULL ? 0 : TIERS_NO_MEMORY;
+}
+
+/* What copies may take of the cold disk. 0: one of the disks is short of space. */
+static uint64_t room_bytes(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    const uint64_t kept_bytes = tiers->kept_free_bytes;
+    if (tiers_no_space(tiers) || warm_disk_free_bytes(tiers->warm) / 2 < kept_bytes) {
+        return 0;
+    }
+    mover_cold_enter(mover);
+    const uint64_t bytes = cold_room_spare(tiers->cold, kept_bytes) / 2;
+    mover_cold_leave(mover);
+    return bytes;
+}
+
+/* Begins the next group, or ends the pass. */
+static void group_next(struct mover *mover, struct compact_pass *pass)
+{
+    struct tiers *tiers = mover->tiers;
+    struct compact_order *order = &mover->compaction.order;
+    const uint64_t wanted = number_most(tiers->budgets.hot_bytes / 8, LENT_BYTES_WANTED);
+    uint64_t lent = number_least(number_least(wanted, LENT_BYTES_MAX), engine_memory_spare(tiers));
+    const uint64_t bytes = compact_plan_next(pass->plan, OWN_BYTES + lent, room_bytes(mover));
+    if (bytes == 0) {
+        order->passes_left = pass->gather != NULL ? order->passes_left - 1 : 0;
+        pass_end(mover);
+        return;
+    }
+    /* No record is copied to a segment that is about to be copied. */
+    mover_cold_enter(mover);
+    cold_seal(tiers->cold);
+    mover_cold_leave(mover);
+    lent = number_least(lent, bytes);
+    cold_gather_free(pass->gather);
+    memory_borrow(tiers, lent);
+    pass->gather = cold_gather_new(tiers->cold, OWN_BYTES + lent);
+    pass->stage = STAGE_COLLECT;
+    /* Kept versions go first, so that they hold no segment whose other records have left. */
+    pass->space = WARM_SPACE_KEPT;
+    pass->key_len = 0;
+    pass->is_at_end = false;
+    if (pass->gather == NULL) {
+        mover_order_fail(mover, TIERS_NO_MEMORY);
+    }
+}
+
+/* ---- Steps ---- */
+
+/* Shows the next keys to the plan, or collects their records. TIERS_NOT_FOUND: the space has ended. */
+static int keys_walk(struct compact_pass *pass, struct warm_read *read)
+{
+    if (pass->space == WARM_SPACE_KEPT && !warm_read_has_kept(read)) {
+        return TIERS_NOT_FOUND;
+    }
+    for (unsigned i = 0; i < STEP_KEYS; i++) {
+        const void *key = NULL;
+        size_t key_len = 0;
+        struct warm_item item;
+        const int error =
+            warm_next_readable(read, pass->space, pass->key_len > 0 ? pass->key : NULL,
+                               pass->key_len, &key, &key_len, &item);
+        if (error) {
+            return error;
+        }
+        if (item.cold && pass->stage == STAGE_SURVEY) {
+            compact_plan_see(pass->plan, &item.location);
+        } else if (item.cold && compact_plan_has(pass->plan, item.location.segment, false) &&
+                   !cold_gather_add(pass->gather, &item.location)) {
+            pass->stage = STAGE_READ;
+            return 0;
+        }
+        memcpy(pass->key, key, key_len);
+        pass->key_len = key_len;
+    }
+    return 0;
+}
+
+static void walk_step(struct mover *mover, struct compact_pass *pass)
+{
+    int error = warm_read_begin(pass->batch->read);
+    if (error == 0) {
+        error = keys_walk(pass, pass->batch->read);
+        warm_read_end(pass->batch->read);
+    }
+    if (error == 0) {
+        return;
+    }
+    if (error != TIERS_NOT_FOUND) {
+        mover_index_failed(mover, error, "the cold keys could not be listed");
+        mover_order_fail(mover, error);
+    } else if (pass->stage == STAGE_SURVEY) {
+        group_next(mover, pass);
+    } else if (pass->space == WARM_SPACE_KEPT) {
+        pass->space = TIERS_SPACE_USER;
+        pass->key_len = 0;
+    } else {
+        pass->is_at_end = true;
+        pass->stage = STAGE_READ;
+    }
+}
+
+static void segment_failed(struct mover *mover, uint64_t id, int error)
+{
+    if (error != TIERS_CORRUPT && error != TIERS_IO) {
+        mover_order_fail(mover, error);
+        return;
+    }
+    mover->compaction.order.failure = error;
+    compact_plan_drop(mover->compaction.order.pass->plan, id);
+    if (!mover_trouble_is_noted(mover, id)) {
+        mover_trouble_note(mover, id, TROUBLE_UNTRIED);
+    }
+}
+
+static void read_step(struct mover *mover, struct compact_pass *pass)
+{
+    uint64_t bytes = 0, segment = 0;
+    int status = 0;
+    mover_cold_enter(mover);
+    for (unsigned i = 0; i < STEP_READS && status == 0; i++) {
+        status = cold_gather_read(pass->gather, &bytes, &segment);
+    }
+    mover_cold_leave(mover);
+    rate_pay(&mover->compaction.rate, bytes);
+    if (status == TIERS_NOT_FOUND) {
+        pass->stage = STAGE_WRITE;
+    } else if (status != 0 && status != TIERS_STALE) {
+        segment_failed(mover, segment, status);
+    }
+}
+
+static void write_step(struct mover *mover, struct compact_pass *pass)
+{
+    struct compact_batch *batch = pass->batch;
+    compact_batch_gather(batch, pass->gather);
+    int error = compact_batch_take(batch);
+    error = error ? error : compact_batch_point(batch);
+    if (error) {
+        mover_order_fail(mover, error);
+    } else if (batch->scan_status == TIERS_NOT_FOUND && pass->is_at_end) {
+        pass->stage = STAGE_DROP;
+    } else if (batch->scan_status == TIERS_NOT_FOUND) {
+        cold_gather_clear(pass->gather);
+        pass->stage = STAGE_COLLECT;
+    } else if (batch->scan_status != 0) {
+        segment_failed(mover, batch->failed_segment, batch->scan_status);
+    }
+}
+
+/* The next group needs the room of this one. So it waits until compact.c has dropped the empty segments. */
+static void drop_step(struct mover *mover, struct compact_pass *pass)
+{
+    struct warm_segment *segments = NULL;
+    size_t n = 0;
+    bool waits = false;
+    const int error = warm_segments(mover->tiers->warm, &segments, &n);
+    for (size_t i = 0; error == 0 && i < n; i++) {
+        waits |= segments[i].live_bytes == 0 && compact_plan_has(pass->plan, segments[i].id, false);
+    }
+    free(segments);
+    mover_compact_soon(mover);
+    if (!waits || mover->compaction.tail_is_dropped) {
+        group_next(mover, pass);
+    }
+}
+
+/* ---- When ---- */
+
+static void order_begin(struct mover *mover, bool is_asked)
+{
+    pass_end(mover);
+    mover->compaction.order =
+        (struct compact_order){.is_asked = is_asked,
+                               .passes_left = is_asked ? PASSES_ASKED : 1,
+                               .check_ms = engine_now_ms(mover->tiers) + CHECK_MS,
+                               .has_begun = true,
+                               .demoted_bytes = mover->tiers->counters.demoted_bytes};
+}
+
+void mover_order_ask(struct mover *mover)
+{
+    order_begin(mover, true);
+}
+
+int mover_order_status(const struct mover *mover)
+{
+    const struct compact_order *order = &mover->compaction.order;
+    return order->is_asked && order->passes_left > 0 ? TIERS_PENDING : order->failure;
+}
+
+bool mover_order_has(const struct mover *mover, uint64_t id)
+{
+    const struct compact_order *order = &mover->compaction.order;
+    return order->pass != NULL && compact_plan_has(order->pass->plan, id, order->is_asked);
+}
+
+uint64_t mover_order_wait_ms(const struct mover *mover, uint64_t now_ms)
+{
+    return number_most(mover->compaction.order.rest_ms, now_ms) - now_ms;
+}
+
+/* After a start, the whole cold tier counts as new. */
+static void order_begin_if_due(struct mover *mover, uint64_t now_ms)
+{
+    struct compact_order *order = &mover->compaction.order;
+    if (order->passes_left > 0 || mover->defragment.phase != DEFRAGMENT_IDLE ||
+        now_ms < order->check_ms) {
+        return;
+    }
+    const bool is_first = order->check_ms == 0;
+    const uint64_t bytes = cold_bytes(mover->tiers->cold);
+    const uint64_t grown =
+        order->has_begun ? mover->tiers->counters.demoted_bytes - order->demoted_bytes : bytes;
+    order->check_ms = now_ms + CHECK_MS;
+    if (!is_first &&
+        grown >= number_most(bytes / GROWTH_SHARE, mover->tiers->options.cold_segment_bytes)) {
+        order_begin(mover, false);
+    }
+}
+
+bool mover_order_step(struct mover *mover)
+{
+    static void (*const steps[])(struct mover *,
+                                 struct compact_pass *) = {[STAGE_SURVEY] = walk_step,
+                                                           [STAGE_COLLECT] = walk_step,
+                                                           [STAGE_READ] = read_step,
+                                                           [STAGE_WRITE] = write_step,
+                                                           [STAGE_DROP] = drop_step};
+    struct tiers *tiers = mover->tiers;
+    struct compact_order *order = &mover->compaction.order;
+    const uint64_t began_ms = engine_now_ms(tiers);
+    order_begin_if_due(mover, began_ms);
+    if (order->passes_left == 0 || began_ms < order->rest_ms) {
+        return false;
+    }
+    if (cold_segments(tiers->cold) == 0 || tiers_index_is_damaged(tiers) ||
+        room_bytes(mover) == 0) {
+        mover_order_end(mover);
+        return true;
+    }
+    const int error = order->pass == NULL ? pass_begin(mover) : 0;
+    if (error) {
+        mover_order_fail(mover, error);
+        return true;
+    }
+    steps[order->pass->stage](mover, order->pass);
+    const uint64_t now_ms = engine_now_ms(tiers);
+    const uint64_t factor = order->is_asked ? cold_is_in_demand(tiers->cold) : REST_FACTOR;
+    order->rest_ms = now_ms + number_least(factor * (now_ms - began_ms), REST_MS_MAX);
+    return true;
+}
