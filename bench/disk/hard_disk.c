@@ -67,17 +67,17 @@ static uint64_t passing_ns(uint64_t bytes)
  * the time of one seek while the host prepares its next request: a disk has a buffer for that. */
 static void head_move(struct disk *disk, uint64_t came_ns, uint64_t offset, uint32_t bytes)
 {
-    if (disk->faults->is_fast) {
-        return;
-    }
     const bool seeks = offset < disk->head || passing_ns(offset - disk->head) >= SEEK_NS;
     const uint64_t ns = (seeks ? SEEK_NS : passing_ns(offset - disk->head)) + passing_ns(bytes);
     const uint64_t earliest_ns = seeks ? came_ns : came_ns - SEEK_NS;
 
-    disk->free_ns = (disk->free_ns > earliest_ns ? disk->free_ns : earliest_ns) + ns;
     disk->head = offset + bytes;
     disk->counters->seeks += seeks;
     disk->counters->busy_ns += ns;
+    if (disk->faults->is_fast) {
+        return;
+    }
+    disk->free_ns = (disk->free_ns > earliest_ns ? disk->free_ns : earliest_ns) + ns;
 
     const struct timespec end = {.tv_sec = (time_t)(disk->free_ns / NS_PER_SECOND),
                                  .tv_nsec = (long)(disk->free_ns % NS_PER_SECOND)};
