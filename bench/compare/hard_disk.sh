@@ -3,7 +3,7 @@
 # The parts hard-disk and past of bench/server. Their loads are in bench/disk/.
 # docs/internals/benchmarks.md has the method.
 
-hard_disk_measures=(start overwrites most deletes expiry demotion compaction purge scrubber filling backup export transfer)
+hard_disk_measures=(start overwrites most deletes expiry demotion compaction defragment purge scrubber filling backup export transfer)
 past_measures=(rollback catch-up puts)
 
 # measures_choose NAME…: those of them that --measure allows, in $chosen

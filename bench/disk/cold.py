@@ -231,6 +231,12 @@ class Loads:
             self.background("compaction", self.counter("tiers_compacted_bytes_total"),
                             lambda: self.node.metric("tiers_cold_bytes") < whole / 2)
 
+    def defragment(self) -> None:
+        """It has work only if `warm-bytes` is less than a tenth of the data."""
+        with self.store.copy(True), self.probes() as probes:
+            row("defragment, s", self.node.command(self.limit_s, "defragment"))
+        self.probe_rows(probes)
+
     def purge(self) -> None:
         with self.store.copy(True):
             key = self.write(self.write_keys[:1], math.inf, self.seconds).keys[0]
