@@ -237,6 +237,17 @@ groups:
         annotations:
           summary: "Hosts have not applied the last change of their keys. The console names them under Keys, Watchers."
 
+      # A host that moves is silent on one node, but the sum stays. One that signs off is never silent.
+      - alert: TierKVHostsLost
+        expr: |
+          max_over_time(sum by (cluster, namespace, service) (tierkv_hosts{job="tierkv", state!="silent"})[5m:1m])
+            < min_over_time(sum by (cluster, namespace, service) (tierkv_hosts{job="tierkv", state!="silent"})[3m:1m] offset 15m)
+          and max by (cluster, namespace, service) (max_over_time(tierkv_hosts{job="tierkv", state="silent"}[15m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hosts have stopped polling without signing off, so they get no changes."
+
   - name: tierkv-security
     rules:
       - alert: TierKVCertificateExpires

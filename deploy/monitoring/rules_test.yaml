@@ -331,3 +331,19 @@ tests:
       - expr: *firing
         eval_time: 25m
         exp_samples: []
+
+  - name: a host that dies raises an alert, and one that moves or signs off raises none
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x70'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x70'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="a", state="ok"}', values: '9x19 8x19 7x19 6x10'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="b", state="ok"}', values: '0x19 1x50'}
+      - {series: 'tierkv_hosts{job="tierkv", instance="a", state="silent"}', values: '0x19 1 0x38 1 0x9'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 28m, exp_samples: []}
+      - {expr: *firing, eval_time: 48m, exp_samples: []}
+      - expr: *firing
+        eval_time: 68m
+        exp_samples:
+          - {labels: '{alertname="TierKVHostsLost"}', value: 1}

@@ -150,6 +150,7 @@ static void poll_deliver(struct waiter *waiter, struct watch_page *page)
 {
     struct loop *loop = waiter->loop;
 
+    seat_wake(waiter->subscriber.seat);
     poll_answer(waiter_take(waiter), loop, page, ((struct long_poll *)waiter)->values);
 }
 

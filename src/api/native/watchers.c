@@ -59,6 +59,9 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
             json_put_u64(text, "failed_checks", delivery->failed_checks);
             json_put_u64(text, "healthy_ms", delivery->healthy_ms);
         }
+        if (delivery->hidden != 0) {
+            json_put_u64(text, "hidden", delivery->hidden);
+        }
         if (delivery->is_unaffected) {
             json_put_bool(text, "unaffected", true);
         }
@@ -107,8 +110,10 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     json_put_string(text, "api", apis[spectator->api]);
     json_put_string(text, "kind", spectator->polls ? "poll" : "stream");
     json_put_u64(text, "revision", revision);
-    if (spectator->left_ms != 0) {
-        json_put_u64(text, "idle_ms", clock_now_ms() - spectator->left_ms);
+    const uint64_t busy_ms = spectator->delivery != NULL ? spectator->delivery->busy_ms : 0;
+    if (spectator->left_ms != 0 || busy_ms != 0) {
+        json_put_u64(text, "idle_ms",
+                     busy_ms + (spectator->left_ms != 0 ? clock_now_ms() - spectator->left_ms : 0));
     }
     if (spectator->delivery != NULL) {
         delivery_write(text, spectator->delivery);

@@ -359,9 +359,10 @@ static void render_hosts(struct text *text, struct audience *audience)
 {
     static const char *const names[] = {[HEADCOUNT_FAILING] = "tierkv_hosts{state=\"failing\"}",
                                         [HEADCOUNT_BEHIND] = "tierkv_hosts{state=\"behind\"}",
+                                        [HEADCOUNT_SILENT] = "tierkv_hosts{state=\"silent\"}",
                                         [HEADCOUNT_OK] = "tierkv_hosts{state=\"ok\"}"};
     size_t counts[HEADCOUNT_STATES];
-    const bool is_known = headcount_take(audience, counts);
+    const bool is_known = headcount_take(audience, clock_now_ms(), counts);
 
     for (size_t i = 0; is_known && i < HEADCOUNT_STATES; i++) {
         metrics_render_one(text, names[i], "gauge",

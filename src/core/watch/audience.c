@@ -17,6 +17,7 @@ struct seat {
     TAILQ_ENTRY(seat) link;
     _Atomic uint64_t revision;
     uint64_t left_ms;
+    atomic_bool is_woken;
     struct delivery_report *delivery; /* May be NULL */
     uint64_t process;                 /* See process_of(); 0 without a delivery */
     bool
@@ -194,6 +195,13 @@ void seat_sent(struct seat *seat, uint64_t revision)
     }
 }
 
+void seat_wake(struct seat *seat)
+{
+    if (seat != NULL) {
+        atomic_store_explicit(&seat->is_woken, true, memory_order_relaxed);
+    }
+}
+
 static void row_sweep(struct audience *audience, struct row *row, uint64_t now_ms)
 {
     struct seat *oldest = TAILQ_LAST(&row->vacant, seats);
@@ -271,7 +279,8 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
             const struct spectator spectator = {client,         client + strlen(client) + 1,
                                                 seat->source,   seat->api,
                                                 seat->polls,    own,
-                                                seat->delivery, seat->left_ms};
+                                                seat->delivery, seat->left_ms,
+                                                seat->is_woken};
             visit(context, &spectator, atomic_load_explicit(&seat->revision, memory_order_relaxed));
         }
     }

@@ -37,7 +37,9 @@ struct delivery_report {
     bool in_rollouts; /* It takes part in them. Each of the next four may be empty */
     char candidate[AUDIENCE_WORD_BYTES_MAX + 1], rejected[AUDIENCE_WORD_BYTES_MAX + 1],
         previewed[AUDIENCE_WORD_BYTES_MAX + 1], health[AUDIENCE_WORD_BYTES_MAX + 1];
-    uint64_t failed_checks, healthy_ms; /* With the previewed candidate */
+    uint64_t failed_checks, healthy_ms, hidden; /* With the previewed candidate */
+    uint64_t
+        busy_ms; /* Not 0: this is no poll, but says that it has been applying a change for so long */
 };
 
 struct spectator {
@@ -48,6 +50,7 @@ struct spectator {
     struct range_keys keys;
     const struct delivery_report *delivery; /* May be NULL */
     uint64_t left_ms; /* Only in a visit: when its last poll ended. 0: it is waiting */
+    bool is_woken;    /* The same: that poll has brought it a change */
 };
 
 struct audience *audience_new(void); /* NULL: out of memory */
@@ -59,6 +62,8 @@ struct seat *audience_enter(struct audience *audience, const struct spectator *s
                             uint64_t revision);
 /* It has been sent all changes of its keys up to this revision. */
 void seat_sent(struct seat *seat, uint64_t revision);
+/* Its poll ends with a change. */
+void seat_wake(struct seat *seat);
 /* The watch ends now. 0: not even a long poll stays listed. */
 void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_ms);
 /* The process of this user and report has ended. None of its polls is listed any more, not even one that comes late. */

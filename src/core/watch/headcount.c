@@ -14,35 +14,43 @@ struct headcount {
         enum headcount_state state;
     } * reports;
     size_t n, capacity;
+    uint64_t now_ms;
     bool is_cut;
 };
 
 static enum headcount_state state_of(const struct delivery_report *report)
 {
     const bool has_nothing = report->applied == 0 && *report->failure != '\0';
-    return has_nothing || strcmp(report->health, "failing") == 0 ? HEADCOUNT_FAILING
-           : report->failed > report->applied                    ? HEADCOUNT_BEHIND
-                                                                 : HEADCOUNT_OK;
+    return has_nothing || strcmp(report->health, "failing") == 0     ? HEADCOUNT_FAILING
+           : report->failed > report->applied || report->busy_ms > 0 ? HEADCOUNT_BEHIND
+                                                                     : HEADCOUNT_OK;
 }
 
-static bool counts_here(const struct spectator *spectator, uint64_t sent)
+/* HEADCOUNT_STATES: it does not count. */
+static enum headcount_state poll_judge(const struct spectator *spectator, uint64_t now_ms)
 {
     const struct delivery_report *report = spectator->delivery;
     /* The poll for a plan may wait on another node than that for the keys. */
     if (report == NULL || (spectator->keys.from_len >= FORM_STAGE_BYTES &&
                            memcmp(spectator->keys.from, FORM_STAGE, FORM_STAGE_BYTES) == 0)) {
-        return false;
+        return HEADCOUNT_STATES;
     }
     const bool has_ended = report->read == 0 && report->applied == 0 && *report->failure != '\0';
-    const bool is_busy = report->read != 0 && sent > report->read;
-    return spectator->left_ms == 0 || has_ended || (is_busy && state_of(report) != HEADCOUNT_OK);
+    if (spectator->left_ms == 0 || has_ended) {
+        return state_of(report);
+    }
+    return now_ms >= spectator->left_ms + HEADCOUNT_SILENCE_MS ? HEADCOUNT_SILENT
+           : spectator->is_woken || report->busy_ms > 0        ? state_of(report)
+                                                               : HEADCOUNT_STATES;
 }
 
 static void report_add(void *context, const struct spectator *spectator, uint64_t revision)
 {
     struct headcount *headcount = context;
     const struct delivery_report *report = spectator->delivery;
-    if (!counts_here(spectator, revision)) {
+    const enum headcount_state state = poll_judge(spectator, headcount->now_ms);
+    (void)revision;
+    if (state == HEADCOUNT_STATES) {
         return;
     }
     if (!array_reserve(&headcount->reports, &headcount->capacity, headcount->n + 1)) {
@@ -50,24 +58,28 @@ static void report_add(void *context, const struct spectator *spectator, uint64_
         return;
     }
     headcount->reports[headcount->n++] = (struct headcount_report){
-        XXH3_64bits_withSeed(report->host, strlen(report->host), report->run), report->serial,
-        state_of(report)};
+        XXH3_64bits_withSeed(report->host, strlen(report->host), report->run),
+        state == HEADCOUNT_SILENT ? 0 : report->serial, state};
 }
 
-/* By process, and its newest first. */
+/* By process, and its newest and worst first. */
 static int reports_compare(const void *a, const void *b)
 {
     const struct headcount_report *first = a, *second = b;
     if (first->process != second->process) {
         return first->process < second->process ? -1 : 1;
     }
+    if (first->serial == second->serial) {
+        return (int)first->state - (int)second->state;
+    }
     return (first->serial < second->serial) - (first->serial > second->serial);
 }
 
-bool headcount_take(struct audience *audience, size_t ret_counts[static HEADCOUNT_STATES])
+bool headcount_take(struct audience *audience, uint64_t now_ms,
+                    size_t ret_counts[static HEADCOUNT_STATES])
 {
     static const unsigned char none[1];
-    struct headcount headcount = {0};
+    struct headcount headcount = {.now_ms = now_ms};
     audience_visit(audience, &(struct range_keys){none, none, 0, 0}, report_add, &headcount);
     if (headcount.n > 0) {
         qsort(headcount.reports, headcount.n, sizeof(*headcount.reports), reports_compare);

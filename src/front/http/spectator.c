@@ -90,6 +90,7 @@ const struct delivery_report *spectator_delivery(h2o_req_t *req)
                                        .run = number_read(header, "run", UINT64_MAX),
                                        .serial = number_read(header, "serial", UINT64_MAX),
                                        .read = number_read(header, "read", INT64_MAX),
+                                       .busy_ms = number_read(header, "busy_ms", TIME_MS_MAX),
                                        .is_last = number_read(header, "last", 1) != 0,
                                        .is_unaffected = number_read(header, "unaffected", 1) != 0,
                                        .in_rollouts = number_read(header, "rollout", 1) != 0,
@@ -103,6 +104,7 @@ const struct delivery_report *spectator_delivery(h2o_req_t *req)
         part_read(header, "rejected", report->rejected, AUDIENCE_WORD_BYTES_MAX);
         part_read(header, "previewed", report->previewed, AUDIENCE_WORD_BYTES_MAX);
         report->failed_checks = number_read(header, "failed_checks", INT64_MAX);
+        report->hidden = number_read(header, "hidden", UINT32_MAX);
         report->healthy_ms = number_read(header, "healthy_ms", INT64_MAX);
         part_read(header, "health", report->health, AUDIENCE_WORD_BYTES_MAX);
     }

@@ -1,6 +1,7 @@
 /* See canary.h. */
 #include "client/cli/delivery/canary.h"
 
+#include "client/cli/delivery/disk.h"
 #include "client/cli/delivery/lookout.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
@@ -8,6 +9,7 @@
 #include "client/cli/rows.h"
 #include "client/library/row.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +18,7 @@
 /* Meanwhile the host notices no abort. */
 #define HEALTH_TIMEOUT_MS   5000
 #define HEALTH_FAILURES_MAX 3
+#define KEY_BITS            32
 
 static int health_options_read(struct canary *canary)
 {
@@ -46,7 +49,7 @@ static int health_options_read(struct canary *canary)
     return CLI_OK;
 }
 
-int canary_open(struct canary *canary)
+int canary_open(struct canary *canary, const struct output *output)
 {
     canary->is_on = canary->standing->in_rollouts = cli_item(canary->cli, "rollout") != NULL;
     if (canary->is_on && !canary->cli->follow) {
@@ -64,6 +67,10 @@ int canary_open(struct canary *canary)
         if ((canary->keys[i] = stage_key(canary->prefixes->texts[i])) == NULL) {
             return cli_no_memory();
         }
+    }
+    const char *beside = delivery_options.cache != NULL ? delivery_options.cache : output->path;
+    if (beside == NULL || !disk_name_beside(beside, "rejected", canary->memo)) {
+        *canary->memo = '\0';
     }
     return health_options_read(canary);
 }
@@ -87,6 +94,10 @@ void canary_reject(struct canary *canary, const struct offer *offer)
     memcpy(canary->rejected[offer->layer], offer->id, STAGE_ID_BYTES);
     if (!supervisor_is_leaving()) { /* Else the command was only not restarted */
         standing_word_set(canary->standing, canary->standing->rejected, offer->id);
+        if (offer->is_held && *canary->memo != '\0' &&
+            !disk_replace(canary->memo, offer->id, strlen(offer->id))) {
+            cli_report_errno(canary->memo);
+        }
     }
     canary->is_urgent = true;
     *canary->offered.id = '\0';
@@ -108,10 +119,17 @@ static int stage_weigh(struct canary *canary, size_t layer, const struct stage *
         canary_reject(canary, &offer);
         return 0;
     }
+    if (disk_file_is(AT_FDCWD, canary->memo, offer.id, strlen(offer.id), 0)) {
+        standing_fail(canary->standing, offer.revision,
+                      "it gave the candidate up before its restart");
+        canary_reject(canary, &offer);
+        return 0;
+    }
     const bool is_taken = strcmp(offer.id, canary->taken.id) == 0;
     const bool is_wanted =
         is_taken || (canary->n_failures == 0 && stage_selects(stage->plan, canary->standing->host));
     const bool has_steps = json_object_get(stage->plan, "steps") != NULL;
+    offer.is_held = !has_steps;
     offer.turn = is_wanted && (is_taken || has_steps) ? stage->created : UINT64_MAX;
     if ((*canary->offered.id != '\0' && canary->offered.turn <= offer.turn) ||
         (!is_wanted && *canary->weighed.id != '\0' && !has_steps)) {
@@ -154,13 +172,17 @@ int canary_read(void *context, uint64_t *ret_revision)
     return status;
 }
 
-/* Both are in the order of their keys. */
+/* Both are in the order of their keys. `omitted`: bits of changes. */
 static bool layer_merge(const struct settings *base, const struct plan *changes,
-                        const struct typing *typing, size_t skip, struct settings *merged)
+                        const struct typing *typing, size_t skip, uint32_t omitted,
+                        struct settings *merged)
 {
     const struct setting *next = base->list;
     bool is_good = true;
     for (size_t i = 0; i < changes->n && is_good; i++) {
+        if ((omitted >> i % KEY_BITS & 1) != 0) {
+            continue;
+        }
         const struct tierkv_operation *change = &changes->operations[i];
         const struct setting *old =
             settings_find(base, (const char *)change->key + skip, change->key_len - skip);
@@ -188,8 +210,8 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
 }
 
 /* `layer`: the one that gets the offered changes, or SIZE_MAX. */
-static bool snapshot_merge(const struct canary *canary, size_t layer, const struct snapshot *base,
-                           struct snapshot *merged)
+static bool snapshot_merge(const struct canary *canary, size_t layer, uint32_t omitted,
+                           const struct snapshot *base, struct snapshot *merged)
 {
     static const struct plan none;
     bool is_good = true;
@@ -197,7 +219,7 @@ static bool snapshot_merge(const struct canary *canary, size_t layer, const stru
     for (size_t i = 0; i < canary->prefixes->n && is_good; i++) {
         is_good =
             layer_merge(&base->layers[i], i == layer ? &canary->changes : &none, &canary->typing,
-                        strlen(canary->prefixes->texts[i]), &merged->layers[i]);
+                        strlen(canary->prefixes->texts[i]), omitted, &merged->layers[i]);
     }
     merged->position = is_good ? base->position : merged->position;
     merged->is_cached = base->is_cached;
@@ -207,7 +229,44 @@ static bool snapshot_merge(const struct canary *canary, size_t layer, const stru
 bool canary_merge(const struct canary *canary, const struct snapshot *base, struct snapshot *merged)
 {
     return *canary->offered.id != '\0' &&
-           snapshot_merge(canary, canary->offered.layer, base, merged);
+           snapshot_merge(canary, canary->offered.layer, 0, base, merged);
+}
+
+/* A change is hidden if an overlay has its key, or if the output is the same without it. */
+static uint32_t hidden_find(const struct canary *canary, struct output *output,
+                            const struct snapshot *base, const struct snapshot *merged)
+{
+    const size_t layer = canary->weighed.layer, skip = strlen(canary->prefixes->texts[layer]);
+    struct snapshot partial = {0};
+    uint32_t hidden = 0;
+    for (size_t i = 0; i < canary->changes.n && canary->changes.n > 1; i++) {
+        const struct tierkv_operation *change = &canary->changes.operations[i];
+        const uint32_t bit = UINT32_C(1) << i % KEY_BITS;
+        for (size_t k = layer + 1; k < canary->prefixes->n; k++) {
+            hidden |= settings_find(&base->layers[k], (const char *)change->key + skip,
+                                    change->key_len - skip) != NULL
+                          ? bit
+                          : 0;
+        }
+        if (i < KEY_BITS && (hidden & bit) == 0 &&
+            snapshot_merge(canary, layer, bit, base, &partial) &&
+            output->is_same(output, &partial, merged)) {
+            hidden |= bit;
+        }
+    }
+    snapshot_free(&partial);
+    return hidden;
+}
+
+static uint64_t revisions_sum(const struct snapshot *snapshot)
+{
+    uint64_t sum = 1;
+    for (size_t i = 0; i < PREFIXES_MAX; i++) {
+        for (size_t k = 0; k < snapshot->layers[i].n; k++) {
+            sum += snapshot->layers[i].list[k].revision;
+        }
+    }
+    return sum;
 }
 
 void canary_preview(struct canary *canary, struct output *output, const struct snapshot *base)
@@ -215,12 +274,17 @@ void canary_preview(struct canary *canary, struct output *output, const struct s
     struct standing_trial trial = canary->standing->trial;
     struct snapshot merged = {0};
     if (*canary->weighed.id != '\0' &&
-        snapshot_merge(canary, canary->weighed.layer, base, &merged)) {
+        snapshot_merge(canary, canary->weighed.layer, 0, base, &merged)) {
         if (strcmp(trial.id, canary->weighed.id) != 0) {
             trial = (struct standing_trial){0};
+            canary->previewed_sum = 0;
             memcpy(trial.id, canary->weighed.id, STAGE_ID_BYTES);
         }
         trial.is_unaffected = output->is_same(output, base, &merged);
+        if (!trial.is_unaffected && canary->previewed_sum != revisions_sum(base)) {
+            canary->previewed_sum = revisions_sum(base);
+            trial.hidden = hidden_find(canary, output, base, &merged);
+        }
         standing_trial_set(canary->standing, &trial);
     }
     snapshot_free(&merged);
@@ -229,14 +293,14 @@ void canary_preview(struct canary *canary, struct output *output, const struct s
 void canary_base_keep(struct canary *canary, enum canary_base base, const struct snapshot *snapshot)
 {
     if (canary->is_on) {
-        (void)snapshot_merge(canary, SIZE_MAX, snapshot, &canary->bases[base]);
+        (void)snapshot_merge(canary, SIZE_MAX, 0, snapshot, &canary->bases[base]);
     }
 }
 
 bool canary_base_get(const struct canary *canary, enum canary_base base, struct snapshot *snapshot)
 {
     return canary->bases[base].position.revision != 0 &&
-           snapshot_merge(canary, SIZE_MAX, &canary->bases[base], snapshot);
+           snapshot_merge(canary, SIZE_MAX, 0, &canary->bases[base], snapshot);
 }
 
 void canary_delivered(struct canary *canary, bool is_candidate, bool differs)

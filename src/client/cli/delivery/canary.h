@@ -16,6 +16,7 @@ struct offer {
     size_t layer;
     uint64_t revision, ttl_ms; /* Of its plan */
     uint64_t turn;             /* Of several, the host takes the lowest */
+    bool is_held;              /* A manual canary: no driver remembers its failure */
 };
 
 /* To which the host can return without the cluster. */
@@ -33,6 +34,8 @@ struct canary {
     char *keys[PREFIXES_MAX];    /* Of the plans */
     uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */
     char rejected[PREFIXES_MAX][STAGE_ID_BYTES];
+    char memo[PATH_MAX];         /* The file that names the last failed held one; may be empty */
+    uint64_t previewed_sum;      /* Of the revisions in the base of the last preview */
     struct offer offered, taken; /* Both select this host */
     struct offer weighed;        /* The offered one, or else one that may select it later */
     char loaded[STAGE_ID_BYTES]; /* Whose changes these are: */
@@ -47,7 +50,7 @@ struct canary {
 };
 
 /* Follows --rollout and --health. An exit code. Close it after a failure, too. */
-int canary_open(struct canary *canary);
+int canary_open(struct canary *canary, const struct output *output);
 void canary_close(struct canary *canary);
 
 /* Reads the plans. Call it before the keys are read: a promotion between the two then shows in the base revisions, and the

@@ -419,6 +419,7 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
         return health == CANARY_RECOVERED;
     }
     fprintf(stderr, "tierkv: returning to the base: %s\n", delivery->standing.failure);
+    canary->taken.is_held &= !is_alone; /* That is not the candidate's failure */
     canary_reject(canary, &canary->taken);
     canary->is_urgent = !is_alone;
     canary_alarm(canary);
@@ -627,7 +628,7 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
     }
     delivery.canary = (struct canary){
         .cli = output->cli, .prefixes = &delivery.prefixes, .standing = &delivery.standing};
-    code = code == CLI_OK ? canary_open(&delivery.canary) : code;
+    code = code == CLI_OK ? canary_open(&delivery.canary, output) : code;
     if (code == CLI_OK && output->path != NULL) {
         code = stamp_open(&delivery);
     }

@@ -1,4 +1,5 @@
-/* See lookout.h. The thread owns all fields while `is_armed`, and the main thread otherwise. */
+/* See lookout.h. The thread owns all fields while `is_armed`, and the main thread otherwise. After a poll
+ * that has succeeded, the client stays the thread's. */
 #include "client/cli/delivery/lookout.h"
 
 #include "base/thread.h"
@@ -15,6 +16,7 @@
 /* A hanging node is noticed only when its answer is overdue. */
 #define WAIT_MS 3000
 #define TELL_MS 1000
+#define BUSY_MS 10000 /* Below HEADCOUNT_SILENCE_MS */
 
 struct lookout {
     struct tierkv_client *client;
@@ -25,6 +27,7 @@ struct lookout {
     atomic_bool is_armed;
     _Atomic uint64_t change, answered_ms; /* Any thread may read these */
     uint64_t after;
+    uint64_t read, busy_ms; /* What the polls report. Always the thread's */
 
     int status;
 };
@@ -36,7 +39,7 @@ static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms
         endpoint_key_target(lookout->is_key ? "/watch?key=" : "/watch?prefix=", lookout->prefix,
                             strlen(lookout->prefix), query);
 
-    char *header = standing_header(lookout->standing, lookout->after);
+    char *header = standing_header(lookout->standing, lookout->read, lookout->busy_ms);
     const struct call call = {
         .method = "GET", .target = target, .header = header, .wait_ms = wait_ms};
     const int status = target != NULL && header != NULL
@@ -53,6 +56,8 @@ static bool poll_is_quiet(struct lookout *lookout)
     snprintf(query, sizeof(query), "&values=false&wait=%dms&after=%" PRIu64, WAIT_MS,
              lookout->after);
     json_t *root = NULL;
+    lookout->read = lookout->after;
+    lookout->busy_ms = 0;
     lookout->status = poll_run(lookout, query, WAIT_MS, &root);
     lookout->after = row_number(root, "revision");
     const json_t *events = json_object_get(root, "events");
@@ -86,12 +91,19 @@ bool lookout_tell(const struct cli *cli, const char *endpoints, const char *pref
 static void lookout_run(void *argument)
 {
     struct lookout *lookout = argument;
-    while (thread_pause(&lookout->thread, THREAD_FOREVER)) {
+    bool is_busy = false;
+    while (thread_pause(&lookout->thread, is_busy ? BUSY_MS : THREAD_FOREVER)) {
         if (lookout->is_armed) {
             while (poll_is_quiet(lookout)) {
             }
+            is_busy = lookout->status == 0;
             lookout->is_armed = false;
             supervisor_wake();
+        } else if (is_busy) {
+            json_t *root = NULL;
+            lookout->busy_ms = cli_now_ms(CLOCK_MONOTONIC) - lookout->answered_ms;
+            (void)poll_run(lookout, "&values=false&wait=0ms", 0, &root);
+            json_decref(root);
         }
     }
 }

@@ -2,7 +2,8 @@
  *
  * It rests until it is armed, polls until there is a change or a failure, calls supervisor_wake(), and rests
  * again. It carries no events: the main thread reads the keys anew. So a compacted history or a restore is just
- * another change, and a slow check builds up no queue. */
+ * another change, and a slow check builds up no queue. While a change is being applied, it tells the node that the host
+ * is busy. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_LOOKOUT_H
 #define TIERKV_CLIENT_CLI_DELIVERY_LOOKOUT_H
 

@@ -96,19 +96,19 @@ void standing_trial_set(struct standing *standing, const struct standing_trial *
     pthread_mutex_unlock(&standing->mutex);
 }
 
-char *standing_header(struct standing *standing, uint64_t read)
+char *standing_header(struct standing *standing, uint64_t read, uint64_t busy_ms)
 {
     char start[400];
     pthread_mutex_lock(&standing->mutex);
-    snprintf(start, sizeof(start),
-             "tierkv-delivery: command=%s&run=%" PRIu64 "&serial=%" PRIu64 "&applied=%" PRIu64
-             "&failed=%" PRIu64 "&failed_ms=%" PRIu64 "&read=%" PRIu64 "&failed_checks=%" PRIu64
-             "&healthy_ms=%" PRIu64 "%s%s%s",
-             standing->command, standing->run, standing->serial, standing->applied,
-             standing->failed, standing->failed_ms, read, standing->trial.failed_checks,
-             standing->trial.healthy_ms, standing->in_rollouts ? "&rollout=1" : "",
-             standing->trial.is_unaffected ? "&unaffected=1" : "",
-             standing->is_last ? "&last=1" : "");
+    snprintf(
+        start, sizeof(start),
+        "tierkv-delivery: command=%s&run=%" PRIu64 "&serial=%" PRIu64 "&applied=%" PRIu64
+        "&failed=%" PRIu64 "&failed_ms=%" PRIu64 "&read=%" PRIu64 "&failed_checks=%" PRIu64
+        "&healthy_ms=%" PRIu64 "&hidden=%" PRIu32 "&busy_ms=%" PRIu64 "%s%s%s",
+        standing->command, standing->run, standing->serial, standing->applied, standing->failed,
+        standing->failed_ms, read, standing->trial.failed_checks, standing->trial.healthy_ms,
+        standing->trial.hidden, busy_ms, standing->in_rollouts ? "&rollout=1" : "",
+        standing->trial.is_unaffected ? "&unaffected=1" : "", standing->is_last ? "&last=1" : "");
     char *header = endpoint_parameter_add(strdup(start), "failure", standing->failure,
                                           strlen(standing->failure));
     if (standing->in_rollouts) {

@@ -15,6 +15,7 @@
 struct standing_trial {
     char id[STANDING_WORD_BYTES];
     bool is_unaffected;
+    uint32_t hidden; /* Bit i % 32: change i of the plan does not reach the output */
     uint64_t failed_checks;
     uint64_t healthy_ms; /* From the first to the last passed check, with no failed one since */
 };
@@ -50,7 +51,8 @@ void standing_hook_fail(struct standing *standing, uint64_t revision, const char
 void standing_word_set(struct standing *standing, char *word, const char *text);
 void standing_trial_set(struct standing *standing, const struct standing_trial *trial);
 
-/* The header of a poll after the revision `read`, from malloc. NULL: out of memory. */
-char *standing_header(struct standing *standing, uint64_t read);
+/* The header of a poll after the revision `read`, from malloc. `busy_ms`: since the change that it still applies.
+ * NULL: out of memory. */
+char *standing_header(struct standing *standing, uint64_t read, uint64_t busy_ms);
 
 #endif

@@ -9,6 +9,7 @@
     poll_begin(prefix, (struct delivery_report){.command = "sync", __VA_ARGS__})
 
 static struct audience *audience;
+static const uint64_t now_ms = 1;
 
 static struct seat *poll_begin(const char *prefix, struct delivery_report report)
 {
@@ -24,7 +25,7 @@ static struct seat *poll_begin(const char *prefix, struct delivery_report report
 static void assert_counts(size_t failing, size_t behind, size_t ok)
 {
     size_t counts[HEADCOUNT_STATES];
-    assert_true(headcount_take(audience, counts));
+    assert_true(headcount_take(audience, now_ms, counts));
     assert_int_equal(counts[HEADCOUNT_FAILING], failing);
     assert_int_equal(counts[HEADCOUNT_BEHIND], behind);
     assert_int_equal(counts[HEADCOUNT_OK], ok);
@@ -66,9 +67,26 @@ static void a_host_stays_behind_while_it_tries_the_next_change(void **state)
 {
     audience = audience_new();
     struct seat *seat = POLL("a/", .run = 1, .applied = 5, .read = 6, .failed = 6);
-    seat_sent(seat, 7);
+    seat_wake(seat);
     audience_leave(audience, seat, 1);
     assert_counts(0, 1, 0);
+    audience_free(audience);
+}
+
+static void a_host_that_applies_a_change_counts_until_it_falls_silent(void **state)
+{
+    audience = audience_new();
+    struct seat *seat = POLL("a/", .run = 1, .applied = 5, .read = 5);
+    seat_wake(seat);
+    audience_leave(audience, seat, now_ms);
+    assert_counts(0, 0, 1);
+    seat = POLL("b/", .run = 1, .applied = 5, .read = 5);
+    audience_leave(audience, POLL("a/", .run = 1, .applied = 5, .read = 5, .busy_ms = 1), now_ms);
+    assert_counts(0, 1, 0);
+    audience_leave(audience, seat, now_ms);
+    size_t counts[HEADCOUNT_STATES];
+    assert_true(headcount_take(audience, now_ms + HEADCOUNT_SILENCE_MS, counts));
+    assert_int_equal(counts[HEADCOUNT_SILENT], 1);
     audience_free(audience);
 }
 
@@ -78,6 +96,7 @@ int main(void)
         cmocka_unit_test(a_host_counts_once_and_only_where_it_waits),
         cmocka_unit_test(a_host_that_crashes_again_and_again_fails_until_it_runs),
         cmocka_unit_test(a_host_stays_behind_while_it_tries_the_next_change),
+        cmocka_unit_test(a_host_that_applies_a_change_counts_until_it_falls_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
