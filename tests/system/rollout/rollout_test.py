@@ -459,6 +459,10 @@ class Rollouts(Fixture):
         wait(lambda: any(watcher.get("idle_ms", 0) > 10000 for node in self.cluster.nodes
                          for watcher in node.api("GET", "/watchers?key=long/v")["watchers"]))
         self.tierkv(1, "slow: it is silent, or still", "put", "long/v", "x", "--wait", "--step-timeout=1s")
+        revision = self.row("long/v")["mod_revision"]  # It goes on reporting, and so stays listed
+        wait(lambda: any(watcher["delivery"]["host"] == "slow" and watcher["revision"] >= revision
+                         for node in self.cluster.nodes
+                         for watcher in node.api("GET", "/watchers?key=long/v")["watchers"]))
 
     def gate_hangs(self) -> None:
         self.fleet("hangs", 1)
@@ -515,7 +519,16 @@ class Rollouts(Fixture):
         self.tierkv(0, "", "rollout", "abort", "hide")
         plain.process.terminate()
         plain.process.wait(WAIT_S_MAX)
+        driver = self.start("put", "hide/v", "unloadable", "--rollout=1")
+        wait(lambda: len({report["host"] for report in self.reports("key=.rollout/hide/")
+                          if report["rollout"]["previewed"] != held}) == 3)
+        Host(self, "hide", "h0", "--rollout", "own-hide")
+        self.finish(driver, 1, "h0: --reload failed")
+        file = self.stage.write("hide.json", {"v": "unloadable", "w": 1})
+        self.tierkv(1, "step 1: h0: --reload", "import", file, "--into=hide/", "--rollout=1", "--bake=0")
+        self.tierkv(0, "", "put", "own-hide/v", "mine")
         self.tierkv(0, "step 1: not tested", "put", "hide/v", "new", "--rollout=1")
+        self.tierkv(1, "was promoted .*not tested", "rollout", "status", "hide")
 
     def test_a_hotfix_wins(self) -> None:
         hosts = self.fleet("fix", 2)
@@ -545,6 +558,10 @@ class Rollouts(Fixture):
         self.tierkv(0, "", "put", "force/v", "unloadable", "--hosts=h0")
         wait(lambda: len(host.values()) == 3)
         self.tierkv(1, "failed on h0: --reload", "rollout", "promote", "force")
+        host.process.kill()
+        host.process.wait()
+        Host(self, "force", "h0", "--rollout")
+        wait(lambda: "before its restart" in self.tierkv(0, "", "rollout", "status", "force"))
         self.tierkv(0, "1 key", "rollout", "promote", "force", "--force")
 
     def canary_is_gone(self) -> None:

@@ -98,7 +98,9 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
         char text[256];
         snprintf(text, sizeof(text), "%s%s%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
                  has_candidate && host->failed_checks > 0 ? ", --health has failed with it" : "",
-                 fleet_host_is_silent(host) ? ", silent" : "",
+                 host->has_left               ? ", stopped since"
+                 : fleet_host_is_silent(host) ? ", silent"
+                                              : "",
                  has_candidate && host->is_unaffected ? ", but its output has not changed" : "");
         if (strcmp(state, "base") == 0 && !is_troubled(host) &&
             (!fleet_host_is_silent(host) || fleet_host_is_replaced(fleet, host))) {
@@ -133,10 +135,25 @@ static int status_json_print(json_t *plan, const struct fleet *fleet, struct out
     return code;
 }
 
+/* A failure counts even if its process has ended since. */
+static int hosts_look(struct fleet *fleet, const char *prefix, const json_t *plan)
+{
+    fleet->lists_left = true;
+    const int status = fleet_look_staged(fleet, prefix);
+    size_t n = 0;
+    for (size_t i = 0; i < fleet->n; i++) {
+        if (!fleet->hosts[i].has_left || row_says(plan, "id", fleet->hosts[i].rejected)) {
+            fleet->hosts[n++] = fleet->hosts[i];
+        }
+    }
+    fleet->n = n;
+    return status;
+}
+
 static int status_run(struct cli *cli, const char *prefix, const struct stage *stage)
 {
     struct fleet fleet = {.client = cli->client};
-    const int status = fleet_look_staged(&fleet, prefix);
+    const int status = hosts_look(&fleet, prefix, stage->plan);
     if (*fleet.silent != '\0') {
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 fleet.silent);
@@ -185,11 +202,13 @@ static size_t vouchers_count(const struct fleet *fleet, const json_t *plan)
 static int evidence_await(struct cli *cli, const char *prefix, const json_t *plan)
 {
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + FLEET_SILENCE_MS;
-    const size_t n_needed = number_most(json_array_size(json_object_get(plan, "hosts")), 1);
+    const size_t n_needed = json_object_get(plan, "steps") != NULL
+                                ? 1
+                                : number_most(json_array_size(json_object_get(plan, "hosts")), 1);
     struct fleet fleet = {.client = cli->client};
     int code = -1;
     while (code < 0) {
-        const int status = fleet_look_staged(&fleet, prefix);
+        const int status = hosts_look(&fleet, prefix, plan);
         const struct fleet_host *doubter = doubter_find(&fleet, plan);
         const bool has_failed = doubter != NULL && row_says(plan, "id", doubter->rejected);
         if (status != 0 || (doubter == NULL && vouchers_count(&fleet, plan) >= n_needed)) {
@@ -210,9 +229,10 @@ static int evidence_await(struct cli *cli, const char *prefix, const json_t *pla
         }
     }
     if (code == CLI_OK && fleet_is_untried(&fleet, plan)) {
-        fputs("tierkv: not promoted without --force: the change affects other hosts, but none of "
-              "the chosen ones\n",
-              stderr);
+        fputs(
+            "tierkv: not promoted without --force: a changed key affects other hosts, but none of "
+            "the chosen ones\n",
+            stderr);
         code = CLI_NO;
     }
     fleet_free(&fleet);

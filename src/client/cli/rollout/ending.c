@@ -36,11 +36,20 @@ static const char *cause_of(const json_t *end, const json_t *last)
     }
     json_t *plan = row_json_load(value, strlen(value)); /* It may be secret */
     const char *cause = plan == NULL ? "its lease ran out: the import died, or --hold passed"
-                        : json_object_get(plan, "hosts") != NULL
+                        : json_object_get(plan, "steps") == NULL
                             ? "nobody promoted it within --hold"
                             : "the import died or lost the cluster";
     json_decref(plan);
     return cause;
+}
+
+static const char *caveat_of(const json_t *last)
+{
+    const char *value = row_text(last, "value");
+    json_t *plan = row_json_load(value, strlen(value));
+    const bool is_untested = json_is_true(json_object_get(plan, "untested"));
+    json_decref(plan);
+    return is_untested ? "not tested, since it affected no host that took part" : "";
 }
 
 struct ending ending_read(struct tierkv_client *client, const char *prefix)
@@ -61,7 +70,8 @@ struct ending ending_read(struct tierkv_client *client, const char *prefix)
         snprintf(ending.time, sizeof(ending.time), "%s", row_text(end, "time"));
         snprintf(ending.user, sizeof(ending.user), "%s", row_text(end, "user"));
         snprintf(ending.cause, sizeof(ending.cause), "%s",
-                 is_promoted ? "" : cause_of(end, json_array_get(versions, 1)));
+                 is_promoted ? caveat_of(json_array_get(versions, 1))
+                             : cause_of(end, json_array_get(versions, 1)));
     }
     json_decref(root);
     tierkv_versions_free(found);

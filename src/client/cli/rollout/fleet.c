@@ -49,6 +49,8 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_lef
                               .idle_ms = row_number(watcher, "idle_ms"),
                               .failed_checks = row_number(rollout, "failed_checks"),
                               .healthy_ms = row_number(rollout, "healthy_ms"),
+                              .hidden = row_number(rollout, "hidden"),
+                              .away_ms = row_number(watcher, "idle_ms"),
                               .has_left = has_left,
                               .in_rollouts = rollout != NULL};
     /* Release 0.4 does not tell how far it has read. But it polls only when it has dealt with all earlier changes. */
@@ -158,7 +160,7 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
     }
     fresh->n = 0;
     for (size_t i = 0; i < n; i++) {
-        if (!fresh->hosts[i].has_left || fresh->hosts[i].notes.is_followed) {
+        if (fresh->lists_left || !fresh->hosts[i].has_left || fresh->hosts[i].notes.is_followed) {
             fresh->hosts[fresh->n++] = fresh->hosts[i];
         }
     }
@@ -166,7 +168,9 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
 
 int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
 {
-    struct fleet fresh = {.client = fleet->client, .n_parts = number_most(fleet->n_parts, 1)};
+    struct fleet fresh = {.client = fleet->client,
+                          .n_parts = number_most(fleet->n_parts, 1),
+                          .lists_left = fleet->lists_left};
     json_t *root = NULL;
     int status = part_ask(fleet->client, key, is_prefix, NULL, PARTS_MAX, PARTS_MAX, &root);
     const json_t *members = json_object_get(root, "members");
@@ -236,15 +240,14 @@ bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan)
 
 bool fleet_is_untried(const struct fleet *fleet, const json_t *plan)
 {
-    bool affects_some = false;
+    uint64_t wanted = 0, tried = 0;
     for (size_t i = 0; i < fleet->n; i++) {
         const struct fleet_host *host = &fleet->hosts[i];
-        if (!host->is_unaffected && fleet_host_vouches(host, plan)) {
-            return false;
-        }
-        affects_some |= !host->is_unaffected && row_says(plan, "id", host->previewed);
+        const uint64_t keys = host->is_unaffected ? 0 : ~host->hidden;
+        tried |= fleet_host_vouches(host, plan) ? keys : 0;
+        wanted |= row_says(plan, "id", host->previewed) ? keys : 0;
     }
-    return affects_some;
+    return (wanted & ~tried) != 0;
 }
 
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host)

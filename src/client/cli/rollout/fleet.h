@@ -11,10 +11,11 @@
 
 struct fleet_host {
     char name[STANDING_HOST_BYTES_MAX + 1], run[17];
-    uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms;
+    uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms, hidden, away_ms;
     char failure[128];
     bool in_rollouts, is_unaffected;
-    bool has_left; /* It has signed off. Only a host that the caller follows is listed then */
+    bool
+        has_left; /* It has signed off. Listed only if the caller follows it, or with `lists_left` */
     char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], previewed[STAGE_ID_BYTES], health[16];
 
     /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
@@ -32,6 +33,7 @@ struct fleet {
     size_t n_others; /* Watchers that are no hosts */
     char silent[80]; /* A member that has not answered; empty: all have */
     unsigned n_parts;
+    bool lists_left; /* The caller's: also the hosts that have signed off within a minute */
 };
 
 /* Asks for the watchers of a prefix, or of one key. 0, also if only some members answer; or a TIERKV_ code, which the
@@ -53,7 +55,7 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
 const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
 /* Whether the host has this plan's candidate, has polled just now, and passes its --health steadily. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
-/* Whether the candidate would change the output of some host, but has changed that of none that vouches for it. */
+/* Whether a changed key would reach some host, but has reached none that vouches for the candidate. */
 bool fleet_is_untried(const struct fleet *fleet, const json_t *plan);
 /* Whether the host is silent, and another process reports under its name. */
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);

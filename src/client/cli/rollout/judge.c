@@ -9,6 +9,9 @@
 #define CHURN_ROUNDS 10
 /* For each place of the step. A candidate that stops its hosts must not go through the whole fleet. */
 #define UNPROVEN_MAX 3
+/* At a shutdown the service may end first. The host must sign off this soon after a failed check, or after giving up. */
+#define SHUTDOWN_MS 15000
+#define FAREWELL_MS 3000
 
 struct look {
     struct judge *judge;
@@ -26,7 +29,8 @@ bool judge_may_choose(const struct judge_report *report)
 void judge_step_begin(struct judge *judge, struct judge_share share,
                       struct judge_host *const *hosts, size_t n)
 {
-    judge->step = (struct judge_step){.share = share, .n_healthy = judge->step.n_healthy};
+    judge->proven = judge->step.proven;
+    judge->step = (struct judge_step){.share = share, .proven = judge->proven};
     for (size_t i = 0; i < n; i++) {
         hosts[i]->is_witness = false;
         hosts[i]->baked_ms = hosts[i]->steady_by_ms = 0;
@@ -54,16 +58,27 @@ static enum judge_effect effect_of(const struct look *look, const struct judge_h
     return JUDGE_EFFECT_UNSURE;
 }
 
-/* A host checks once more as it stops. A shutdown may have ended its service first, so a failure of only that check is
- * excused while another host is healthy, unless a further host would then get an unproven candidate. */
-static enum judge_fault departure_judge(struct judge *judge, const struct judge_host *host)
+/* A shutdown looks like a candidate that stops its host. So a host that leaves unhealthy proves nothing, and is replaced:
+ * once for each place, and once more. */
+static enum judge_fault departure_judge(const struct look *look, struct judge_host *host)
 {
+    struct judge *judge = look->judge;
     const struct judge_report *report = &host->report;
-    const bool is_excused = host->was_healthy && judge->step.n_healthy > host->is_healthy &&
-                            (judge->had_witness || judge->threshold == UINT64_MAX);
     judge->step.has_departures = true;
-    judge->n_unproven += report->health == JUDGE_UNCHECKED || !report->has_previewed;
-    return host->is_suspect || report->failed_checks > host->failed_checks + is_excused
+    judge->n_unproven += (report->health == JUDGE_UNCHECKED || !report->has_previewed) &&
+                         (host->keys & ~judge->step.proven) != 0;
+    if (!host->is_suspect && !report->has_rejected &&
+        report->failed_checks <= host->failed_checks) {
+        return JUDGE_NO_FAULT;
+    }
+    bool has_hope = host->was_healthy;
+    for (size_t i = 0; i < look->n && !has_hope; i++) {
+        has_hope = !look->hosts[i]->report.has_left;
+    }
+    const bool was_sick = host->is_suspect && host->steady_by_ms != 0 &&
+                          judge->now_ms + judge->timeout_ms > host->steady_by_ms + SHUTDOWN_MS;
+    host->is_witness = false;
+    return was_sick || !has_hope || ++judge->step.n_fallen > judge->n_tried_max + 1
                ? JUDGE_STOPPED_UNHEALTHY
                : JUDGE_NO_FAULT;
 }
@@ -113,10 +128,22 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
                                      : number_least(report->idle_ms, JUDGE_ABSENCE_MS);
     host->is_known = true;
     host->is_gone = report->has_left;
+    host->away_ms = report->away_ms;
     host->has_applied |= report->has_candidate;
     host->is_chosen |= report->has_candidate || report->has_rejected;
-    if (report->has_rejected && !(report->has_previewed && report->is_unaffected)) {
-        return JUDGE_REJECTED;
+    const uint64_t keys = host->effect == JUDGE_EFFECT_NONE          ? 0
+                          : report->has_previewed || host->keys == 0 ? ~report->hidden
+                                                                     : host->keys;
+    if ((keys & ~host->keys) != 0) { /* An overlay has gone */
+        host->is_witness = false;
+        host->baked_ms = 0;
+    }
+    host->keys = keys;
+    if (report->has_rejected && !(report->has_previewed && report->is_unaffected) &&
+        !(host->is_gone && host->was_healthy)) {
+        host->is_witness = host->is_healthy = false;
+        host->waited_ms += look->ms;
+        return host->was_healthy && host->waited_ms < FAREWELL_MS ? JUDGE_NO_FAULT : JUDGE_REJECTED;
     }
     if (!host->is_chosen || host->effect == JUDGE_EFFECT_NONE) {
         host->is_witness = host->is_healthy = false;
@@ -124,7 +151,7 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
         return JUDGE_NO_FAULT;
     }
     if (host->is_gone) {
-        return departure_judge(look->judge, host);
+        return departure_judge(look, host);
     }
     /* A host does not poll while it applies the candidate. */
     return host->silent_ms >= look->silence_ms &&
@@ -213,7 +240,90 @@ static bool places_fill(const struct look *look, size_t n_places)
     return is_fresh && (judge->is_surveyed || !share.is_percent);
 }
 
+/* Picks hosts for these keys, each time the one that sees most. A higher threshold would expose all hosts in between.
+ * Returns the keys that are left. */
+static uint64_t hosts_pick(const struct look *look, uint64_t keys)
+{
+    for (;;) {
+        struct judge_host *best = NULL;
+        int most = 0;
+        for (size_t i = 0; i < look->n; i++) {
+            struct judge_host *host = look->hosts[i];
+            const int n = __builtin_popcountll(host->keys & keys);
+            if (n > most && !host->is_chosen && host->effect == JUDGE_EFFECT_CHANGED &&
+                judge_may_choose(&host->report)) {
+                best = host;
+                most = n;
+            }
+        }
+        if (best == NULL) {
+            return keys;
+        }
+        best->is_picked = best->is_chosen = true;
+        keys &= ~best->keys;
+    }
+}
+
 /* ---- The step ---- */
+
+static bool is_present(const struct look *look, const struct judge_host *host)
+{
+    return !host->is_gone &&
+           (host->report.idle_ms != UINT64_MAX || host->silent_ms < look->silence_ms);
+}
+
+/* Whether a host that may see an unproven key has just left, and may be restarting. */
+static bool is_host_expected(const struct look *look)
+{
+    const struct judge *judge = look->judge;
+    bool is_expected = false, is_back = false;
+    for (size_t i = 0; i < look->n; i++) {
+        const struct judge_host *host = look->hosts[i];
+        is_back |= !host->is_gone;
+        is_expected |= (host->keys & ~judge->step.proven) != 0 &&
+                       host->away_ms < number_least(JUDGE_ABSENCE_MS, judge->timeout_ms);
+        if (i + 1 == look->n || look->hosts[i + 1]->report.rank != host->report.rank) {
+            if (is_expected && !is_back) {
+                return true;
+            }
+            is_expected = is_back = false;
+        }
+    }
+    return false;
+}
+
+/* For a step that has enough witnesses, which may all hide some key. */
+static enum judge_verdict keys_judge(const struct look *look)
+{
+    struct judge *judge = look->judge;
+    struct judge_step *step = &judge->step;
+    uint64_t wanted = 0, on_trial = 0, failed = 0;
+    bool is_preview_due = false;
+    for (size_t i = 0; i < look->n; i++) {
+        const struct judge_host *host = look->hosts[i];
+        const uint64_t keys = host->keys & ~step->proven;
+        wanted |=
+            host->effect == JUDGE_EFFECT_CHANGED && (host->is_chosen || is_present(look, host))
+                ? keys
+                : 0;
+        on_trial |= host->fault == JUDGE_NO_FAULT && has_place(host) ? keys : 0;
+        failed |= host->fault != JUDGE_NO_FAULT ? keys : 0;
+        is_preview_due |= keys != 0 && !host->is_gone && !judge->is_surveyed;
+    }
+    if ((wanted & failed & ~on_trial) != 0) {
+        return JUDGE_FAILED;
+    }
+    const bool is_vacant = !is_preview_due && hosts_pick(look, wanted & ~on_trial) != 0;
+    step->untried_ms = is_vacant ? step->untried_ms + look->ms : 0;
+    step->expected_ms += wanted == 0 ? look->ms : 0;
+    if (is_vacant && step->untried_ms >= judge->timeout_ms) {
+        return JUDGE_DESERTED;
+    }
+    return wanted != 0 || is_preview_due ||
+                   (step->expected_ms < JUDGE_ABSENCE_MS && is_host_expected(look))
+               ? JUDGE_WAIT
+               : JUDGE_PASSED;
+}
 
 /* For a step in which no host tries the candidate. */
 static enum judge_verdict vacancy_judge(const struct look *look)
@@ -222,15 +332,15 @@ static enum judge_verdict vacancy_judge(const struct look *look)
     size_t n_present = 0, n_untested = 0;
     for (size_t i = 0; i < look->n; i++) {
         const struct judge_host *host = look->hosts[i];
-        const bool is_present = !host->is_gone && (host->report.idle_ms != UINT64_MAX ||
-                                                   host->silent_ms < look->silence_ms);
-        n_present += is_present;
-        n_untested += host->effect != JUDGE_EFFECT_NONE &&
-                      (is_present || (!judge->had_witness &&
-                                      (host->is_chosen || host->effect != JUDGE_EFFECT_UNKNOWN)));
+        n_present += is_present(look, host);
+        n_untested +=
+            host->effect != JUDGE_EFFECT_NONE &&
+            (is_present(look, host) ||
+             (!judge->had_witness && (host->is_chosen || host->effect != JUDGE_EFFECT_UNKNOWN)));
     }
     if (n_present > 0 && n_untested == 0) {
-        return JUDGE_UNAFFECTED;
+        return judge->now_ms < JUDGE_ABSENCE_MS && is_host_expected(look) ? JUDGE_WAIT
+                                                                          : JUDGE_UNAFFECTED;
     }
     judge->step.vacant_ms += look->ms;
     return judge->step.vacant_ms >= (n_present > 0 ? judge->timeout_ms : JUDGE_ABSENCE_MS)
@@ -247,31 +357,34 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     judge->now_ms += ms;
     step->churned_ms += step->has_departures ? ms : 0;
     for (size_t i = 0; i < n; i++) {
+        hosts[i]->away_ms += ms;
         if (hosts[i]->fault == JUDGE_NO_FAULT && !hosts[i]->is_gone) {
             hosts[i]->fault = host_judge(&look, hosts[i]);
         }
     }
     const size_t n_places = places_count(&look);
-    if (!judge->had_witness && judge->n_unproven / UNPROVEN_MAX >= n_places &&
-        judge->threshold != UINT64_MAX) {
+    if (judge->n_unproven / UNPROVEN_MAX >= n_places && judge->threshold != UINT64_MAX) {
         return JUDGE_DESERTED;
     }
     const bool is_filled = places_fill(&look, n_places);
 
     size_t n_tried = 0, n_failed = 0, n_doubtful = 0;
-    step->n_witnesses = step->n_healthy = 0;
+    uint64_t proven = judge->proven;
+    step->n_witnesses = 0;
     for (size_t i = 0; i < n; i++) {
         const struct judge_host *host = hosts[i];
         const bool is_sound = host->fault == JUDGE_NO_FAULT;
         n_tried += has_place(host);
         n_failed += !is_sound;
         step->n_witnesses += is_sound && host->is_witness;
+        proven |= is_sound && host->is_witness ? host->keys : 0;
         if (is_sound && host->is_chosen && !host->is_gone && host->effect != JUDGE_EFFECT_NONE) {
-            step->n_healthy += host->is_healthy;
             n_doubtful +=
                 host->is_suspect || (!host->is_healthy && (host->is_awaited || host->was_healthy));
         }
     }
+    judge->n_unproven = (proven & ~step->proven) != 0 ? 0 : judge->n_unproven;
+    step->proven = proven;
     judge->had_witness |= step->n_witnesses > 0;
     judge->n_tried_max = number_most(judge->n_tried_max, n_tried);
     const struct judge_share tolerated = judge->tolerated;
@@ -287,8 +400,10 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     const bool has_enough = is_filled && step->n_witnesses > 0 &&
                             step->n_witnesses + n_failed >= number_least(n_places, n_tried);
     step->had_enough |= has_enough;
-    if (has_enough && n_doubtful == 0) {
-        return JUDGE_PASSED;
+    const enum judge_verdict verdict =
+        has_enough && n_doubtful == 0 ? keys_judge(&look) : JUDGE_WAIT;
+    if (verdict != JUDGE_WAIT) {
+        return verdict;
     }
     return step->churned_ms >= CHURN_ROUNDS * (judge->bake_ms + judge->timeout_ms) ? JUDGE_DESERTED
                                                                                    : JUDGE_WAIT;

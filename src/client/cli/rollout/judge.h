@@ -1,7 +1,8 @@
 /* Chooses the hosts of a rollout's steps, and decides whether a step has passed. Pure: no clock, no I/O, no allocation.
  *
  * A step has passed when enough hosts whose output the candidate has changed were healthy for a whole bake, without a
- * break. Such a host is a witness. Missing evidence never passes, and every wait has an end. */
+ * break. Such a host is a witness. Each changed key that reaches any host needs one.
+ * Missing evidence never passes, and every wait has an end. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_JUDGE_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_JUDGE_H
 
@@ -19,13 +20,15 @@ enum judge_health { JUDGE_UNCHECKED, JUDGE_STARTING, JUDGE_PASSING, JUDGE_FAILIN
 struct judge_report {
     uint64_t rank;    /* Hosts of one name have the same */
     uint64_t idle_ms; /* UINT64_MAX: no member lists it */
+    uint64_t away_ms; /* Since it has left */
     uint64_t serial;
     enum judge_health health;
     bool has_candidate, has_rejected, has_left;
     bool is_replaced;   /* Another process reports under its name */
     bool is_unaffected; /* Valid with a candidate or a preview */
-    bool has_previewed; /* Never with release 0.5, which also lacks the next two */
+    bool has_previewed; /* Never with release 0.5, which also lacks the next three */
     uint64_t failed_checks, healthy_ms;
+    uint64_t hidden; /* The changed keys that do not reach its output, as bits */
 };
 
 enum judge_effect {
@@ -52,7 +55,9 @@ struct judge_host {
     bool is_known, is_chosen, is_gone, has_applied, was_healthy, is_healthy, is_witness;
     bool is_suspect; /* A check has failed, and no whole bake has followed */
     bool is_awaited; /* It was chosen before the step had enough witnesses */
-    uint64_t silent_ms, waited_ms, baked_ms;
+    bool is_picked;  /* Chosen by name, for a key that the others hide */
+    uint64_t keys;   /* The changed ones that reach it */
+    uint64_t silent_ms, waited_ms, baked_ms, away_ms;
     uint64_t
         steady_by_ms; /* A check that fails later is a fault; 0: none has failed in this step */
     uint64_t failed_checks, serial;
@@ -70,12 +75,14 @@ struct judge {
     uint64_t threshold; /* Hosts up to this rank take the candidate. It never falls */
     uint64_t now_ms;
     size_t n_tried_max, n_unproven; /* The second: hosts that have left without a last check */
+    uint64_t proven;                /* The keys that have passed a step */
     bool had_witness, is_surveyed;
     struct judge_step {
         struct judge_share share;
-        size_t pool_max, n_healthy, n_witnesses;
+        size_t pool_max, n_witnesses, n_fallen; /* The last: hosts that have left unhealthy */
+        uint64_t proven;                        /* With the keys of its own witnesses */
         bool has_departures, had_enough;
-        uint64_t vacant_ms, churned_ms;
+        uint64_t vacant_ms, untried_ms, expected_ms, churned_ms;
     } step;
 };
 
@@ -91,7 +98,7 @@ enum judge_verdict {
 bool judge_may_choose(const struct judge_report *report);
 void judge_step_begin(struct judge *judge, struct judge_share share,
                       struct judge_host *const *hosts, size_t n);
-/* Judges the hosts, which are in the order of their ranks, and raises the threshold if the step needs more of them.
+/* Judges the hosts, which are in the order of their ranks, and raises the threshold or picks hosts if the step needs more.
  * The cluster has served for `ms` since the last look. `is_partial`: a member has not answered. */
 enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hosts, size_t n,
                               uint64_t ms, bool is_partial);

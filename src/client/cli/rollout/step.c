@@ -21,6 +21,8 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
     }
     return (struct judge_report){.rank = strtoull(rank, NULL, 16),
                                  .idle_ms = host->idle_ms,
+                                 .away_ms = host->away_ms,
+                                 .hidden = has_previewed ? host->hidden : 0,
                                  .serial = host->serial,
                                  .health = *host->health == '\0'                  ? JUDGE_UNCHECKED
                                            : strcmp(host->health, "passing") == 0 ? JUDGE_PASSING
@@ -102,6 +104,29 @@ static int ranks_compare(const void *a, const void *b)
            ((*first)->report.rank < (*second)->report.rank);
 }
 
+/* Names the picked hosts. A verdict that changes "untested" waits for a round, in which the driver stores the plan. */
+static bool plan_annotate(struct driver *driver)
+{
+    json_t *plan = driver->stage.plan;
+    bool is_good = true;
+    for (size_t i = 0; i < driver->fleet.n && is_good; i++) {
+        const struct fleet_host *host = &driver->fleet.hosts[i];
+        if (host->notes.judged.is_picked && !stage_selects(plan, host->name)) {
+            is_good =
+                (json_object_get(plan, "hosts") != NULL ||
+                 json_object_set_new(plan, "hosts", json_array()) == 0) &&
+                json_array_append_new(json_object_get(plan, "hosts"), json_string(host->name)) == 0;
+        }
+    }
+    const bool is_untested = !driver->judge.had_witness;
+    if (is_good && (driver->verdict == JUDGE_PASSED || driver->verdict == JUDGE_UNAFFECTED) &&
+        is_untested != json_is_true(json_object_get(plan, "untested"))) {
+        driver->verdict = JUDGE_WAIT;
+        is_good = json_object_set_new(plan, "untested", json_boolean(is_untested)) == 0;
+    }
+    return is_good;
+}
+
 static bool look_run(struct driver *driver, uint64_t ms, bool begins_step)
 {
     const size_t n = driver->fleet.n;
@@ -131,12 +156,14 @@ static bool look_run(struct driver *driver, uint64_t ms, bool begins_step)
     snprintf(threshold, sizeof(threshold), "%016" PRIx64, driver->judge.threshold);
     memset(threshold + RANK_DIGITS, 'f', sizeof(threshold) - RANK_DIGITS - 1);
     return json_object_set_new(plan, "step", json_integer((json_int_t)driver->step + 1)) == 0 &&
-           json_object_set_new(plan, "threshold", json_string(threshold)) == 0;
+           json_object_set_new(plan, "threshold", json_string(threshold)) == 0 &&
+           plan_annotate(driver);
 }
 
 bool driver_step_choose(struct driver *driver)
 {
     const struct rollout_options *options = driver->options;
+    driver->fleet.lists_left = true;
     driver->judge.bake_ms = options->bake_ms;
     driver->judge.timeout_ms = options->step_timeout_ms;
     driver->judge.tolerated =

@@ -43,7 +43,7 @@ export async function readPlan(prefix, revision) {
   return {
     ...known && plan, prefix, lease, known, id: plan.id,
     steps: listOf(known && plan.steps).map(String),
-    hosts: known && plan.hosts ? listOf(plan.hosts).map(String) : undefined,
+    hosts: known && plan.hosts && !plan.steps ? listOf(plan.hosts).map(String) : undefined,
     changes: listOf(known && plan.changes).filter(change => typeof (change?.name ?? change?.name_base64) === 'string'),
   };
 }

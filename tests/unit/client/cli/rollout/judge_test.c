@@ -31,7 +31,7 @@ enum change {
     STOPS,
     CHANGES
 };
-enum churn { STEADY, AUTOSCALER, ROLLING_RESTART, CHURNS };
+enum churn { STEADY, AUTOSCALER, ROLLING_RESTART, SHUTDOWNS, LATE_RETURN, CHURNS };
 enum defect {
     NO_DEFECT,
     UNAFFECTED_COUNT,
@@ -51,6 +51,11 @@ enum defect {
     ONE_WITNESS_IS_ENOUGH,
     NEWCOMERS_ARE_AWAITED,
     FAILOVER_IS_SILENCE,
+    HIDDEN_KEYS_COUNT,
+    PICKS_ALL,
+    NOBODY_RETURNS,
+    SHUTDOWN_IS_FAILURE,
+    NO_TIME_TO_SIGN_OFF,
     ALL_IS_TOLERATED
 };
 
@@ -58,6 +63,7 @@ struct host {
     struct judge_host judged;
     struct judge_report own, sent;
     bool is_old, is_affected, has_ended, has_baked;
+    uint64_t down_ms; /* When its service was shut down */
     uint64_t born_ms, sent_ms, taken_ms, passing_ms;
     unsigned n_checks, n_failures;
 };
@@ -71,7 +77,8 @@ struct world {
     struct judge judge;
     struct host *hosts;
     struct judge_host **ranked;
-    size_t n, n_first, n_restarted, n_old_left;
+    size_t n, n_first, n_restarted, n_old_left, n_shut_down;
+    bool has_two_keys; /* Most hosts hide the second one, and only that can do harm */
 };
 
 static bool chance(struct world *world, uint64_t percent)
@@ -107,6 +114,9 @@ static void host_join(struct world *world, const struct host *former)
                                        : chance(world, world->affected_percent) ||
                                              (at == 0 && world->affected_percent > 0);
     host->born_ms = world->now_ms;
+    host->own.hidden = former != NULL                                       ? former->own.hidden
+                       : world->has_two_keys && at > 0 && chance(world, 80) ? 2
+                                                                            : 0;
     host->own.rank = former != NULL ? former->own.rank : random_next(&world->random);
     host->own.health = JUDGE_PASSING;
     host_send(world, host);
@@ -145,15 +155,15 @@ static void host_check(const struct world *world, struct host *host, enum change
 static void host_run(struct world *world, struct host *host)
 {
     struct judge_report *own = &host->own;
-    const enum change change = !host->is_affected           ? GOOD
-                               : world->change != HARMS_ONE ? world->change
-                               : host == world->hosts       ? REJECTED
-                                                            : GOOD;
+    const enum change change = !host->is_affected || own->hidden != 0 ? GOOD
+                               : world->change != HARMS_ONE           ? world->change
+                               : host == world->hosts                 ? REJECTED
+                                                                      : GOOD;
     const uint64_t age_ms = world->now_ms - host->taken_ms;
     bool sends = !own->has_previewed || world->now_ms >= host->sent_ms + POLL_MS;
     own->has_previewed = true;
     own->is_unaffected = !host->is_affected;
-    if (host->taken_ms == 0 && own->rank <= world->judge.threshold) {
+    if (host->taken_ms == 0 && (own->rank <= world->judge.threshold || host->judged.is_picked)) {
         host->taken_ms = world->now_ms;
         own->health = host->is_affected ? JUDGE_STARTING : own->health;
         own->has_candidate = sends = true;
@@ -188,8 +198,28 @@ static bool host_stop(struct world *world, struct host *host)
     return true;
 }
 
+/* Twice in a story, the service of a canary ends a second before its host. A check fails, or exec gives the candidate up. */
+static void host_shut_down(struct world *world, struct host *host)
+{
+    if (host->down_ms != 0 && world->now_ms >= host->down_ms + 1000) {
+        host_leave(world, host);
+    } else if (host->down_ms == 0 && host->own.has_candidate && world->n_shut_down < 2 &&
+               chance(world, 5)) {
+        world->n_shut_down++;
+        host->down_ms = world->now_ms;
+        host->own.failed_checks++;
+        host->own.health = JUDGE_FAILING;
+        host->own.has_rejected = host->judged.is_healthy && chance(world, 50);
+        host_send(world, host);
+    }
+}
+
 static void fleet_run(struct world *world)
 {
+    if (world->churn == LATE_RETURN && world->now_ms == 2 * world->onset_ms) {
+        host_join(world, world->hosts);
+        world->hosts->is_affected = false;
+    }
     if (world->churn == AUTOSCALER && world->n < world->n_first + JOINS_MAX && chance(world, 10)) {
         host_join(world, NULL);
     }
@@ -204,7 +234,10 @@ static void fleet_run(struct world *world)
         }
     }
     for (size_t i = 0; i < world->n; i++) {
-        if (!world->hosts[i].has_ended) {
+        if (world->churn == SHUTDOWNS && i > 0 && !world->hosts[i].has_ended) {
+            host_shut_down(world, &world->hosts[i]);
+        }
+        if (!world->hosts[i].has_ended && world->hosts[i].down_ms == 0) {
             host_run(world, &world->hosts[i]);
         }
     }
@@ -243,6 +276,16 @@ static void defect_plant(enum defect defect, struct judge *judge, struct judge_h
         judge->threshold |= report->rank << 1;
     } else if (defect == ONE_WITNESS_IS_ENOUGH) {
         judge->step.share.number = 1;
+    } else if (defect == HIDDEN_KEYS_COUNT) {
+        report->hidden = 0;
+    } else if (defect == PICKS_ALL && host->is_picked) {
+        judge->threshold = UINT64_MAX;
+    } else if (defect == NOBODY_RETURNS) {
+        report->away_ms = JUDGE_ABSENCE_MS;
+    } else if (defect == SHUTDOWN_IS_FAILURE) {
+        judge->step.n_fallen = judge->n_tried_max + 1;
+    } else if (defect == NO_TIME_TO_SIGN_OFF && report->has_rejected) {
+        host->waited_ms = TIMEOUT_MS;
     } else if (defect == ALL_IS_TOLERATED) {
         judge->tolerated = (struct judge_share){100, true};
     }
@@ -284,7 +327,8 @@ static struct truth truth_of(const struct world *world)
         truth.n_affected += host->is_affected;
         truth.n_exposed += host->is_affected && i < world->n_first && !host->has_ended &&
                            host->own.rank <= world->judge.threshold;
-        truth.n_harmed += host->is_affected && host->taken_ms != 0 && world->change >= REJECTED;
+        truth.n_harmed += host->is_affected && host->own.hidden == 0 && host->taken_ms != 0 &&
+                          world->change >= REJECTED;
         truth.n_baked += host->has_baked;
     }
     return truth;
@@ -305,8 +349,11 @@ static const char *step_play(struct world *world, struct judge_share share,
         *verdict = look(world);
         truth = truth_of(world);
         allowed = share.is_percent ? (truth.n_affected * share.number + 99) / 100 : share.number;
+        const size_t harmed_max = !is_new                  ? 4 * allowed
+                                  : world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1
+                                                           : allowed;
         if (is_exact && ((world->judge.threshold != threshold && truth.n_exposed > allowed) ||
-                         (is_steady && truth.n_harmed > (is_new ? 1 : 4) * allowed))) {
+                         (is_steady && truth.n_harmed > harmed_max))) {
             return "too many are exposed";
         }
         if (world->now_ms > began_ms + STORY_MS) {
@@ -329,7 +376,9 @@ static const char *step_play(struct world *world, struct judge_share share,
         return "too few have baked";
     }
     return is_new && world->change == GOOD &&
-                   world->now_ms > began_ms + (is_steady ? 100000 : 800000)
+                   world->now_ms > began_ms + (!is_steady            ? 800000
+                                               : world->has_two_keys ? 200000
+                                                                     : 100000)
                ? "it is slow"
                : "";
 }
@@ -350,6 +399,12 @@ static void world_draw(struct world *world, bool is_large)
     world->n_first = 1 + random_below(&world->random, one_of(world, 3, 10, 30));
     world->judge = (struct judge){
         .bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS, .tolerated = {one_of(world, 0, 0, 1), false}};
+    if (world->churn >= SHUTDOWNS) {
+        world->old_percent = 0;
+        world->n_first++;
+        world->outage_ms = UINT64_MAX;
+    }
+    world->has_two_keys = world->old_percent == 0 && chance(world, 30);
     if (is_large) {
         world->n_first = 1000;
         world->affected_percent = 1;
@@ -367,6 +422,9 @@ static const char *story_play(uint64_t seed, enum defect defect)
     assert_true(world.hosts != NULL && world.ranked != NULL);
     while (world.n < world.n_first) {
         host_join(&world, NULL);
+    }
+    if (world.churn == LATE_RETURN) {
+        host_leave(&world, world.hosts);
     }
     const struct judge_share steps[] = {{one_of(&world, 1, 1, 3), false}, {30, true}, {100, true}};
     const bool must_abort = world.change == HARMS_ONE && world.affected_percent > 0 &&
@@ -415,6 +473,11 @@ static void each_planted_defect_is_found(void **state)
         [ONE_WITNESS_IS_ENOUGH] = "too few have baked",
         [NEWCOMERS_ARE_AWAITED] = "a good change aborts",
         [FAILOVER_IS_SILENCE] = "a good change aborts",
+        [HIDDEN_KEYS_COUNT] = "a bad change passes",
+        [PICKS_ALL] = "too many are exposed",
+        [NOBODY_RETURNS] = "a bad change passes",
+        [SHUTDOWN_IS_FAILURE] = "a good change aborts",
+        [NO_TIME_TO_SIGN_OFF] = "a good change aborts",
         [ALL_IS_TOLERATED] = "a failure is overlooked",
     };
     for (enum defect defect = UNAFFECTED_COUNT; defect <= ALL_IS_TOLERATED; defect++) {
