@@ -332,6 +332,10 @@ static void a_folder_has_files_and_a_split_file_has_settings(void **state)
     expect("printf 1.2 >kb/db/VERSION; touch kb/db/NOTES; as reader import kb --into kb/ --dry-run;"
            "t import kb --into kb/; t put kb/db/VERSION 1.3; t import k.yaml --into kb/",
            0, "");
+    expect(
+        "t del ka/n; t del kb/n; mkdir kc; printf 5 >kc/n; t import kc --into ka/; printf x >kc/n;"
+        "no 4 t import kc --into kb/",
+        0, "at /n");
     expect("t del ka/n; t put ka/n 3; t put ka/n 'n: 2'", 4, "at /n");
     expect("t import k.yaml --into ka/prod/; echo 'n: x' >k.yaml; no 4 t import k.yaml --into "
            "ka/prod/",

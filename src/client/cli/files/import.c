@@ -223,7 +223,7 @@ static int file_import(struct cli *cli, const char *path)
     static struct changes changes;
     struct input input;
     int code = input_read(cli, path, &input);
-    cli->client->writes_files = input.is_folder;
+    cli->client->writes_files = code == CLI_OK && document_has_files(cli, &input);
     for (bool is_due = code == CLI_OK; is_due; is_due = code == RIVALS_AGAIN) {
         changes = (struct changes){.cli = cli};
         code = input.is_export && !has_file_options(cli) && !cli->delete

@@ -261,6 +261,7 @@ static int mix_check(struct cli *cli, const struct stage *stage, const struct pl
 int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage,
                   const struct plan *changes, uint64_t *ret_revision)
 {
+    cli->client->writes_files = json_is_true(json_object_get(stage->plan, "files"));
     const int status = mix_check(cli, stage, changes);
     if (status != 0) {
         return status;

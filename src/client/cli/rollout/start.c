@@ -389,11 +389,12 @@ static int fit_note(struct driver *driver)
 {
     enum whole_verdict verdict;
     const int status = whole_judge(driver->cli, NULL, driver->changes, &verdict);
-    return status != 0 ? cli_report(driver->cli, status)
-           : json_object_set_new(driver->stage.plan, "fits", json_boolean(verdict == WHOLE_FITS)) ==
-                   0
-               ? CLI_OK
-               : cli_no_memory();
+    if (status != 0) {
+        return cli_report(driver->cli, status);
+    }
+    json_t *facts = json_pack("{sb sb}", "fits", verdict == WHOLE_FITS, "files",
+                              driver->cli->client->writes_files);
+    return json_object_update_new(driver->stage.plan, facts) == 0 ? CLI_OK : cli_no_memory();
 }
 
 static int driver_run(struct driver *driver, const char *into, const char *common)

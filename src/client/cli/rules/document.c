@@ -280,6 +280,30 @@ static bool rows_doubt(const json_t *rule, const struct input *input)
     return is_concerned;
 }
 
+bool document_has_files(struct cli *cli, const struct input *input)
+{
+    const json_t *rules = input->is_folder ? rulebook_read(cli) : NULL;
+    bool has_setting = false, has_file = false;
+    for (size_t i = 0; i < json_array_size(rules) && !has_file; i++) {
+        const json_t *rule = json_array_get(rules, i);
+        struct form_rule form = {0};
+        for (size_t k = 0; k < input->n && !has_file; k++) {
+            struct form_key key = rulebook_key(&input->rows[k]);
+            key.flags = 0;
+            if (rulebook_may_check(rule, key.key, key.key_len)) {
+                const enum form_kind kind =
+                    form.syntax != FORM_NONE || rulebook_form_read(rule, &form) == CLI_OK
+                        ? form_rule_shown_kind(&form, &key)
+                        : FORM_FILE;
+                has_setting |= kind == FORM_SETTING;
+                has_file = kind == FORM_FILE;
+            }
+        }
+        form_schema_free(form.schema);
+    }
+    return input->is_folder && (has_file || !has_setting);
+}
+
 int document_check(struct cli *cli, const struct input *input)
 {
     /* Standard input has no name, but it has a format. */
