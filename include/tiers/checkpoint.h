@@ -68,6 +68,10 @@ typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n)
  *   other            0, the code of the sink, or another TIERS_ code */
 int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_sink sink,
                            void *context);
+/* The same without the first `skip` bytes, which an earlier call has written. Only the heat of the keys may differ from
+ * that call's. While it skips, it calls the sink with n = 0. */
+int tiers_checkpoint_write_from(struct tiers_checkpoint *checkpoint, uint64_t skip,
+                                tiers_checkpoint_sink sink, void *context);
 
 /* Writes the same state so that an interrupted copy can go on: without the first `skip` bytes, and
  * without the heat of the keys. So a checkpoint gives the same bytes each time, or fails with TIERS_BUSY.
@@ -109,6 +113,26 @@ int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
                                     tiers_checkpoint_room room, void *context,
                                     struct tiers_position *ret_position, char *error_text,
                                     size_t error_text_size);
+
+/* A place in the stream of one checkpoint. */
+struct tiers_checkpoint_place {
+    uint64_t sender, ticket; /* The caller's name for the checkpoint. No other one may have it */
+    uint64_t offset;
+};
+/* As tiers_checkpoint_install_within, but it makes its progress durable, unless the ticket is 0. A failure or a crash
+ * loses about 3 % of the bytes so far, from 512 KiB to 256 MiB.
+ *
+ * The source begins at `from`: offset 0, or the place that tiers_checkpoint_installed gives. `lost` learns of earlier
+ * markers again, and `room` only of the rest. TIERS_STALE: the directories lack the stream up to there; delete them. */
+int tiers_checkpoint_install_from(const char *warm_dir, const char *cold_dir,
+                                  const struct tiers_checkpoint_place *from,
+                                  tiers_checkpoint_source source, tiers_checkpoint_report lost,
+                                  tiers_checkpoint_room room, void *context,
+                                  struct tiers_position *ret_position, char *error_text,
+                                  size_t error_text_size);
+/* Where an unfinished installation can resume. All zeros: nowhere. */
+void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place);
+
 /* As tiers_checkpoint_install, but takes damaged values as they are: reads of their keys will fail. For a stream that
  * is the last copy of its state. */
 int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,

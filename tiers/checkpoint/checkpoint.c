@@ -49,6 +49,7 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
     }
     warm_copy_position(checkpoint->copy, &checkpoint->position);
     checkpoint->free_bytes = warm_disk_free_bytes(tiers->warm);
+    checkpoint->has_heat = engine_heat_is_worth_copying(tiers);
     *ret_checkpoint = checkpoint;
     return 0;
 }
@@ -274,6 +275,24 @@ static int tables_write(struct tiers_checkpoint *checkpoint)
                                                                                     : error;
 }
 
+/* A transfer that resumes behind the index does not read it again. */
+static int index_write(struct tiers_checkpoint *checkpoint)
+{
+    struct checkpoint_index_end *end = &checkpoint->index_end;
+    if (!checkpoint->is_repeatable && end->offset != 0 && checkpoint->skip >= end->offset) {
+        checkpoint->skip -= end->offset;
+        checkpoint->rows = end->rows;
+        checkpoint->writer.number = end->frames;
+        return 0;
+    }
+    int error = begin_write(checkpoint);
+    if (error == 0 && (error = tables_write(checkpoint)) == 0) {
+        *end = (struct checkpoint_index_end){checkpoint->passed, checkpoint->rows,
+                                             checkpoint->writer.number};
+    }
+    return error;
+}
+
 /* Sends the heat of the keys, so that the receiver need not learn it from new reads. */
 static int heat_write(struct tiers_checkpoint *checkpoint)
 {
@@ -303,15 +322,17 @@ static int bytes_pass(void *context, const void *bytes, size_t n)
         return TIERS_NO_SPACE;
     }
     checkpoint->skip -= skipped;
-    return skipped == n ? 0
-                        : checkpoint->sink(checkpoint->context,
-                                           (const unsigned char *)bytes + skipped, n - skipped);
+    checkpoint->passed += n;
+    return skipped == n && checkpoint->is_repeatable
+               ? 0
+               : checkpoint->sink(checkpoint->context, (const unsigned char *)bytes + skipped,
+                                  n - skipped);
 }
 
 static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
                         tiers_checkpoint_sink sink, void *context, bool is_repeatable)
 {
-    const bool with_heat = !is_repeatable && engine_heat_is_worth_copying(checkpoint->tiers);
+    const bool with_heat = !is_repeatable && checkpoint->has_heat;
     unsigned char end[8];
     checkpoint->sink = sink;
     checkpoint->context = context;
@@ -319,12 +340,11 @@ static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
     checkpoint->skip = skip;
     checkpoint->writer = (struct checkpoint_writer){.sink = bytes_pass, .context = checkpoint};
     checkpoint->n = checkpoint->repairs.next_patch = 0;
-    checkpoint->rows = checkpoint->digests = checkpoint->repairs.n_lost = 0;
+    checkpoint->passed = checkpoint->rows = checkpoint->digests = checkpoint->repairs.n_lost = 0;
     int error = checkpoint->is_spoiled    ? TIERS_BUSY
                 : checkpoint->allows_lost ? 0
                                           : checkpoint_losses_refuse(checkpoint);
-    error = error ? error : begin_write(checkpoint);
-    error = error ? error : tables_write(checkpoint);
+    error = error ? error : index_write(checkpoint);
     error = error ? error : checkpoint_segments_write(checkpoint);
     error = error || !with_heat ? error : heat_write(checkpoint);
     checkpoint->is_spoiled |= error == TIERS_BUSY;
@@ -338,6 +358,12 @@ int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint
                            void *context)
 {
     return stream_write(checkpoint, 0, sink, context, false);
+}
+
+int tiers_checkpoint_write_from(struct tiers_checkpoint *checkpoint, uint64_t skip,
+                                tiers_checkpoint_sink sink, void *context)
+{
+    return stream_write(checkpoint, skip, sink, context, false);
 }
 
 int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,

@@ -48,6 +48,7 @@ int checkpoint_frame_read(struct checkpoint_reader *reader)
     }
     reader->type = type;
     reader->n = n;
+    reader->offset += sizeof(header) + n;
     return 0;
 }
 

@@ -51,7 +51,8 @@ struct checkpoint_reader {
     tiers_checkpoint_source source;
     void *context;
     uint32_t number;
-    uint32_t type; /* Type of the last frame read */
+    uint64_t offset; /* Of the next frame */
+    uint32_t type;   /* Type of the last frame read */
     unsigned char *payload;
     size_t n;
     size_t capacity;

@@ -1,31 +1,42 @@
 /* Puts what checkpoint/receive.h has checked into new directories. Runs on the caller's thread and blocks.
  *
  * Writes everything as it arrives and syncs it at the end: rows into a new index (warm/copy.c),
- * segments into files. After any failure the directories are of no use. The caller has not put them
- * to use yet, and deletes them. */
+ * segments into files. With a ticket it also syncs on the way, and then notes its progress (progress.h). A later
+ * installation resumes there, and cuts off or replaces what the files have beyond it. */
 #include "base/bytes.h"
 #include "base/file.h"
-#include "checkpoint/receive.h"
+#include "base/number.h"
+#include "checkpoint/progress.h"
 #include "cold/header.h"
 #include "heat/heat_file.h"
 #include "owner.h"
 #include "uring/uring.h"
 #include "warm/copy.h"
+#include "warm/item.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
 /* After this many bytes of a segment the disk starts to write them, so that the sync at the end is
  * short. */
 #define WRITE_BACK_BYTES (4u << 20)
+/* Between two notes of the progress: this part of the bytes so far, within limits. */
+#define STEP_PARTS     32
+#define STEP_BYTES_MIN (512u << 10)
+#define STEP_BYTES_MAX (256u << 20)
 
 struct install {
     struct checkpoint_receiver receiver;
-    const char *warm_dir;
+    const char *warm_dir, *cold_dir;
+    struct tiers_checkpoint_place noted;
+    enum warm_copy_needs needs;
+    int create_flags;
     struct warm_fill *fill;
     struct warm_read *read; /* Of the fill, after the last row */
     int cold_fd;            /* The directory */
@@ -48,11 +59,28 @@ static int index_result(const struct checkpoint_receiver *receiver, int error)
                                  tiers_strerror(error));
 }
 
+/* Streams without runs have their dictionaries last, so their values are checked only then. */
+static bool is_resumable(const struct install *install)
+{
+    return install->noted.ticket != 0 && install->needs >= WARM_COPY_RUNS;
+}
+
+static int index_open(struct install *install, struct warm_dictionaries *dictionaries)
+{
+    const struct checkpoint_receiver *receiver = &install->receiver;
+    const int error = warm_fill_open(install->warm_dir, install->needs, &install->fill,
+                                     receiver->error_text, receiver->error_text_size);
+    return error || !is_resumable(install)
+               ? error
+               : index_result(receiver,
+                              warm_fill_resume(install->fill, receiver->sums.keys, dictionaries));
+}
+
 static int index_begin(struct checkpoint_receiver *receiver, enum warm_copy_needs needs)
 {
     struct install *install = receiver->context;
-    return warm_fill_open(install->warm_dir, needs, &install->fill, receiver->error_text,
-                          receiver->error_text_size);
+    install->needs = needs;
+    return index_open(install, NULL);
 }
 
 static int row_store(struct checkpoint_receiver *receiver, enum warm_copy_table table,
@@ -122,7 +150,7 @@ static int segment_begin(struct install *install, uint64_t id)
     }
     char name[COLD_NAME_BYTES];
     cold_name_print(id, name);
-    install->segment_fd = file_open(install->cold_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    install->segment_fd = file_open(install->cold_fd, name, install->create_flags, 0600);
     if (install->segment_fd < 0) {
         int cause = errno;
         return checkpoint_fail(&install->receiver, uring_status(cause),
@@ -172,8 +200,7 @@ static int heat_put(struct install *install, const void *bytes, size_t n, uint64
 static int heat_begin(struct install *install, uint64_t words)
 {
     unsigned char header[HEAT_FILE_HEADER_BYTES] = HEAT_FILE_MAGIC;
-    install->heat_fd =
-        file_open(install->warm_fd, HEAT_FILE_NAME, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    install->heat_fd = file_open(install->warm_fd, HEAT_FILE_NAME, install->create_flags, 0600);
     install->heat_hash = XXH3_createState();
     if (install->heat_fd < 0 || install->heat_hash == NULL ||
         XXH3_64bits_reset(install->heat_hash) != XXH_OK) {
@@ -208,10 +235,148 @@ static int heat_store(struct install *install)
     return error;
 }
 
+/* ---- Resuming ---- */
+
+static int progress_fail(const struct install *install)
+{
+    const int cause = errno;
+    return checkpoint_fail(&install->receiver, uring_status(cause),
+                           "cannot make the progress durable: %s", strerror(cause));
+}
+
+static int progress_note(struct install *install)
+{
+    const struct checkpoint_receiver *receiver = &install->receiver;
+    const uint64_t step = number_most(
+        STEP_BYTES_MIN, number_least(install->noted.offset / STEP_PARTS, STEP_BYTES_MAX));
+    if (!is_resumable(install) || receiver->n_open_inline > 0 ||
+        receiver->reader.offset < install->noted.offset + step) {
+        return 0;
+    }
+    install->noted.offset = receiver->reader.offset;
+    const struct checkpoint_progress progress = {.place = install->noted,
+                                                 .frames = receiver->reader.number,
+                                                 .needs = install->needs,
+                                                 .position = receiver->position,
+                                                 .sums = receiver->sums,
+                                                 .n_dictionaries = receiver->dictionaries.n,
+                                                 .live_bytes = receiver->audit.live_bytes,
+                                                 .segment = install->segment,
+                                                 .segment_end = install->segment_end};
+    const int error = index_result(receiver, warm_fill_commit(install->fill));
+    if (error) {
+        return error;
+    }
+    const bool is_synced = install->segment_fd < 0 || (file_sync(install->segment_fd) == 0 &&
+                                                       file_sync(install->cold_fd) == 0);
+    return is_synced && checkpoint_progress_store(install->warm_dir, &progress) == 0
+               ? 0
+               : progress_fail(install);
+}
+
+static int markers_report(struct install *install)
+{
+    struct checkpoint_receiver *receiver = &install->receiver;
+    struct warm_copy_row row = {0};
+    enum tiers_space space = TIERS_SPACE_USER;
+    int error = warm_fill_read(install->fill, &install->read);
+    for (uint64_t n = 0; error == 0 && n < receiver->sums.markers;) {
+        error = warm_next(install->read, space, row.key, row.key_len, &row.key, &row.key_len,
+                          &row.item);
+        if (error == TIERS_NOT_FOUND && space == TIERS_SPACE_USER) {
+            space = TIERS_SPACE_SYSTEM;
+            row = (struct warm_copy_row){0};
+            error = 0;
+        } else if (error == 0 && warm_item_is_lost(&row.item)) {
+            n++;
+            error = checkpoint_inline_check(receiver, space, &row);
+        }
+    }
+    return error;
+}
+
+/* The size of the segments before the present one. */
+static uint64_t earlier_bytes(const struct install *install)
+{
+    uint64_t bytes = 0, id;
+    struct stat status;
+    DIR *folder = opendir(install->cold_dir);
+    if (folder == NULL) {
+        return 0;
+    }
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        if (cold_name_parse(entry->d_name, &id) && id < install->segment &&
+            fstatat(install->cold_fd, entry->d_name, &status, 0) == 0) {
+            bytes += (uint64_t)status.st_size;
+        }
+    }
+    closedir(folder);
+    return bytes;
+}
+
+/* Checks the last segment again, since the audit needs its dictionary and the start of its last record. */
+static int segment_resume(struct install *install)
+{
+    struct checkpoint_receiver *receiver = &install->receiver;
+    char name[COLD_NAME_BYTES];
+    cold_name_print(install->segment, name);
+    install->segment_fd = file_open(install->cold_fd, name, O_RDWR, 0);
+    if (install->segment_fd < 0 ||
+        earlier_bytes(install) + install->segment_end != receiver->sums.arrived_bytes) {
+        return TIERS_CORRUPT;
+    }
+    unsigned char *bytes = malloc(CHECKPOINT_FRAME_BYTES);
+    int error = bytes != NULL ? 0 : TIERS_NO_MEMORY;
+    receiver->audit.live_bytes = receiver->sums.earlier_live_bytes;
+    for (uint64_t at = 0; error == 0 && at < install->segment_end; at += CHECKPOINT_FRAME_BYTES) {
+        const size_t n = number_least(install->segment_end - at, CHECKPOINT_FRAME_BYTES);
+        error = file_read(install->segment_fd, bytes, n, at) == (ssize_t)n
+                    ? checkpoint_segment_check(receiver, install->segment, at, bytes, n)
+                    : TIERS_CORRUPT;
+    }
+    free(bytes);
+    return error || file_truncate(install->segment_fd, install->segment_end) == 0
+               ? error
+               : progress_fail(install);
+}
+
+static int install_resume(struct checkpoint_receiver *receiver)
+{
+    struct install *install = receiver->context;
+    struct checkpoint_progress progress;
+    if (!checkpoint_progress_load(install->warm_dir, &progress) ||
+        memcmp(&progress.place, &install->noted, sizeof(progress.place)) != 0) {
+        return checkpoint_fail(receiver, TIERS_STALE,
+                               "the first part of this checkpoint is not here");
+    }
+    receiver->reader.number = (uint32_t)progress.frames;
+    receiver->position = progress.position;
+    receiver->sums = progress.sums;
+    install->needs = (enum warm_copy_needs)progress.needs;
+    install->segment = progress.segment;
+    install->segment_end = progress.segment_end;
+    int error = index_open(install, progress.n_dictionaries > 0 ? &receiver->dictionaries : NULL);
+    error = error ? error : markers_report(install);
+    error = error || install->segment == 0 ? error : segment_resume(install);
+    const bool is_sound =
+        receiver->audit.live_bytes == progress.live_bytes && !receiver->audit.stream.is_damaged;
+    return error == TIERS_CORRUPT || error == TIERS_NOT_FOUND || (error == 0 && !is_sound)
+               ? checkpoint_fail(receiver, TIERS_STALE,
+                                 "the stored part of the checkpoint is damaged")
+               : error;
+}
+
+/* ---- The whole ---- */
+
 static int frame_store(struct checkpoint_receiver *receiver)
 {
-    return receiver->reader.type == CHECKPOINT_FRAME_SEGMENT ? segment_store(receiver->context)
-                                                             : heat_store(receiver->context);
+    struct install *install = receiver->context;
+    if (receiver->reader.type == CHECKPOINT_FRAME_HEAT) {
+        return heat_store(install);
+    }
+    const int error =
+        receiver->reader.type == CHECKPOINT_FRAME_SEGMENT ? segment_store(install) : 0;
+    return error ? error : progress_note(install);
 }
 
 static int install_end(struct install *install)
@@ -224,6 +389,9 @@ static int install_end(struct install *install)
         int cause = errno;
         return checkpoint_fail(&install->receiver, uring_status(cause),
                                "cannot sync the cold directory: %s", strerror(cause));
+    }
+    if (install->noted.offset != 0 && checkpoint_progress_remove(install->warm_dir) != 0) {
+        return progress_fail(install);
     }
     return index_result(&install->receiver,
                         warm_fill_end(install->fill, &install->receiver.position));
@@ -265,29 +433,37 @@ static int directories_open(struct install *install, const char *warm_dir, const
     return 0;
 }
 
-static int install_run(const char *warm_dir, const char *cold_dir, tiers_checkpoint_source source,
+static const struct tiers_checkpoint_place no_ticket;
+
+static int install_run(const char *warm_dir, const char *cold_dir,
+                       const struct tiers_checkpoint_place *from, tiers_checkpoint_source source,
                        void *context, struct checkpoint_receiver choices,
                        struct tiers_position *ret_position, char *error_text,
                        size_t error_text_size)
 {
-    static const struct checkpoint_keeper keeper = {.begin = index_begin,
+    static const struct checkpoint_keeper keeper = {.resume = install_resume,
+                                                    .begin = index_begin,
                                                     .row = row_store,
                                                     .rows_end = rows_end,
                                                     .find = item_find,
                                                     .frame = frame_store};
-    struct install install = {.receiver = {.keeper = &keeper,
-                                           .context = &install,
-                                           .reader = {.source = source, .context = context},
-                                           .findings = choices.findings,
-                                           .room = choices.room,
-                                           .takes_damage = choices.takes_damage,
-                                           .error_text = error_text,
-                                           .error_text_size = error_text_size},
-                              .warm_dir = warm_dir,
-                              .cold_fd = -1,
-                              .segment_fd = -1,
-                              .warm_fd = -1,
-                              .heat_fd = -1};
+    struct install install = {
+        .receiver = {.keeper = &keeper,
+                     .context = &install,
+                     .reader = {.source = source, .context = context, .offset = from->offset},
+                     .findings = choices.findings,
+                     .room = choices.room,
+                     .takes_damage = choices.takes_damage,
+                     .error_text = error_text,
+                     .error_text_size = error_text_size},
+        .warm_dir = warm_dir,
+        .cold_dir = cold_dir,
+        .noted = *from,
+        .create_flags = O_WRONLY | O_CREAT | (from->offset == 0 ? O_EXCL : O_TRUNC),
+        .cold_fd = -1,
+        .segment_fd = -1,
+        .warm_fd = -1,
+        .heat_fd = -1};
     int error = directories_open(&install, warm_dir, cold_dir);
     error = error ? error : checkpoint_receive(&install.receiver);
     error = error ? error : install_end(&install);
@@ -322,8 +498,8 @@ int tiers_checkpoint_install_with(const char *warm_dir, const char *cold_dir,
 {
     const struct checkpoint_receiver choices = {
         .findings = {.lost = lost, .context = lost_context}};
-    return install_run(warm_dir, cold_dir, source, context, choices, ret_position, error_text,
-                       error_text_size);
+    return install_run(warm_dir, cold_dir, &no_ticket, source, context, choices, ret_position,
+                       error_text, error_text_size);
 }
 
 int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
@@ -332,9 +508,20 @@ int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
                                     struct tiers_position *ret_position, char *error_text,
                                     size_t error_text_size)
 {
+    return tiers_checkpoint_install_from(warm_dir, cold_dir, &no_ticket, source, lost, room,
+                                         context, ret_position, error_text, error_text_size);
+}
+
+int tiers_checkpoint_install_from(const char *warm_dir, const char *cold_dir,
+                                  const struct tiers_checkpoint_place *from,
+                                  tiers_checkpoint_source source, tiers_checkpoint_report lost,
+                                  tiers_checkpoint_room room, void *context,
+                                  struct tiers_position *ret_position, char *error_text,
+                                  size_t error_text_size)
+{
     const struct checkpoint_receiver choices = {.findings = {.lost = lost, .context = context},
                                                 .room = room};
-    return install_run(warm_dir, cold_dir, source, context, choices, ret_position, error_text,
+    return install_run(warm_dir, cold_dir, from, source, context, choices, ret_position, error_text,
                        error_text_size);
 }
 
@@ -344,8 +531,8 @@ int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,
                              size_t error_text_size)
 {
     const struct checkpoint_receiver choices = {.takes_damage = true};
-    return install_run(warm_dir, cold_dir, source, context, choices, ret_position, error_text,
-                       error_text_size);
+    return install_run(warm_dir, cold_dir, &no_ticket, source, context, choices, ret_position,
+                       error_text, error_text_size);
 }
 
 int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,

@@ -34,12 +34,18 @@ struct tiers_checkpoint {
     bool is_spoiled;          /* A writing has ended with TIERS_BUSY, or has remade a segment */
     uint64_t segment_reached; /* The last one that any writing has begun */
     struct checkpoint_repairs repairs;
+    bool has_heat;
+    struct checkpoint_index_end {
+        uint64_t offset, rows; /* 0: no writing has come so far */
+        uint32_t frames;
+    } index_end;
 
     /* The present writing. */
     tiers_checkpoint_sink sink;
     void *context;
     bool is_repeatable; /* By tiers_checkpoint_write_again */
     uint64_t skip;      /* Bytes that the sink is not to get */
+    uint64_t passed;    /* Bytes so far, but for skipped segments */
     struct checkpoint_writer writer;
     unsigned char *payload; /* Of the frame that is being filled */
     size_t n;

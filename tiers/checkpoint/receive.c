@@ -118,13 +118,15 @@ static int row_take(struct checkpoint_receiver *receiver, enum warm_copy_table t
     }
     if (table < WARM_COPY_SEGMENTS) {
         is_open = item->cold || item->dictionary > receiver->dictionaries.n;
-        receiver->digests += item->digest;
-        receiver->cold_bytes += item->location.bytes;
+        receiver->sums.keys++;
+        receiver->sums.markers += warm_item_is_lost(item);
+        receiver->sums.digests += item->digest;
+        receiver->sums.cold_bytes += item->location.bytes;
         receiver->n_open_inline += is_open && !item->cold;
         error = is_open ? 0 : checkpoint_inline_check(receiver, (enum tiers_space)table, row);
     }
-    receiver->segment_bytes += table == WARM_COPY_SEGMENTS ? row->segment.bytes : 0;
-    receiver->rows++;
+    receiver->sums.segment_bytes += table == WARM_COPY_SEGMENTS ? row->segment.bytes : 0;
+    receiver->sums.rows++;
     return error ? error : receiver->keeper->row(receiver, table, row, is_open);
 }
 
@@ -154,7 +156,7 @@ static int rows_end(struct checkpoint_receiver *receiver)
         return 0;
     }
     receiver->has_all_rows = true;
-    if (receiver->digests != receiver->position.state_hash) {
+    if (receiver->sums.digests != receiver->position.state_hash) {
         return checkpoint_fail(
             receiver, TIERS_CORRUPT,
             "the received state does not match the state hash of the checkpoint");
@@ -163,7 +165,8 @@ static int rows_end(struct checkpoint_receiver *receiver)
     if (error || receiver->room == NULL) {
         return error;
     }
-    const int refusal = receiver->room(receiver->reader.context, receiver->segment_bytes);
+    const int refusal = receiver->room(receiver->reader.context,
+                                       receiver->sums.segment_bytes - receiver->sums.arrived_bytes);
     return refusal ? checkpoint_fail(receiver, refusal, "the cold segments have no room") : 0;
 }
 
@@ -184,21 +187,17 @@ static int rest_audit(struct checkpoint_receiver *receiver, bool is_end)
                : error;
 }
 
-static int segment_read(struct checkpoint_receiver *receiver)
+int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id, uint64_t offset,
+                             const void *bytes, size_t n)
 {
     const struct cold_stream *stream = &receiver->audit.stream;
-    struct bytes_reader in = bytes_reader_of(receiver->reader.payload, receiver->reader.n);
-    const uint64_t id = bytes_get(&in, 8), offset = bytes_get(&in, 8);
-    const size_t n = bytes_left(&in);
-    if (in.failed || n == 0 || id == 0) {
-        return malformed(receiver, "an incomplete part of a cold segment");
-    }
-    if (id > stream->id) {
-        const int error = rest_audit(receiver, true);
-        if (error) {
-            return error;
-        }
+    int error = rows_end(receiver);
+    if (error == 0 && id > stream->id && (error = rest_audit(receiver, true)) == 0) {
+        receiver->sums.earlier_live_bytes = receiver->audit.live_bytes;
         checkpoint_audit_begin(&receiver->audit, id);
+    }
+    if (error) {
+        return error;
     }
     if (id != stream->id || offset != stream->offset + receiver->n_rest) {
         return malformed(receiver, "parts of cold segments in the wrong order");
@@ -206,9 +205,21 @@ static int segment_read(struct checkpoint_receiver *receiver)
     if (!array_reserve(&receiver->rest, &receiver->rest_capacity, receiver->n_rest + n)) {
         return TIERS_NO_MEMORY;
     }
-    memcpy(receiver->rest + receiver->n_rest, in.at, n);
+    memcpy(receiver->rest + receiver->n_rest, bytes, n);
     receiver->n_rest += n;
     return rest_audit(receiver, false);
+}
+
+static int segment_read(struct checkpoint_receiver *receiver)
+{
+    struct bytes_reader in = bytes_reader_of(receiver->reader.payload, receiver->reader.n);
+    const uint64_t id = bytes_get(&in, 8), offset = bytes_get(&in, 8);
+    const size_t n = bytes_left(&in);
+    if (in.failed || n == 0 || id == 0) {
+        return malformed(receiver, "an incomplete part of a cold segment");
+    }
+    receiver->sums.arrived_bytes += n;
+    return checkpoint_segment_check(receiver, id, offset, in.at, n);
 }
 
 /* ---- The stream ---- */
@@ -216,7 +227,7 @@ static int segment_read(struct checkpoint_receiver *receiver)
 static int end_read(struct checkpoint_receiver *receiver)
 {
     const struct checkpoint_reader *reader = &receiver->reader;
-    if (reader->n != 8 || little_endian_get(reader->payload, 8) != receiver->rows) {
+    if (reader->n != 8 || little_endian_get(reader->payload, 8) != receiver->sums.rows) {
         return checkpoint_fail(receiver, TIERS_CORRUPT, "the checkpoint lacks some of its rows");
     }
     int error = rest_audit(receiver, true);
@@ -226,7 +237,7 @@ static int end_read(struct checkpoint_receiver *receiver)
     if (error || receiver->n_damaged > 0) {
         return error ? error : TIERS_CORRUPT;
     }
-    return receiver->audit.live_bytes == receiver->cold_bytes || receiver->takes_damage
+    return receiver->audit.live_bytes == receiver->sums.cold_bytes || receiver->takes_damage
                ? 0
                : malformed(receiver, "cold values that are damaged or missing");
 }
@@ -234,13 +245,10 @@ static int end_read(struct checkpoint_receiver *receiver)
 static int frame_take(struct checkpoint_receiver *receiver)
 {
     const uint32_t type = receiver->reader.type;
-    if (type == CHECKPOINT_FRAME_ROWS) {
-        return rows_read(receiver);
-    }
-    if (type < CHECKPOINT_FRAME_SEGMENT || type > CHECKPOINT_FRAME_END) {
+    if (type < CHECKPOINT_FRAME_ROWS || type > CHECKPOINT_FRAME_END) {
         return malformed(receiver, "a frame of an unknown type");
     }
-    int error = rows_end(receiver);
+    int error = type == CHECKPOINT_FRAME_ROWS ? rows_read(receiver) : rows_end(receiver);
     if (error || type == CHECKPOINT_FRAME_END) {
         return error ? error : end_read(receiver);
     }
@@ -252,7 +260,8 @@ int checkpoint_receive(struct checkpoint_receiver *receiver)
 {
     receiver->audit = (struct checkpoint_audit){
         .find = receiver->keeper->find, .misfit = misfit_note, .context = receiver};
-    int error = begin_read(receiver);
+    int error =
+        receiver->reader.offset == 0 ? begin_read(receiver) : receiver->keeper->resume(receiver);
     while (error == 0 && receiver->reader.type != CHECKPOINT_FRAME_END) {
         error = checkpoint_frame_read(&receiver->reader);
         error =

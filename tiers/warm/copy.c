@@ -1,8 +1,8 @@
 /* Copying the rows of the warm tier: see warm/copy.h.
  *
  * A copy keeps one snapshot from open to close. Filling puts the items straight into the base, since they
- * come in key order. It uses transactions of bounded size, and syncs once at the end: nobody opens an
- * incomplete index.
+ * come in key order. It uses transactions of bounded size, and syncs once at the end, unless the
+ * fill may have to resume.
  */
 #include "warm/copy.h"
 
@@ -255,6 +255,7 @@ struct warm_fill {
     struct warm_name last;    /* Of the transaction before */
     size_t bytes;             /* Of rows in the transaction */
     uint64_t segment_last;
+    uint64_t n_ahead;       /* Keys to come that an earlier fill has committed */
     struct warm_read *read; /* NULL: none */
     struct warm_finger finger;
 };
@@ -306,6 +307,7 @@ static int fill_begin(struct warm_fill *fill)
     if (fill->write != NULL) {
         return 0;
     }
+    read_close(fill);
     const int error = warm_transaction_begin(fill->warm, &fill->write);
     if (error == 0) {
         fill->write->last = fill->last;
@@ -328,6 +330,42 @@ static int fill_commit(struct warm_fill *fill)
     return error;
 }
 
+int warm_fill_commit(struct warm_fill *fill)
+{
+    return fill->write != NULL ? fill_commit(fill) : 0;
+}
+
+/* An index with keys and segments opens only with these rows. */
+static int stand_ins_put(struct warm_write *write)
+{
+    unsigned char next[WARM_NEXT_SEGMENT_ROW_BYTES];
+    MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
+    MDB_val data = warm_val(next, sizeof(next));
+    warm_next_segment_encode(write->next_segment, next);
+    const int rc = mdb_put(write->view.txn, write->view.warm->meta, &key, &data, 0);
+    return rc != 0 ? warm_write_error(write, rc)
+                   : warm_set_position(write, &(struct tiers_position){0});
+}
+
+int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
+                     struct warm_dictionaries *dictionaries)
+{
+    struct warm *warm = fill->warm;
+    MDB_val row;
+    if (warm->runs->totals.keys < n_keys) {
+        return TIERS_CORRUPT;
+    }
+    fill->n_ahead = warm->runs->totals.keys - n_keys;
+    int error = warm_error(mdb_env_set_flags(warm->env, MDB_NOSYNC, 0));
+    error = error ? error : fill_begin(fill);
+    error = error ? error : stand_ins_put(fill->write);
+    if (error || dictionaries == NULL) {
+        return error;
+    }
+    error = warm_error(warm_dictionaries_get(fill->write->view.txn, warm->meta, &row));
+    return error ? error : warm_dictionaries_load(dictionaries, &row);
+}
+
 /* The items have counted its live records. */
 static int segment_fill(struct warm_fill *fill, const struct warm_segment *segment)
 {
@@ -347,7 +385,7 @@ static int meta_fill(struct warm_fill *fill, const struct warm_copy_row *row)
                                 mdb_put(fill->write->view.txn, warm->meta, &key, &data, 0));
     }
     warm->dictionaries_due = true;
-    return warm_dictionaries_load(&warm->dictionaries, &data);
+    return warm->dictionaries.n > 0 ? 0 : warm_dictionaries_load(&warm->dictionaries, &data);
 }
 
 int warm_fill_write(struct warm_fill *fill, size_t bytes, struct warm_write **ret_write)
@@ -373,13 +411,18 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
         return table == WARM_COPY_SEGMENTS ? segment_fill(fill, &row->segment)
                                            : meta_fill(fill, row);
     }
+    if (fill->n_ahead > 0) {
+        fill->n_ahead--;
+        return 0;
+    }
     error = warm_put(write, (enum tiers_space)table, row->key, row->key_len, &row->item);
     return error == TIERS_INVALID ? TIERS_CORRUPT : error;
 }
 
 int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read)
 {
-    int error = fill->write != NULL ? fill_commit(fill) : 0;
+    read_close(fill);
+    int error = warm_fill_commit(fill);
     error = error ? error : warm_read_open(fill->warm, &fill->read);
     error = error ? error : warm_read_begin(fill->read);
     if (error == 0) {
@@ -391,7 +434,6 @@ int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read)
 
 int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
 {
-    read_close(fill);
     int error = fill_begin(fill);
     error = error ? error : warm_set_position(fill->write, position);
     error = error ? error : fill_commit(fill);

@@ -57,15 +57,22 @@ struct warm_read *warm_copy_read(struct warm_copy *copy);
 
 struct warm_fill;
 
-/* Creates the index in `directory`, which must exist and be empty. */
+/* Creates the index in `directory`, which must exist and be empty, or hold a durable fill. */
 int warm_fill_open(const char *directory, enum warm_copy_needs needs, struct warm_fill **ret_fill,
                    char *error_text, size_t error_text_size);
+/* Before the first row. From now on each commit is durable, so that a later fill can go on with the same rows. This one
+ * begins after `n_keys` keys; TIERS_CORRUPT: the index has fewer. `dictionaries` is NULL, or an empty set that gets the
+ * stored ones. Needs WARM_COPY_RUNS. */
+int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
+                     struct warm_dictionaries *dictionaries);
+/* Commits the rows so far, if there are new ones. */
+int warm_fill_commit(struct warm_fill *fill);
 /* The transaction for a change of about so many bytes, valid until the next call. */
 int warm_fill_write(struct warm_fill *fill, size_t bytes, struct warm_write **ret_write);
 /* Adds a decoded row. Keys and segments must come in their order. TIERS_CORRUPT: they do not. */
 int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
                   const struct warm_copy_row *row);
-/* After the last row. A snapshot of all rows, valid until warm_fill_end. */
+/* A snapshot of the rows so far, valid until the next row, snapshot or warm_fill_end. */
 int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read);
 /* Stores the position and makes everything durable. */
 int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position);

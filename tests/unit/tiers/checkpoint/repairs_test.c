@@ -185,6 +185,34 @@ static void a_writing_never_differs_from_an_earlier_one(void **state)
     free(again.bytes);
 }
 
+static int rot_read(void *rot, void *bytes, size_t n)
+{
+    return tape_read(&((struct rot *)rot)->tape, bytes, n);
+}
+
+/* The receiver may have the last copy of that value. */
+static void a_resumed_installation_reports_earlier_markers_again(void **state)
+{
+    struct rot *rot = *state;
+    struct tiers_checkpoint_place from = {.ticket = 1};
+    struct tiers_position position;
+    const size_t number = value_damage(rot, 0, false, false);
+    assert_int_equal(rot_write(rot, true), 0);
+    rot_expect_named(rot, number);
+    rot->tape.n--;
+    for (int is_whole = 0; is_whole < 2; is_whole++, rot->tape.n++) {
+        rot->tape.at = from.offset;
+        assert_int_equal(from.offset != 0, is_whole);
+        assert_int_equal(tiers_checkpoint_install_from(rot->to->warm_dir, rot->to->cold_dir, &from,
+                                                       rot_read, rot_name, NULL, rot, &position,
+                                                       NULL, 0) == 0,
+                         is_whole);
+        rot_expect_named(rot, number);
+        tiers_checkpoint_installed(rot->to->warm_dir, &from);
+    }
+    rot_expect_copy(rot, number);
+}
+
 static atomic_bool supplies;
 
 static void *supplier_run(void *rot)
@@ -302,6 +330,7 @@ int main(void)
         ROT_TEST(one_retry_is_enough_for_several_damaged_segments),
         ROT_TEST(sound_values_of_a_damaged_segment_need_no_repair),
         ROT_TEST(a_writing_never_differs_from_an_earlier_one),
+        ROT_TEST(a_resumed_installation_reports_earlier_markers_again),
         ROT_TEST(a_backup_goes_on_with_repaired_cold_values),
         ROT_TEST(a_backup_goes_on_with_compressed_ones_too),
         ROT_TEST(a_value_that_waits_is_a_marker_in_no_backup),

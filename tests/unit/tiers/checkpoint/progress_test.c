@@ -1,0 +1,156 @@
+/* An installation resumes from its durable progress, and trusts nothing beyond it. */
+#include "unit/tiers/checkpoint/rot.h"
+
+#include "base/file.h"
+#include "checkpoint/progress.h"
+#include "cold/header.h"
+
+#define SOURCE_ENDED -101
+#define STEP_BYTES   (800u << 10) /* A step of the progress, and a frame */
+
+/* Several steps of rows, and several of segments. */
+static int set_up(void **state)
+{
+    struct rot *rot = *state = calloc(1, sizeof(*rot));
+    rot->from = fixture_new();
+    rot->to = fixture_new();
+    rot->from->options.now_ms = fixture_clock;
+    rot->from->options.warm_bytes = 4u << 20;
+    rot->from->options.cold_segment_bytes = 1u << 20;
+    fixture_open(rot->from, false);
+    rot->model = fixture_model(rot->from, KEYS);
+    fixture_fill(rot->from, rot->model, 0, KEYS, 4 * VALUE_BYTES);
+    fixture_settle(rot->from);
+    assert_int_equal(rot_write(rot, false), 0);
+    return 0;
+}
+
+static struct checkpoint_progress progress_of(const struct rot *rot)
+{
+    struct checkpoint_progress progress = {.place.ticket = 1};
+    (void)checkpoint_progress_load(rot->to->warm_dir, &progress);
+    return progress;
+}
+
+static int install_from(struct rot *rot, struct tiers_checkpoint_place from, size_t end)
+{
+    struct tape tape = {.bytes = rot->tape.bytes, .at = from.offset, .n = end};
+    struct tiers_position position;
+    return tiers_checkpoint_install_from(rot->to->warm_dir, rot->to->cold_dir, &from, tape_read,
+                                         NULL, NULL, &tape, &position, NULL, 0);
+}
+
+static int install_until(struct rot *rot, size_t end)
+{
+    return install_from(rot, progress_of(rot).place, end);
+}
+
+static void finish(struct rot *rot)
+{
+    assert_int_equal(install_until(rot, rot->tape.n), 0);
+    assert_int_equal(progress_of(rot).place.offset, 0);
+    rot_expect_copy(rot, KEYS);
+    fixture_open(rot->to, false);
+    assert_int_equal(fixture_stats(rot->to).warm_keys, fixture_stats(rot->from).warm_keys);
+    assert_int_equal(fixture_stats(rot->to).cold_keys, fixture_stats(rot->from).cold_keys);
+    fixture_close(rot->to);
+}
+
+static void each_break_loses_a_step_at_most(void **state)
+{
+    struct rot *rot = *state;
+    unsigned n_breaks[2] = {0};
+    rot_rewind(rot);
+    for (size_t end = STEP_BYTES; end < rot->tape.n - STEP_BYTES; end += STEP_BYTES) {
+        assert_int_equal(install_until(rot, end), SOURCE_ENDED);
+        assert_in_range(progress_of(rot).place.offset, end - STEP_BYTES + 1, end);
+        n_breaks[progress_of(rot).segment != 0]++;
+    }
+    assert_true(n_breaks[0] > 1 && n_breaks[1] > 1);
+    finish(rot);
+}
+
+static void files_may_be_ahead_of_the_progress(void **state)
+{
+    struct rot *rot = *state;
+    rot_rewind(rot);
+    assert_int_equal(install_until(rot, STEP_BYTES), SOURCE_ENDED);
+    const struct checkpoint_progress early = progress_of(rot);
+    assert_int_equal(install_until(rot, rot->tape.n - 1), SOURCE_ENDED);
+    assert_int_equal(checkpoint_progress_store(rot->to->warm_dir, &early), 0);
+    finish(rot);
+}
+
+static struct checkpoint_progress break_late(struct rot *rot)
+{
+    rot_rewind(rot);
+    assert_int_equal(install_until(rot, rot->tape.n - STEP_BYTES), SOURCE_ENDED);
+    return progress_of(rot);
+}
+
+static const char *segment_path(const struct rot *rot, uint64_t id)
+{
+    static char path[sizeof(rot->to->cold_dir) + COLD_NAME_BYTES];
+    cold_name_print(id, path + sprintf(path, "%s/", rot->to->cold_dir));
+    return path;
+}
+
+static void scribble(const char *path, uint64_t offset)
+{
+    const int fd = file_open(AT_FDCWD, path, O_WRONLY, 0);
+    assert_int_equal(file_close(fd, file_write(fd, "scribble", 8, offset)), 0);
+}
+
+static void a_torn_tail_is_replaced(void **state)
+{
+    struct rot *rot = *state;
+    const struct checkpoint_progress progress = break_late(rot);
+    scribble(segment_path(rot, progress.segment), progress.segment_end);
+    finish(rot);
+}
+
+static void a_part_that_is_damaged_or_of_another_stream_is_refused(void **state)
+{
+    struct rot *rot = *state;
+    struct checkpoint_progress progress = break_late(rot);
+    progress.place.ticket++;
+    assert_int_equal(install_from(rot, progress.place, rot->tape.n), TIERS_STALE);
+    scribble(segment_path(rot, progress.segment), COLD_BLOCK_BYTES + 100);
+    assert_int_equal(install_until(rot, rot->tape.n), TIERS_STALE);
+    progress = break_late(rot);
+    assert_int_equal(unlink(segment_path(rot, progress.segment - 1)), 0);
+    assert_int_equal(install_until(rot, rot->tape.n), TIERS_STALE);
+}
+
+static int rest_compare(void *context, const void *bytes, size_t n)
+{
+    struct tape *tape = context;
+    tape->at += n;
+    return tape->at <= tape->n && memcmp(tape->bytes + tape->at - n, bytes, n) == 0 ? 0 : -100;
+}
+
+static void the_sender_resumes_at_any_offset(void **state)
+{
+    struct rot *rot = *state;
+    struct tiers_checkpoint *checkpoint = NULL;
+    assert_int_equal(tiers_checkpoint_open(rot->from->tiers, &checkpoint), 0);
+    for (size_t skip = 0; skip < rot->tape.n; skip += STEP_BYTES + 1) {
+        rot->tape.at = skip;
+        assert_int_equal(tiers_checkpoint_write_from(checkpoint, skip, rest_compare, &rot->tape),
+                         0);
+        assert_int_equal(rot->tape.at, rot->tape.n);
+    }
+    tiers_checkpoint_close(checkpoint);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_break_loses_a_step_at_most),
+        cmocka_unit_test(files_may_be_ahead_of_the_progress),
+        cmocka_unit_test(a_torn_tail_is_replaced),
+        cmocka_unit_test(a_part_that_is_damaged_or_of_another_stream_is_refused),
+        cmocka_unit_test(the_sender_resumes_at_any_offset),
+    };
+    return cmocka_run_group_tests(tests, set_up, rot_tear_down);
+}

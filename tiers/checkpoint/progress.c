@@ -1,0 +1,63 @@
+/* See checkpoint/progress.h. */
+#include "checkpoint/progress.h"
+
+#include "base/bytes.h"
+#include "base/file.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <xxhash.h>
+
+#define MAGIC      "TKVPROG1"
+#define WORDS      (sizeof(struct checkpoint_progress) / 8)
+#define HASH_AT    (8 + 8 * WORDS)
+#define FILE_BYTES (HASH_AT + 8)
+
+static const char *path_of(const char *warm_dir, char ret_path[PATH_MAX])
+{
+    snprintf(ret_path, PATH_MAX, "%s/progress", warm_dir);
+    return ret_path;
+}
+
+int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_progress *progress)
+{
+    char path[PATH_MAX];
+    unsigned char bytes[FILE_BYTES] = MAGIC;
+    uint64_t words[WORDS];
+    memcpy(words, progress, sizeof(words));
+    for (size_t i = 0; i < WORDS; i++) {
+        little_endian_put(bytes + 8 + 8 * i, words[i], 8);
+    }
+    little_endian_put(bytes + HASH_AT, XXH3_64bits(bytes, HASH_AT), 8);
+    return file_replace(path_of(warm_dir, path), bytes, sizeof(bytes));
+}
+
+int checkpoint_progress_remove(const char *warm_dir)
+{
+    char path[PATH_MAX];
+    return file_unlink(AT_FDCWD, path_of(warm_dir, path)) == 0 ? file_path_sync(warm_dir) : -1;
+}
+
+bool checkpoint_progress_load(const char *warm_dir, struct checkpoint_progress *ret_progress)
+{
+    char path[PATH_MAX];
+    unsigned char bytes[FILE_BYTES + 1];
+    uint64_t words[WORDS];
+    if (file_load(AT_FDCWD, path_of(warm_dir, path), bytes, sizeof(bytes)) != FILE_BYTES ||
+        memcmp(bytes, MAGIC, 8) != 0 ||
+        little_endian_get(bytes + HASH_AT, 8) != XXH3_64bits(bytes, HASH_AT)) {
+        return false;
+    }
+    for (size_t i = 0; i < WORDS; i++) {
+        words[i] = little_endian_get(bytes + 8 + 8 * i, 8);
+    }
+    memcpy(ret_progress, words, sizeof(words));
+    return true;
+}
+
+void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place)
+{
+    struct checkpoint_progress progress = {0};
+    (void)checkpoint_progress_load(warm_dir, &progress);
+    *ret_place = progress.place;
+}

@@ -1,0 +1,25 @@
+/* The file that says how much of a stream an unfinished installation has made durable. It lies beside the new index.
+ *
+ * It has a magic number with the version, the members of the struct as little-endian u64, and the XXH3-64 of all that. */
+#ifndef TIERS_CHECKPOINT_PROGRESS_H
+#define TIERS_CHECKPOINT_PROGRESS_H
+
+#include "checkpoint/receive.h"
+
+/* Nothing but uint64_t. */
+struct checkpoint_progress {
+    struct tiers_checkpoint_place place; /* At the end of a frame */
+    uint64_t frames, needs;
+    struct tiers_position position;
+    struct checkpoint_sums sums;
+    uint64_t n_dictionaries, live_bytes;
+    uint64_t segment, segment_end; /* The last one; 0: none yet */
+};
+
+/* Both are durable. 0, or -1 with errno. */
+int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_progress *progress);
+int checkpoint_progress_remove(const char *warm_dir);
+/* False: the file is absent, unreadable or damaged. */
+bool checkpoint_progress_load(const char *warm_dir, struct checkpoint_progress *ret_progress);
+
+#endif
