@@ -12,6 +12,7 @@
 #include "node/datadir.h"
 
 #include "base/clock.h"
+#include "base/disk.h"
 #include "base/file.h"
 #include "base/named_files.h"
 #include "cluster/replica/replica.h"
@@ -31,6 +32,7 @@
 #include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define CURRENT_MAGIC "tierkv-state "
@@ -40,6 +42,9 @@
 
 #define CURRENT_NAMES "CURRENT(\\.new)?"
 #define WRONG_NAMES   "node\\.wrong"
+
+/* With less free space a start needs the room of an unfinished state. */
+#define START_BYTES (64u << 20)
 
 /* State while opening. `datadir` is complete at the end. */
 struct opening {
@@ -340,6 +345,21 @@ static int first_state_create(struct opening *opening)
     return found == 0 && state_create(opening, 1) == 0 ? live_paths_make(opening) : -1;
 }
 
+/* Keeps a state whose transfer can resume. All others were removed before it began. */
+static int leftovers_remove(struct opening *opening)
+{
+    struct datadir *datadir = &opening->datadir;
+    const uint64_t next = own_state_unfinished(&opening->own, datadir->state_directory);
+    struct statvfs fs;
+    if (next > datadir->state &&
+        own_state_is_marked(&opening->own, datadir->cold_directory, next) > 0 &&
+        statvfs(datadir->directory, &fs) == 0 && disk_free_bytes(&fs) >= START_BYTES) {
+        datadir->next = next;
+        return 0;
+    }
+    return others_remove(opening, datadir->state);
+}
+
 static int state_find(struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
@@ -357,7 +377,7 @@ static int state_find(struct opening *opening)
             "--rejoin gets all data from the other nodes",
             datadir->cold_path, datadir->directory);
     }
-    return has_cold > 0 ? others_remove(opening, datadir->state) : -1;
+    return has_cold > 0 ? leftovers_remove(opening) : -1;
 }
 
 /* Call opening_close() in either case. */
@@ -544,6 +564,12 @@ int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *e
                    state_begin(&opening, &datadir->next) == 0
                ? state_paths_make(&opening, datadir->next, ret_next)
                : -1;
+}
+
+bool datadir_next_find(const struct datadir *datadir, struct datadir_next *ret_next)
+{
+    const struct opening opening = opening_of(datadir, NULL, 0);
+    return datadir->next != 0 && state_paths_make(&opening, datadir->next, ret_next) == 0;
 }
 
 void datadir_next_free(struct datadir_next *next)

@@ -33,7 +33,8 @@ struct datadir {
     int lock_fd;
     int cold_lock_fd;
     uint64_t state; /* Number of the live state */
-    uint64_t next;  /* Of the state that datadir_next has begun */
+    uint64_t
+        next; /* Of the state that datadir_next has begun, perhaps before the opening; 0: none */
     uint64_t owner_id;
     unsigned version;      /* Of its format: see datadir_upgrade */
     char *log_path;        /* The replica makes it */
@@ -76,6 +77,8 @@ struct datadir_next {
  * Returns 0, or -1 with the reason. Any thread, one at a time. */
 int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *error_text,
                  size_t error_text_size);
+/* The paths of that state, as it is. Waits for no disk. False: there is none, or memory is short. */
+bool datadir_next_find(const struct datadir *datadir, struct datadir_next *ret_next);
 void datadir_next_free(struct datadir_next *next);
 /* Makes the next state the live one from the next datadir_open() on, by one atomic rename. The
  * state must be complete and durable. */

@@ -148,6 +148,24 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
 
 /* ---- What the replica needs ---- */
 
+/* Frees `next`. False: a path is too long. */
+static bool paths_take(struct datadir_next *next, struct replica_state_paths *ret_paths)
+{
+    int n = snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next->warm_path);
+    int m = snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next->cold_path);
+    int k = snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next->manifest_path);
+    datadir_next_free(next);
+    return (size_t)n < sizeof(ret_paths->warm) && (size_t)m < sizeof(ret_paths->cold) &&
+           (size_t)k < sizeof(ret_paths->manifest);
+}
+
+static bool state_find(void *context, struct replica_state_paths *ret_paths)
+{
+    const struct node *node = context;
+    struct datadir_next next;
+    return datadir_next_find(&node->datadir, &next) && paths_take(&next, ret_paths);
+}
+
 static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
                        size_t error_text_size)
 {
@@ -156,12 +174,7 @@ static int state_begin(void *context, struct replica_state_paths *ret_paths, cha
     if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
         return -1;
     }
-    int n = snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next.warm_path);
-    int m = snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next.cold_path);
-    int k = snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next.manifest_path);
-    datadir_next_free(&next);
-    if ((size_t)n < sizeof(ret_paths->warm) && (size_t)m < sizeof(ret_paths->cold) &&
-        (size_t)k < sizeof(ret_paths->manifest)) {
+    if (paths_take(&next, ret_paths)) {
         return 0;
     }
     snprintf(error_text, error_text_size, "the data directory's path is too long");
@@ -230,6 +243,7 @@ struct replica_options node_replica_options(struct node *node)
         .transfer_log_bytes_max = config->transfer_log_bytes_max,
         .manifest_path = node->datadir.manifest_path,
         .state_begin = state_begin,
+        .state_find = state_find,
         .state_commit = state_commit,
         .state_received = state_received,
         .on_upgraded = on_upgraded,

@@ -18,7 +18,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define WARM_NAMES  "(data|lock|new)\\.mdb|LOCK|probe|vital|filter\\.[0-9]+|heat(\\.new)?|\\.store"
+#define WARM_NAMES                                                                                 \
+    "(data|lock|new)\\.mdb|LOCK|probe|vital|filter\\.[0-9]+|(heat|progress)(\\.new)?|\\.store"
 #define STATE_NAMES SEGMENT_NAMES "|\\.probe|\\.store|(manifest|damaged)(\\.new)?"
 
 static int fail(const struct own_files *own, const char *action, const char *path)
@@ -138,6 +139,19 @@ int own_states_remove(const struct own_files *own, const char *parent, uint64_t 
 {
     uint64_t unused = 0;
     return states_visit(own, parent, kept, marked_remove, &unused);
+}
+
+static int is_unfinished(const struct own_files *own, const char *parent, uint64_t state)
+{
+    char path[PATH_MAX];
+    return named_files_count(state_path(parent, state, "/warm", path), "progress") > 0 &&
+           own_state_is_marked(own, parent, state) > 0;
+}
+
+uint64_t own_state_unfinished(const struct own_files *own, const char *parent)
+{
+    uint64_t state = 0;
+    return states_visit(own, parent, 0, is_unfinished, &state) == 1 ? state : 0;
 }
 
 /* A folder that this user may not read is an operator's. */

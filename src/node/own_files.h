@@ -30,6 +30,8 @@ int own_state_mark(const struct own_files *own, const char *parent, uint64_t sta
 int own_state_remove(const struct own_files *own, const char *parent, uint64_t state);
 /* Removes the folders that name this owner, except that of the state `kept`. */
 int own_states_remove(const struct own_files *own, const char *parent, uint64_t kept);
+/* The marked state that a transfer can resume. 0: none. */
+uint64_t own_state_unfinished(const struct own_files *own, const char *parent);
 /* The number of states, of any owner, that have an index or cold segments; or -1. *ret_state is one of them. */
 int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state);
 

@@ -117,6 +117,22 @@ static void fetch_broke_off(struct sim_node *node)
     node->fetches = false;
 }
 
+static bool state_find(void *context, struct replica_state_paths *ret_paths)
+{
+    struct sim_node *node = context;
+    struct datadir_next next;
+
+    if (!datadir_next_find(&node->datadir, &next)) {
+        return false;
+    }
+    node->fetches = true;
+    snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next.warm_path);
+    snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next.cold_path);
+    snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next.manifest_path);
+    datadir_next_free(&next);
+    return true;
+}
+
 static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
                        size_t error_text_size)
 {
@@ -129,11 +145,8 @@ static int state_begin(void *context, struct replica_state_paths *ret_paths, cha
     if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
         return -1;
     }
-    snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next.warm_path);
-    snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next.cold_path);
-    snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next.manifest_path);
     datadir_next_free(&next);
-    return 0;
+    return state_find(node, ret_paths) ? 0 : -1;
 }
 
 static int state_commit(void *context, char *error_text, size_t error_text_size)
@@ -346,6 +359,7 @@ static struct replica_options options_of(struct sim_node *node, bool bootstrap)
                                     .tiers = node->tiers,
                                     .manifest_path = node->datadir.manifest_path,
                                     .state_begin = state_begin,
+                                    .state_find = state_find,
                                     .state_commit = state_commit,
                                     .state_received = state_received,
                                     .on_changes = sim_watches_changes,

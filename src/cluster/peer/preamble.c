@@ -14,6 +14,7 @@
 #define SEAL_BYTES 6
 
 #define CONFIRMED_MAGIC UINT64_C(0x464e4f4350564b54) /* "TKVPCONF" */
+#define RESUME_MAGIC    UINT64_C(0x5553455250564b54) /* "TKVPRESU" */
 #define CONFIRMED_BYTES 24
 #define CONFIRMED_AT    (PREAMBLE_BYTES - CONFIRMED_BYTES)
 /* A longer address leaves no room. */
@@ -49,11 +50,12 @@ void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PR
     bytes_put(&out, length, 2);
     (void)bytes_skip(&out, SEAL_BYTES);
     bytes_put_string(&out, preamble->address, length);
-    if (preamble->confirmed_index != 0 && length <= CONFIRMED_ADDRESS_MAX) {
+    const bool resumes = preamble->can_resume;
+    if ((resumes || preamble->confirmed_index != 0) && length <= CONFIRMED_ADDRESS_MAX) {
         out.at = ret_bytes + CONFIRMED_AT;
-        bytes_put(&out, CONFIRMED_MAGIC, 8);
-        bytes_put(&out, preamble->confirmed_term, 8);
-        bytes_put(&out, preamble->confirmed_index, 8);
+        bytes_put(&out, resumes ? RESUME_MAGIC : CONFIRMED_MAGIC, 8);
+        bytes_put(&out, resumes ? preamble->ticket : preamble->confirmed_term, 8);
+        bytes_put(&out, resumes ? preamble->offset : preamble->confirmed_index, 8);
     }
     if (preamble->is_sealed) {
         little_endian_put(ret_bytes + SEAL_AT, seal_of(ret_bytes), SEAL_BYTES);
@@ -81,7 +83,12 @@ bool preamble_decode(const unsigned char bytes[PREAMBLE_BYTES], struct preamble 
     preamble.kind = (enum preamble_kind)kind;
     memcpy(preamble.address, in.at, length);
     in.at = bytes + CONFIRMED_AT;
-    if (length <= CONFIRMED_ADDRESS_MAX && bytes_get(&in, 8) == CONFIRMED_MAGIC) {
+    magic = length <= CONFIRMED_ADDRESS_MAX ? bytes_get(&in, 8) : 0;
+    if (magic == RESUME_MAGIC) {
+        preamble.can_resume = true;
+        preamble.ticket = bytes_get(&in, 8);
+        preamble.offset = bytes_get(&in, 8);
+    } else if (magic == CONFIRMED_MAGIC) {
         preamble.confirmed_term = bytes_get(&in, 8);
         preamble.confirmed_index = bytes_get(&in, 8);
     }

@@ -20,6 +20,8 @@
  *   u64         magic "TKVPCONF"
  *   u64         term
  *   u64         index
+ *
+ * A request for the state has "TKVPRESU", a ticket and an offset there. Releases up to 0.5 ignore them.
  */
 #ifndef TIERKV_CLUSTER_PEER_PREAMBLE_H
 #define TIERKV_CLUSTER_PEER_PREAMBLE_H
@@ -45,6 +47,8 @@ struct preamble {
      * unknown. */
     uint64_t confirmed_term;
     uint64_t confirmed_index;
+    uint64_t ticket, offset; /* Where a state transfer is to resume. 0: it begins */
+    bool can_resume;
     bool
         is_sealed; /* It has a checksum, and so has each message. The source reads receipts (slices.h) */
     char address[PREAMBLE_ADDRESS_BYTES];

@@ -45,14 +45,16 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The last erasure that has left all files. */
+/* The last erasure that has left all files. No purge reaches the stored part of a state transfer. */
 static uint64_t finished(const struct replica *replica)
 {
+    const uint64_t last =
+        replica->fetching.has_part ? replica->eraser.logged : replica->eraser.last;
     struct history_status history = {.erased = history_left_erased(replica->history_feed.left)};
     if (replica->history_feed.history != NULL) {
         history_status(replica->history_feed.history, &history);
     }
-    return least(least(replica->eraser.last, history.erased),
+    return least(least(last, history.erased),
                  least(tiers_purged(replica->tiers), log_purged(replica->backend.log)));
 }
 

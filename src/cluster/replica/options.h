@@ -101,6 +101,9 @@ struct replica_options {
     int (*state_begin)(void *context, struct replica_state_paths *ret_paths, char *error_text,
                        size_t error_text_size);
     int (*state_commit)(void *context, char *error_text, size_t error_text_size);
+    /* The place that state_begin has made last, or one with an unfinished state from before the start. False: there is
+     * none. Waits for no disk. May be NULL. */
+    bool (*state_find)(void *context, struct replica_state_paths *ret_paths);
     /* The Raft loop calls this once. The owner then stops the replica, closes the engine, and
      * starts both again on the new state. */
     void (*state_received)(void *context);

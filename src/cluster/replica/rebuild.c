@@ -227,6 +227,7 @@ static bool source_ask(struct rebuild *rebuild, struct rebuild_source *source)
         thread_unlock(&download->thread);
         ok = download_finish(download, NULL);
     }
+    download_release(download);
     download_end(download);
     if (ok || download->thread.stopping) {
         return ok;
@@ -242,6 +243,17 @@ static bool source_ask(struct rebuild *rebuild, struct rebuild_source *source)
     return false;
 }
 
+/* The source that can resume a transfer, or else the first. */
+static size_t source_first(const struct rebuild *rebuild)
+{
+    const raft_id sender = download_part(&rebuild->download).sender;
+    size_t i = rebuild->n_sources - 1;
+    while (i > 0 && rebuild->sources[i].id != sender) {
+        i--;
+    }
+    return i;
+}
+
 static void rebuild_run(void *argument)
 {
     struct rebuild *rebuild = argument;
@@ -249,13 +261,18 @@ static void rebuild_run(void *argument)
     const uint64_t begin_ms = rebuild->options.rebuilds * BEGIN_PAUSE_MS;
     for (uint64_t pause_ms = begin_ms < BEGIN_PAUSE_MS_MAX ? begin_ms : BEGIN_PAUSE_MS_MAX;
          thread_pause(thread, pause_ms); pause_ms = download_pause_ms(pause_ms)) {
-        for (size_t i = 0; i < rebuild->n_sources && !thread->stopping; i++) {
+        const size_t first = source_first(rebuild);
+        for (size_t n = 0; n < rebuild->n_sources && !thread->stopping; n++) {
+            const size_t i = (first + n) % rebuild->n_sources;
             if (source_ask(rebuild, &rebuild->sources[i])) {
                 log_info("state rebuilt: starting on it",
                          LOG_TEXT("member", rebuild->sources[i].address));
                 rebuild->succeeded = true;
                 rebuild->options.state_received(rebuild->options.context);
                 return;
+            }
+            if (rebuild->download.may_resume) {
+                break;
             }
         }
     }

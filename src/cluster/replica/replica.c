@@ -280,6 +280,7 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return -1;
     }
     timekeeper_publish(replica);
+    transfer_fetch_open(replica);
     /* The driver applies entries when it starts, and the history needs what they do. */
     if (history_feed_open(replica) != 0) {
         snprintf(error_text, error_text_size, "the history's thread cannot be started");

@@ -1,6 +1,6 @@
 /* A state that is copied from another node takes the live one's place, and at every single file
  * operation on the way the process ends, the power fails, or the disk does: afterwards the old
- * state is live or the new one, each whole, and the copy can be made again.
+ * state is live or the new one, each whole, and the copy can resume or be made again.
  *
  * All is done in the order of src/cluster/replica/transfer/fetch.c: the state, its manifest, the exchange. */
 #include "unit/tiers/engine_fixture.h"
@@ -152,12 +152,16 @@ static bool state_take(struct exchange *exchange, struct datadir *datadir)
     size_t size = sizeof(exchange->error);
     struct datadir_next next;
     struct tiers_position position;
-    exchange->tape.at = 0;
-    if (datadir_next(datadir, &next, error, size) != 0) {
+    struct tiers_checkpoint_place from = {.ticket = 1};
+    if (datadir_next_find(datadir, &next)) {
+        tiers_checkpoint_installed(next.warm_path, &from);
+    } else if (datadir_next(datadir, &next, error, size) != 0) {
         return false;
     }
-    bool good = tiers_checkpoint_install(next.warm_path, next.cold_path, tape_read, &exchange->tape,
-                                         &position, error, size) == 0;
+    exchange->tape.at = from.offset;
+    bool good =
+        tiers_checkpoint_install_from(next.warm_path, next.cold_path, &from, tape_read, NULL, NULL,
+                                      &exchange->tape, &position, error, size) == 0;
     if (good &&
         file_replace(next.manifest_path, exchange->manifest, exchange->manifest_bytes) != 0) {
         snprintf(error, size, "%s: %s", next.manifest_path, strerror(errno));

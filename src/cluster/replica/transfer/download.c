@@ -7,10 +7,9 @@
 #include "base/number.h"
 #include "cluster/replica/transfer/last_copies.h"
 #include "cluster/replica/transfer/transfer.h"
+#include "runtime/log.h"
 #include "runtime/resolver.h"
 #include "security/tls/tls.h"
-
-#include "tiers/checkpoint.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -24,6 +23,7 @@
 
 #define RETRY_MS_LEAST 200
 #define RETRY_MS_MOST  5000
+#define RECALL_MS_MAX  120000
 #define READ_BYTES_MAX (64u << 10)
 #define LEAVES_BYTES   (8u << 20)
 /* Outside the engine's codes. */
@@ -43,11 +43,20 @@ bool download_fail(struct download *download, const char *format, ...)
 /* Publishes the socket in place of an earlier one, so that another thread can end a wait. False: the transfer is cancelled. */
 static bool socket_publish(struct download *download, int fd)
 {
+    download->is_answered = false;
     thread_lock(&download->thread);
     link_close(&download->link);
     download->link.fd = fd;
     thread_unlock(&download->thread);
     return !download->thread.stopping;
+}
+
+/* A wait lasts until bytes come, over however many calls. */
+static void wait_begin(struct download *download)
+{
+    if (atomic_load(&download->waits_since_ms) == 0) {
+        atomic_store(&download->waits_since_ms, clock_now_ms());
+    }
 }
 
 static bool socket_connect(struct download *download)
@@ -64,9 +73,10 @@ static bool socket_connect(struct download *download)
     bool ok = false;
     if (fd >= 0) {
         transfer_socket_configure(fd);
-        atomic_store(&download->waits_since_ms, clock_now_ms());
+        wait_begin(download);
         ok = socket_publish(download, fd) && connect(fd, found->ai_addr, found->ai_addrlen) == 0;
     }
+    download->is_refused = !ok && errno == ECONNREFUSED;
     free(found);
     return ok || download_fail(download, "%s: %s", download->address, strerror(errno));
 }
@@ -75,6 +85,9 @@ static bool sender_call(struct download *download)
 {
     struct tls *tls = download->options->tls;
     const enum tls_mode mode = tls_mode(tls, TLS_PEERS);
+    download->preamble.can_resume = true;
+    download->preamble.ticket = download->place.ticket;
+    download->preamble.offset = download->place.offset;
     if (!socket_connect(download)) {
         return false;
     }
@@ -94,21 +107,65 @@ static bool sender_call(struct download *download)
            download_fail(download, "%s: %s", download->address, strerror(errno));
 }
 
-static int stream_read(void *context, void *bytes, size_t n)
+static bool bytes_receive(struct download *download, void *bytes, size_t n)
 {
-    struct download *download = context;
-    unsigned char *to = bytes;
-    int error = 0;
-    while (n > 0 && error == 0) {
-        size_t part = n < READ_BYTES_MAX ? n : READ_BYTES_MAX;
-        atomic_store(&download->waits_since_ms, clock_now_ms());
-        error = link_receive(&download->link, to, part);
-        to += part;
-        n -= part;
+    wait_begin(download);
+    if (link_receive(&download->link, bytes, n) != 0) {
+        download->is_damaged = errno == EPROTO;
+        download->is_answered = false;
+        return false;
     }
     atomic_store(&download->waits_since_ms, 0);
-    download->is_damaged = error != 0 && errno == EPROTO;
-    return error == 0 ? 0 : SOURCE_BROKEN;
+    return true;
+}
+
+/* What comes before the manifest. */
+static bool head_receive(struct download *download, uint64_t *ret_ticket,
+                         uint32_t *ret_manifest_bytes)
+{
+    unsigned char ticket[8] = {0}, word[4] = {0};
+    const bool ok = bytes_receive(download, word, sizeof(word)) &&
+                    (little_endian_get(word, sizeof(word)) != TRANSFER_TICKET_MAGIC ||
+                     (bytes_receive(download, ticket, sizeof(ticket)) &&
+                      bytes_receive(download, word, sizeof(word))));
+    download->is_answered = ok;
+    *ret_ticket = little_endian_get(ticket, sizeof(ticket));
+    *ret_manifest_bytes = (uint32_t)little_endian_get(word, sizeof(word));
+    return ok || download_fail(download, "the request was refused: %s", strerror(errno));
+}
+
+static void resumption_log(const struct download *download)
+{
+    log_info("state transfer resumes", LOG_TEXT("address", download->address),
+             LOG_U64("bytes", download->place.offset));
+}
+
+/* Calls again after a break. Another member might send sooner, so it tries no longer than the attempt has taken. */
+static bool sender_recall(struct download *download)
+{
+    const uint64_t now_ms = clock_now_ms();
+    const uint64_t until_ms = now_ms + number_least(now_ms - download->began_ms, RECALL_MS_MAX);
+    for (uint64_t pause_ms = RETRY_MS_LEAST; download->place.ticket != 0 && !download->is_damaged &&
+                                             thread_pause(&download->thread, pause_ms);
+         pause_ms = download_pause_ms(pause_ms)) {
+        unsigned char manifest[MANIFEST_BYTES_MAX];
+        uint64_t ticket;
+        uint32_t n;
+        if (sender_call(download) && head_receive(download, &ticket, &n)) {
+            if (ticket != download->place.ticket || n != download->encoded_bytes) {
+                download->place.ticket = ticket;
+                return false;
+            }
+            if (bytes_receive(download, manifest, n)) {
+                resumption_log(download);
+                return true;
+            }
+        }
+        if (download->is_refused || clock_now_ms() >= until_ms) {
+            break;
+        }
+    }
+    return false;
 }
 
 /* Stops before the disk is full, because the log needs the rest. */
@@ -119,7 +176,16 @@ static int state_read(void *context, void *bytes, size_t n)
         shortage_note(&download->shortage, &download->data_disk, 0, clock_now_ms());
         return SOURCE_LARGE;
     }
-    return stream_read(context, bytes, n);
+    for (size_t at = 0; at < n;) {
+        const size_t part = number_least(n - at, READ_BYTES_MAX);
+        if (bytes_receive(download, (unsigned char *)bytes + at, part)) {
+            download->place.offset += part;
+            at += part;
+        } else if (!sender_recall(download)) {
+            return SOURCE_BROKEN;
+        }
+    }
+    return 0;
 }
 
 static bool has_one_disk(const struct download *download)
@@ -163,17 +229,21 @@ static const struct shortage_disk *fuller_disk(const struct download *download)
 
 static bool manifest_receive(struct download *download)
 {
-    unsigned char length[4];
-    if (stream_read(download, length, sizeof(length)) != 0) {
-        return download_fail(download, "the request was refused: %s", strerror(errno));
+    uint64_t ticket;
+    uint32_t n;
+    if (!head_receive(download, &ticket, &n)) {
+        return false;
     }
-    const uint32_t n = (uint32_t)little_endian_get(length, sizeof(length));
+    if (ticket != download->place.ticket) {
+        download->place.ticket = ticket;
+        download->place.offset = 0;
+    }
     void *bytes = n <= MANIFEST_BYTES_MAX ? malloc(n > 0 ? n : 1) : NULL;
     if (bytes == NULL) {
         download->is_damaged = n > MANIFEST_BYTES_MAX;
         return download_fail(download, "the manifest has %u bytes", n);
     }
-    const bool is_whole = stream_read(download, bytes, n) == 0;
+    const bool is_whole = bytes_receive(download, bytes, n);
     if (!is_whole || manifest_decode_sent(bytes, n, &download->manifest) != 0) {
         download->is_damaged = download->is_damaged || is_whole;
         free(bytes);
@@ -184,11 +254,28 @@ static bool manifest_receive(struct download *download)
     return true;
 }
 
+struct tiers_checkpoint_place download_part(const struct download *download)
+{
+    const struct replica_options *options = download->options;
+    struct tiers_checkpoint_place part = {0};
+    struct replica_state_paths paths;
+    if (options->state_find != NULL && options->state_find(options->context, &paths)) {
+        tiers_checkpoint_installed(paths.warm, &part);
+    }
+    return part;
+}
+
 bool download_begin(struct download *download)
 {
     if (shortage_lasts(&download->shortage, clock_now_ms())) {
         return download_fail(download, "%s", download->shortage.text);
     }
+    download->place = download_part(download);
+    if (download->place.sender != download->preamble.destination) {
+        download->place = (struct tiers_checkpoint_place){.sender = download->preamble.destination};
+    }
+    download->began_ms = clock_now_ms();
+    download->is_damaged = download->may_resume = false;
     return sender_call(download) && manifest_receive(download);
 }
 
@@ -200,12 +287,18 @@ static int marker_note(void *context, const struct tiers_damaged *marker)
 static bool state_receive(struct download *download, const struct replica_state_paths *paths)
 {
     struct tiers_position position = {0};
+    const struct tiers_checkpoint_place from = download->place;
     char reason[400] = "";
     disk_look(download->options->directory, &download->data_disk);
     disk_look(paths->cold, &download->cold_disk);
-    int error = tiers_checkpoint_install_within(paths->warm, paths->cold, state_read, marker_note,
-                                                cold_room_check, download, &position, reason,
-                                                sizeof(reason));
+    int error =
+        tiers_checkpoint_install_from(paths->warm, paths->cold, &from, state_read, marker_note,
+                                      cold_room_check, download, &position, reason, sizeof(reason));
+    /* Damage that comes again at the same place is not the network's. */
+    const struct tiers_checkpoint_place part = download_part(download);
+    download->may_resume =
+        part.ticket != 0 && part.ticket == download->place.ticket &&
+        (error == SOURCE_BROKEN || (error == TIERS_CORRUPT && part.offset > from.offset));
     if (error == TIERS_NO_SPACE) {
         shortage_note(&download->shortage, fuller_disk(download), 0, clock_now_ms());
     }
@@ -230,20 +323,46 @@ bool download_finish(struct download *download, bool (*is_wanted)(struct downloa
 {
     const struct replica_options *options = download->options;
     struct replica_state_paths paths;
-    bool ok = options->state_begin(options->context, &paths, download->reason,
-                                   sizeof(download->reason)) == 0 &&
+    const bool resumes = download->place.offset != 0;
+    if (resumes) {
+        resumption_log(download);
+    }
+    bool ok = (resumes ? options->state_find(options->context, &paths)
+                       : options->state_begin(options->context, &paths, download->reason,
+                                              sizeof(download->reason)) == 0) &&
               state_receive(download, &paths) && (is_wanted == NULL || is_wanted(download));
     if (ok && manifest_store(paths.manifest, download->manifest.term, download->encoded,
                              download->encoded_bytes) != 0) {
         ok = download_fail(download, "%s: %s", paths.manifest, strerror(errno));
     }
     if (ok) {
+        download->has_part = false;
         return options->state_commit(options->context, download->reason,
                                      sizeof(download->reason)) == 0;
     }
-    char ignored[1]; /* Empties the place again: there may be no next attempt */
-    (void)options->state_begin(options->context, &paths, ignored, sizeof(ignored));
+    download->has_part = true;
+    if (!download->may_resume) {
+        download_discard(download);
+    }
     return false;
+}
+
+void download_discard(struct download *download)
+{
+    const struct replica_options *options = download->options;
+    struct replica_state_paths paths;
+    char ignored[1];
+    download->has_part =
+        options->state_begin(options->context, &paths, ignored, sizeof(ignored)) != 0 &&
+        download_part(download).ticket != 0;
+}
+
+void download_release(struct download *download)
+{
+    if (download->encoded != NULL && download->place.ticket != 0 && !download->may_resume &&
+        download->is_answered) {
+        (void)link_send(&download->link, "", 1);
+    }
 }
 
 void download_cancel(struct download *download)

@@ -9,6 +9,8 @@
 #include "cluster/replica/transfer/manifest.h"
 #include "cluster/replica/transfer/shortage.h"
 
+#include "tiers/checkpoint.h"
+
 #include <stdio.h>
 
 struct download {
@@ -20,8 +22,14 @@ struct download {
     char address[256];
     struct link link;         /* Begins with the descriptor -1, which the thread's lock guards */
     struct shortage shortage; /* As the attempt before has left it */
+    bool has_part;            /* Likewise: the disks hold a part of a state, to resume with */
 
-    _Atomic uint64_t waits_since_ms; /* For the sender, by clock_now_ms; 0: it does not wait */
+    _Atomic uint64_t waits_since_ms;     /* For the sender, by clock_now_ms; 0: it does not wait */
+    struct tiers_checkpoint_place place; /* Of the next byte. Ticket 0: the sender cannot resume */
+    uint64_t began_ms;
+    bool is_refused;  /* Nobody listened at the last call */
+    bool is_answered; /* The sender has answered the last call, and the link has not failed since */
+    bool may_resume;  /* The attempt has failed, and a later one can go on */
     struct manifest manifest;
     void *encoded; /* The manifest as it came; NULL: there is none */
     size_t encoded_bytes;
@@ -36,6 +44,12 @@ bool download_begin(struct download *download);
 /* Receives the state, and makes it the one of the next start. Values that it lacks come from the present
  * state, if that has them. `is_wanted` has the last word, and may be NULL. */
 bool download_finish(struct download *download, bool (*is_wanted)(struct download *));
+/* After an attempt. Lets the sender close its checkpoint, unless a later attempt can resume. */
+void download_release(struct download *download);
+/* Where a transfer could resume. All zeros: nowhere. */
+struct tiers_checkpoint_place download_part(const struct download *download);
+/* Removes what earlier attempts have stored. */
+void download_discard(struct download *download);
 /* Closes the connection and frees the manifest. Another attempt may follow. Also after the thread has ended. */
 void download_end(struct download *download);
 /* Any thread. Asks the thread to stop, and ends its waiting. */

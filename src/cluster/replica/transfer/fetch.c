@@ -24,12 +24,13 @@
 
 /* How long a former leader may be silent. */
 #define FORMER_SILENT_MS_MAX 2000
+#define PART_MS_MAX          (TRANSFER_KEEP_MS + 60000)
 #define ROOM_LOOK_MS         1000
 
 struct transfer_fetch {
     struct download download; /* First: a download of a fetch is this one */
     struct replica *replica;
-    raft_id leader;
+    raft_id leader;          /* 0: the thread only removes the stored part of a state */
     bool deserted;           /* Cancelled because another node leads. Only the loop uses it */
     _Atomic bool has_called; /* It does not wait for room */
     _Atomic bool ended;
@@ -52,6 +53,10 @@ static bool is_still_newer(struct download *download)
 static bool fetch_all(struct transfer_fetch *fetch)
 {
     struct download *download = &fetch->download;
+    if (fetch->leader == 0) {
+        download_discard(download);
+        return false;
+    }
     if (shortage_lasts(&download->shortage, clock_now_ms())) {
         return false;
     }
@@ -75,6 +80,7 @@ static void fetch_run(void *argument)
 {
     struct transfer_fetch *fetch = argument;
     fetch->succeeded = fetch_all(fetch);
+    download_release(&fetch->download);
     atomic_store(&fetch->ended, true);
     replica_loop_wake(fetch->replica);
 }
@@ -99,6 +105,7 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
     fetch->download.options = &replica->options;
     fetch->download.link.fd = -1;
     fetch->download.shortage = replica->fetching.shortage;
+    fetch->download.has_part = replica->fetching.has_part;
     snprintf(fetch->download.address, sizeof(fetch->download.address), "%s", address);
     struct preamble preamble = {.kind = PREAMBLE_STATE,
                                 .source = replica->identity.raft_id,
@@ -110,14 +117,11 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
     return fetch;
 }
 
-void transfer_fetch(struct replica *replica)
+static void fetch_start(struct replica *replica, raft_id leader, const char *address)
 {
     struct transfer_fetching *fetching = &replica->fetching;
-    const char *address = NULL;
-    raft_id leader = 0;
-    raft_leader(&replica->driver.raft, &leader, &address);
-    if (fetching->fetch != NULL || fetching->done || leader == 0 || address == NULL ||
-        replica->options.state_begin == NULL || replica_now_ms(replica) < fetching->after_ms ||
+    if (fetching->fetch != NULL || fetching->done || replica->options.state_begin == NULL ||
+        replica_now_ms(replica) < fetching->after_ms ||
         replica->health.cold_disk.state != REPLICA_COLD_WORKS) {
         return;
     }
@@ -130,6 +134,33 @@ void transfer_fetch(struct replica *replica)
     } else {
         fetch_free(fetch);
     }
+}
+
+void transfer_fetch(struct replica *replica)
+{
+    const char *address = NULL;
+    raft_id leader = 0;
+    raft_leader(&replica->driver.raft, &leader, &address);
+    if (leader != 0 && address != NULL) {
+        fetch_start(replica, leader, address);
+    }
+}
+
+void transfer_fetch_open(struct replica *replica)
+{
+    const struct replica_options *options = &replica->options;
+    struct replica_state_paths paths;
+    replica->fetching.has_part =
+        options->state_find != NULL && options->state_find(options->context, &paths);
+    replica->fetching.part_ms = clock_now_ms();
+}
+
+/* Whether the log has served after all, or no sender has the rest any more. */
+static bool part_is_useless(const struct replica *replica)
+{
+    return (replica->driver.applied > replica->fetching.part_applied &&
+            atomic_load(&replica->catch_up.current_ms) != 0) ||
+           clock_now_ms() > replica->fetching.part_ms + PART_MS_MAX;
 }
 
 /* Whether the log lacks the manifest's entry. If so, stores the manifest, so that the next start
@@ -166,6 +197,9 @@ void transfer_fetch_poll(struct replica *replica)
 {
     struct transfer_fetching *fetching = &replica->fetching;
     struct transfer_fetch *fetch = fetching->fetch;
+    if (fetching->has_part && part_is_useless(replica)) {
+        fetch_start(replica, 0, "");
+    }
     if (fetch == NULL && replica->catch_up.too_far_behind) {
         transfer_fetch(replica);
     }
@@ -179,6 +213,11 @@ void transfer_fetch_poll(struct replica *replica)
     thread_join(&fetch->download.thread);
     fetching->fetch = NULL;
     fetching->shortage = fetch->download.shortage;
+    fetching->has_part = fetch->download.has_part;
+    if (fetch->download.may_resume) {
+        fetching->part_ms = clock_now_ms();
+        fetching->part_applied = replica->driver.applied;
+    }
     if (!atomic_load(&fetch->has_called)) {
         fetching->after_ms = replica_now_ms(replica) + ROOM_LOOK_MS;
     } else if (fetch->succeeded || log_follows(replica, fetch)) {

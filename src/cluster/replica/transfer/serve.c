@@ -4,11 +4,14 @@
  * stay, and starts a thread. The thread takes a checkpoint. It asks the loop for the matching term
  * and configuration, because the core belongs to the loop. Then it sends everything. Afterwards the
  * log stays for a while: the node has to start, and then receives the entries written during the
- * transfer. */
+ * transfer.
+ *
+ * If the connection breaks, the thread keeps the checkpoint and waits. The loop hands it the receiver's next connection. */
 #include "cluster/replica/transfer/transfer.h"
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "cluster/peer/window.h"
 #include "cluster/peer/wire.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/manifest.h"
@@ -23,6 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -30,6 +34,7 @@
 /* How long the log waits, after the transfer, for the node to confirm more entries. */
 #define HOLD_MS_MAX     60000
 #define WINDOW_PAUSE_NS 1000000
+#define RETURN_PAUSE_NS 20000000
 /* A code for the sink, outside the engine's codes. */
 #define SINK_BROKEN -1000
 /* While the engine repairs damage. The receiver waits much longer. */
@@ -43,6 +48,15 @@ struct sending {
     struct transfer_serving *serving;
     struct tiers_checkpoint *checkpoint;
     uint64_t looked_ms;
+    uint64_t sent_bytes;
+    uint64_t offset, offset_most; /* Where the present writing began, and where any did */
+    uint64_t waited_ms;           /* For the receiver, since it last made progress */
+    bool is_skipping;             /* The writing has not reached the offset */
+
+    /* Of the present connection. */
+    uint64_t began_ns, paced_bytes;
+    struct window window;
+    size_t queued_bytes; /* Sent, and not known to have arrived */
 };
 
 /* ---- The thread ---- */
@@ -67,10 +81,11 @@ static int throttle(struct sending *sending, size_t n)
     struct transfer_serving *serving = sending->serving;
     uint64_t limit = serving->replica->options.transfer_bytes_per_second_max;
     int error = 0;
-    serving->sent_bytes += n;
-    while (limit != 0 && error == 0) {
-        double elapsed = (double)(clock_now_ns() - serving->began_ns) / 1e9;
-        double ahead_ms = 1000 * ((double)serving->sent_bytes / (double)limit - elapsed);
+    sending->sent_bytes += n;
+    sending->paced_bytes += n;
+    while (limit != 0 && error == 0 && !serving->has_next) {
+        double elapsed = (double)(clock_now_ns() - sending->began_ns) / 1e9;
+        double ahead_ms = 1000 * ((double)sending->paced_bytes / (double)limit - elapsed);
         if (ahead_ms < 5) {
             break;
         }
@@ -81,8 +96,9 @@ static int throttle(struct sending *sending, size_t n)
 
 /* How many bytes may be sent now. On a narrow link heartbeats would otherwise wait behind the state. TCP's
  * acknowledgements are the receipts. If the socket has failed, sending tells. */
-static size_t window_room(struct transfer_serving *serving)
+static size_t window_room(struct sending *sending)
 {
+    const struct transfer_serving *serving = sending->serving;
     struct tcp_info info;
     socklen_t size = sizeof(info);
     int queued;
@@ -91,21 +107,20 @@ static size_t window_room(struct transfer_serving *serving)
         return SIZE_MAX;
     }
     const uint64_t now_ms = clock_now_ms();
-    if ((size_t)queued < serving->queued_bytes) {
-        window_arrived(&serving->window, serving->queued_bytes - (size_t)queued,
+    if ((size_t)queued < sending->queued_bytes) {
+        window_arrived(&sending->window, sending->queued_bytes - (size_t)queued,
                        info.tcpi_rtt / 1000, now_ms);
     }
-    serving->queued_bytes = (size_t)queued;
-    const size_t most = window_bytes(&serving->window, now_ms);
-    return serving->queued_bytes <= most - most / 4 ? most - serving->queued_bytes : 0;
+    sending->queued_bytes = (size_t)queued;
+    const size_t most = window_bytes(&sending->window, now_ms);
+    return sending->queued_bytes <= most - most / 4 ? most - sending->queued_bytes : 0;
 }
 
-static int stream_write(void *context, const void *bytes, size_t n)
+static int bytes_send(struct sending *sending, const void *bytes, size_t n)
 {
-    struct sending *sending = context;
     struct transfer_serving *serving = sending->serving;
     for (size_t at = 0; at < n;) {
-        const size_t room = window_room(serving), part = n - at < room ? n - at : room;
+        const size_t room = window_room(sending), part = n - at < room ? n - at : room;
         if (serving->thread.stopping ||
             link_send(&serving->link, (const char *)bytes + at, part) != 0) {
             return SINK_BROKEN;
@@ -114,10 +129,86 @@ static int stream_write(void *context, const void *bytes, size_t n)
         if (error != 0) {
             return error;
         }
-        serving->queued_bytes += part;
+        sending->queued_bytes += part;
         at += part;
     }
     return throttle(sending, n);
+}
+
+static int head_send(struct sending *sending)
+{
+    const struct transfer_serving *serving = sending->serving;
+    unsigned char head[16];
+    const size_t from = serving->ticket != 0 ? 0 : 12;
+    little_endian_put(head, TRANSFER_TICKET_MAGIC, 4);
+    little_endian_put(head + 4, serving->ticket, 8);
+    little_endian_put(head + 12, serving->manifest_bytes, 4);
+    sending->began_ns = clock_now_ns();
+    sending->paced_bytes = sending->queued_bytes = 0;
+    sending->window = (struct window){0};
+    const int error = bytes_send(sending, head + from, sizeof(head) - from);
+    return error ? error : bytes_send(sending, serving->manifest, serving->manifest_bytes);
+}
+
+/* Goes on with the receiver's new connection, if there is one. */
+static bool link_switch(struct sending *sending, bool may_move)
+{
+    struct transfer_serving *serving = sending->serving;
+    thread_lock(&serving->thread);
+    const bool switches =
+        serving->has_next && (may_move || serving->next_offset == sending->offset);
+    if (switches) {
+        link_close(&serving->link);
+        serving->link = serving->next_link;
+        serving->next_link = (struct link){.fd = -1};
+        serving->has_next = false;
+        sending->offset = serving->next_offset;
+    }
+    thread_unlock(&serving->thread);
+    return switches;
+}
+
+/* Skipping a large index may take longer than the receiver waits. Its next call must not start that again. */
+static int stream_write(void *context, const void *bytes, size_t n)
+{
+    struct sending *sending = context;
+    const struct transfer_serving *serving = sending->serving;
+    const int error = sending->is_skipping && link_switch(sending, false) ? head_send(sending) : 0;
+    if (error || serving->has_next || serving->thread.stopping) {
+        return error ? error : SINK_BROKEN;
+    }
+    if (sending->is_skipping) {
+        sending->began_ns = clock_now_ns();
+        sending->is_skipping = n == 0;
+    }
+    return n == 0 ? 0 : bytes_send(sending, bytes, n);
+}
+
+/* Whether the receiver comes back for more. Even a stream that has left whole may not have arrived. */
+static bool receiver_await(struct sending *sending, bool is_sent)
+{
+    struct transfer_serving *serving = sending->serving;
+    if (sending->offset > sending->offset_most) {
+        sending->offset_most = sending->offset;
+        sending->waited_ms = 0;
+    }
+    if (!is_sent) {
+        shutdown(serving->link.fd, SHUT_WR);
+    }
+    for (char release; !link_switch(sending, true);) {
+        const uint64_t before_ms = clock_now_ms();
+        if (recv(serving->link.fd, &release, 1, MSG_DONTWAIT) > 0) {
+            return false;
+        }
+        if (sending->waited_ms >=
+                (is_sent || serving->is_hurried ? HOLD_MS_MAX : TRANSFER_KEEP_MS) ||
+            sending_pause(sending, RETURN_PAUSE_NS) != 0) {
+            serving->is_abandoned = !is_sent;
+            return false;
+        }
+        sending->waited_ms += clock_now_ms() - before_ms;
+    }
+    return true;
 }
 
 /* Asks the Raft loop for the manifest. False: the loop has none. */
@@ -152,25 +243,42 @@ static const char *failure_of(int error)
     }
 }
 
-static const char *state_send(struct transfer_serving *serving, struct tiers_checkpoint *checkpoint)
+static void outcome_log(const struct sending *sending, const char *failure)
 {
-    struct sending sending = {.serving = serving, .checkpoint = checkpoint};
+    const uint64_t peer = sending->serving->peer;
+    if (failure == NULL) {
+        log_info("state sent", LOG_HEX("raft_id", peer), LOG_U64("bytes", sending->sent_bytes));
+    } else {
+        log_warning("state not sent", LOG_HEX("raft_id", peer), LOG_TEXT("reason", failure),
+                    LOG_U64("bytes", sending->sent_bytes));
+    }
+}
+
+static void state_send(struct sending *sending)
+{
+    struct transfer_serving *serving = sending->serving;
     struct tiers_position position;
-    tiers_checkpoint_position(checkpoint, &position);
+    tiers_checkpoint_position(sending->checkpoint, &position);
     if (!manifest_ask(serving, position.index)) {
-        return "the log no longer has the entries that follow the stored state";
+        outcome_log(sending, "the log no longer has the entries that follow the stored state");
+        return;
     }
     if (serving->allows_lost) {
-        tiers_checkpoint_allow_lost(checkpoint);
+        tiers_checkpoint_allow_lost(sending->checkpoint);
     }
-    unsigned char length[4];
-    little_endian_put(length, serving->manifest_bytes, sizeof(length));
-    int error = stream_write(&sending, length, sizeof(length));
-    if (error == 0) {
-        error = stream_write(&sending, serving->manifest, serving->manifest_bytes);
+    int error;
+    do {
+        sending->is_skipping = true;
+        error = head_send(sending);
+        error = error ? error
+                      : tiers_checkpoint_write_from(sending->checkpoint, sending->offset,
+                                                    stream_write, sending);
+        outcome_log(sending, failure_of(error));
+    } while (serving->ticket != 0 && (error == 0 || error == SINK_BROKEN) &&
+             receiver_await(sending, error == 0));
+    if (serving->is_abandoned) {
+        log_info("state transfer given up", LOG_HEX("raft_id", serving->peer));
     }
-    return failure_of(error != 0 ? error
-                                 : tiers_checkpoint_write(checkpoint, stream_write, &sending));
 }
 
 static int checkpoint_take(struct transfer_serving *serving,
@@ -193,18 +301,13 @@ static int checkpoint_take(struct transfer_serving *serving,
 static void serving_run(void *argument)
 {
     struct transfer_serving *serving = argument;
-    struct tiers_checkpoint *checkpoint = NULL;
-    const char *failure = failure_of(checkpoint_take(serving, &checkpoint));
-    if (failure == NULL) {
-        failure = state_send(serving, checkpoint);
-        tiers_checkpoint_close(checkpoint);
-    }
-    if (failure == NULL) {
-        log_info("state sent", LOG_HEX("raft_id", serving->peer),
-                 LOG_U64("bytes", serving->sent_bytes));
+    struct sending sending = {.serving = serving};
+    const int error = checkpoint_take(serving, &sending.checkpoint);
+    if (error == 0) {
+        state_send(&sending);
+        tiers_checkpoint_close(sending.checkpoint);
     } else {
-        log_warning("state not sent", LOG_HEX("raft_id", serving->peer),
-                    LOG_TEXT("reason", failure), LOG_U64("bytes", serving->sent_bytes));
+        outcome_log(&sending, failure_of(error));
     }
     atomic_store(&serving->ended, true);
     replica_loop_wake(serving->replica);
@@ -217,17 +320,50 @@ static bool knows_repair(const struct replica *replica)
     return state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR;
 }
 
+static void serving_cancel(struct transfer_serving *serving)
+{
+    thread_ask_to_stop(&serving->thread);
+    thread_lock(&serving->thread);
+    shutdown(serving->link.fd, SHUT_RDWR);
+    thread_unlock(&serving->thread);
+}
+
+static void serving_join(struct transfer_serving *serving)
+{
+    thread_join(&serving->thread);
+    link_close(&serving->link);
+    link_close(&serving->next_link);
+}
+
+/* The old connection may still seem to work here. */
+static void serving_resume(struct transfer_serving *serving, uint64_t offset, int fd)
+{
+    transfer_socket_configure(fd);
+    thread_lock(&serving->thread);
+    shutdown(serving->link.fd, SHUT_RDWR);
+    link_close(&serving->next_link);
+    serving->next_link =
+        (struct link){.fd = fd, .channel = wire_channel_take(serving->replica->wire)};
+    serving->next_offset = offset;
+    serving->has_next = true;
+    thread_unlock(&serving->thread);
+}
+
+/* NULL: all are in use. Those that wait for their receivers are then hurried. */
 static struct transfer_serving *slot_for(struct replica *replica, uint64_t peer)
 {
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
         if (replica->servings[i].used && replica->servings[i].peer == peer) {
-            return replica->servings[i].thread.started ? NULL : &replica->servings[i];
+            return &replica->servings[i];
         }
     }
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
         if (!replica->servings[i].used) {
             return &replica->servings[i];
         }
+    }
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        replica->servings[i].wanted_until_ms = replica_now_ms(replica) + HOLD_MS_MAX;
     }
     return NULL;
 }
@@ -255,9 +391,23 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
         close(fd);
         return;
     }
+    if (serving->thread.started && serving->ticket != 0 && serving->ticket == preamble->ticket) {
+        serving_resume(serving, preamble->offset, fd);
+        return;
+    }
+    if (serving->thread.started) { /* The peer wants a new state, and will ask again */
+        serving_cancel(serving);
+        close(fd);
+        return;
+    }
     if (serving->used) {
         slot_free(serving);
     }
+    if (preamble->can_resume && getrandom(&serving->ticket, 8, GRND_NONBLOCK) != 8) {
+        serving->ticket = 0;
+    }
+    serving->has_led = driver_is_leader(&replica->driver);
+    serving->next_link.fd = -1;
     serving->used = true;
     serving->replica = replica;
     serving->peer = preamble->source;
@@ -265,7 +415,6 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     serving->link = (struct link){.fd = fd, .channel = wire_channel_take(replica->wire)};
     /* Any later checkpoint contains all that is durable now. */
     serving->hold = atomic_load(&replica->truncation.durable_index);
-    serving->began_ns = clock_now_ns();
     transfer_socket_configure(fd);
     log_info("state is being sent", LOG_HEX("raft_id", serving->peer),
              LOG_TEXT("address", preamble->address),
@@ -338,6 +487,15 @@ static void manifest_answer(struct replica *replica, struct transfer_serving *se
     thread_unlock(&serving->thread);
 }
 
+/* Whether an erasure or another node waits for the transfer's end, or its receiver will hardly come back. */
+static bool is_hurried(struct replica *replica, const struct transfer_serving *serving)
+{
+    return replica->eraser.logged != replica->eraser.last ||
+           replica_now_ms(replica) < serving->wanted_until_ms ||
+           (serving->has_led && !driver_is_leader(&replica->driver)) ||
+           driver_server_find(&replica->driver, serving->peer) == NULL;
+}
+
 void transfer_serve_poll(struct replica *replica)
 {
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
@@ -346,12 +504,13 @@ void transfer_serve_poll(struct replica *replica)
             continue;
         }
         manifest_answer(replica, serving);
+        serving->is_hurried = is_hurried(replica, serving);
         if (!atomic_load(&serving->ended)) {
             continue;
         }
-        thread_join(&serving->thread);
-        link_close(&serving->link);
-        serving->hold_until_ms = replica_now_ms(replica) + HOLD_MS_MAX;
+        serving_join(serving);
+        serving->hold_until_ms =
+            replica_now_ms(replica) + (serving->is_abandoned ? 0 : HOLD_MS_MAX);
     }
 }
 
@@ -395,8 +554,7 @@ void transfer_serve_cancel(struct replica *replica)
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
         struct transfer_serving *serving = &replica->servings[i];
         if (serving->thread.started) {
-            thread_ask_to_stop(&serving->thread);
-            shutdown(serving->link.fd, SHUT_RDWR);
+            serving_cancel(serving);
         }
     }
 }
@@ -407,8 +565,7 @@ void transfer_serve_stop(struct replica *replica)
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
         struct transfer_serving *serving = &replica->servings[i];
         if (serving->thread.started) {
-            thread_join(&serving->thread);
-            link_close(&serving->link);
+            serving_join(serving);
         }
         if (serving->used) {
             slot_free(serving);

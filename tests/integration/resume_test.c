@@ -1,0 +1,113 @@
+/* A node that is killed during a state transfer goes on with the part that it has stored. */
+#include "lib/expect.h"
+#include "lib/random.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define VALUES   32
+#define RESUMES  "state transfer resumes"
+#define INDEX    "state/1/warm/data.mdb"
+#define PROGRESS "state/2/warm/progress"
+
+static const char *path_of(const struct cluster *cluster, const char *name)
+{
+    return textf("%s/%s", cluster_directory(cluster, 2), name);
+}
+
+static bool has_file(const struct cluster *cluster, const char *name)
+{
+    return access(path_of(cluster, name), F_OK) == 0;
+}
+
+static void fill(struct cluster *cluster, unsigned n, uint64_t seed)
+{
+    static char value[128 << 10];
+    for (unsigned i = 0; i < n; i++) {
+        random_text(seed + i, value, sizeof(value));
+        eventually(NODE(cluster, 0, .follow = true), "PUT /key/k%u %s", 200, "", i, value);
+    }
+}
+
+/* Node 2 joins over TLS, or rebuilds its state. It is killed as soon as it has a part. */
+static struct cluster *interrupted(bool rebuilds)
+{
+    static const char *const flags[] = {"--transfer-bytes-per-second-max=2MiB",
+                                        "--log-retained-bytes=0", "--history-bytes=0",
+                                        "--flush-interval=50ms", NULL};
+    struct cluster *cluster = cluster_new(3, flags);
+    if (!rebuilds) {
+        cluster_use_tls(cluster);
+    }
+    for (size_t i = 0; i < 2u + rebuilds; i++) {
+        cluster_node_flag(cluster, i,
+                          rebuilds ? "--log-cache-bytes=16MiB" : "--log-cache-bytes=1MiB");
+        cluster_node_run(cluster, i);
+    }
+    fill(cluster, VALUES, 0);
+    cluster_expect_agreement(cluster);
+    if (rebuilds) {
+        cluster_node_stop(cluster, 2);
+        assert_int_equal(rename(path_of(cluster, INDEX), path_of(cluster, "aside")), 0);
+    } else {
+        WAIT_UNTIL(cluster_status_number(cluster, 0, "raft.first_log_index") > VALUES / 2);
+    }
+    cluster_node_start(cluster, 2);
+    WAIT_UNTIL(has_file(cluster, PROGRESS) || has_file(cluster, "state/2/manifest"));
+    cluster_node_kill(cluster, 2);
+    if (!has_file(cluster, PROGRESS)) { /* This test was held up */
+        cluster_stop(cluster);
+        skip();
+    }
+    fill(cluster, 2, VALUES);
+    return cluster;
+}
+
+static void finish(struct cluster *cluster, size_t n_resumptions)
+{
+    cluster_restart(cluster);
+    cluster_expect_agreement(cluster);
+    WAIT_UNTIL(!has_file(cluster, PROGRESS));
+    cluster_node_stop(cluster, 2);
+    assert_int_equal(cluster_logged(cluster, 2, RESUMES), n_resumptions);
+    assert_int_equal(cluster_logged(cluster, 2, "checkpoint"), 0); /* No complaint */
+    cluster_stop(cluster);
+}
+
+static void a_join_resumes(void **state)
+{
+    finish(interrupted(false), 1);
+}
+
+static void a_rebuild_resumes(void **state)
+{
+    finish(interrupted(true), 1);
+}
+
+static void the_state_of_a_restarted_sender_is_not_mixed_with_the_part(void **state)
+{
+    struct cluster *cluster = interrupted(true);
+    cluster_kill(cluster);
+    finish(cluster, 0);
+}
+
+static void the_part_is_removed_if_the_log_serves_after_all(void **state)
+{
+    struct cluster *cluster = interrupted(true);
+    assert_int_equal(rename(path_of(cluster, "aside"), path_of(cluster, INDEX)), 0);
+    unlink(path_of(cluster, "state/1/damaged"));
+    finish(cluster, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_join_resumes, cluster_teardown),
+        cmocka_unit_test_teardown(a_rebuild_resumes, cluster_teardown),
+        cmocka_unit_test_teardown(the_state_of_a_restarted_sender_is_not_mixed_with_the_part,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(the_part_is_removed_if_the_log_serves_after_all,
+                                  cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

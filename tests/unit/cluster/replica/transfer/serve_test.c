@@ -1,0 +1,135 @@
+/* The sender of a state keeps its checkpoint for a receiver that comes back, and no longer than needed. */
+#include "unit/cluster/replica/nodes_fixture.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include <sys/socket.h>
+#include <sys/syscall.h>
+
+#define VALUES      48
+#define VALUE_BYTES (128u << 10)
+#define BREAK_BYTES 900000
+
+static _Atomic uint64_t sent_bytes, n_breaks, waited_s, n_senders;
+static pthread_key_t sender_key;
+static _Atomic bool stays_broken, time_flies;
+static _Thread_local bool is_sender;
+
+static void sender_ends(void *unused)
+{
+    n_senders--;
+}
+
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): the system's own are reserved */
+
+/* Breaks the sender's connection after each BREAK_BYTES. With `stays_broken` no further call arrives. */
+ssize_t send(int fd, const void *bytes, size_t n, int flags)
+{
+    if (!is_sender && n == 16 && memcmp(bytes, "TKVT", 4) == 0) {
+        is_sender = true;
+        n_senders++;
+        pthread_setspecific(sender_key, &sender_key);
+    }
+    if (is_sender && sent_bytes / BREAK_BYTES > n_breaks) {
+        n_breaks++;
+        shutdown(fd, SHUT_RDWR);
+    }
+    if (!is_sender && n == PREAMBLE_BYTES && stays_broken && n_breaks > 0) {
+        shutdown(fd, SHUT_RDWR);
+    }
+    const ssize_t sent = sendto(fd, bytes, n, flags, NULL, 0);
+    sent_bytes += is_sender && sent > 0 ? (uint64_t)sent : 0;
+    return sent;
+}
+
+/* While time flies, each pause of the sender takes ten seconds on its clock. */
+int nanosleep(const struct timespec *time, struct timespec *ret_rest)
+{
+    waited_s += is_sender && time_flies ? 10 : 0;
+    return (int)syscall(SYS_nanosleep, time, ret_rest);
+}
+
+int clock_gettime(clockid_t clock, struct timespec *ret_time)
+{
+    const int result = (int)syscall(SYS_clock_gettime, clock, ret_time);
+    ret_time->tv_sec += is_sender ? (time_t)waited_s : 0;
+    return result;
+}
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
+
+static struct node *leave_behind(struct fixture *fixture)
+{
+    static char value[VALUE_BYTES];
+    sent_bytes = n_breaks = waited_s = 0;
+    stays_broken = time_flies = false;
+    nodes_know_all(fixture);
+    struct node *leader = three_nodes(fixture), *away = a_follower(fixture, leader);
+    node_stop(away);
+    const uint64_t before = status_of(leader).last_log_index;
+    for (unsigned i = 0; i < VALUES; i++) {
+        const char key[] = {(char)('A' + i), '\0'};
+        random_text(i, value, sizeof(value));
+        put_settled(fixture, key, value);
+    }
+    WAIT_UNTIL(status_of(leader).first_log_index > before + VALUES / 2);
+    return away;
+}
+
+static void a_transfer_resumes_after_each_break_and_then_frees_its_checkpoint(void **state)
+{
+    struct node *away = leave_behind(*state);
+    node_start(away, false);
+    WAIT_UNTIL(n_breaks > 0);
+    put_settled(*state, "A", "changed");
+    WAIT_UNTIL(away->state_received || away->begun > 1);
+    assert_int_equal(away->begun, 1);
+    assert_true(n_breaks >= 3);
+    WAIT_UNTIL(n_senders == 0);
+    node_stop(away);
+    node_start(away, false);
+    wait_for_agreement(*state);
+}
+
+static void receiver_lose(struct fixture *fixture)
+{
+    struct node *away = leave_behind(fixture);
+    stays_broken = true;
+    node_start(away, false);
+    WAIT_UNTIL(n_breaks > 0);
+    node_stop(away);
+    assert_true(n_senders == 1);
+}
+
+static void the_sender_gives_up_a_receiver_that_stays_away(void **state)
+{
+    receiver_lose(*state);
+    time_flies = true;
+    WAIT_UNTIL(n_senders == 0);
+    assert_in_range(waited_s, 300, 610);
+}
+
+static void an_erasure_waits_a_minute_at_most(void **state)
+{
+    receiver_lose(*state);
+    struct node *leader = wait_for_leader(*state);
+    const struct command_op op = {.type = COMMAND_OP_DELETE, .key = "a", .key_len = 1};
+    struct replica_operation *operation = replica_command_new(COMMAND_ERASE, &op, 1);
+    assert_int_equal(submit(leader, operation), 0);
+    replica_operation_free(operation);
+    WAIT_UNTIL(leader->replica->servings[0].is_hurried);
+    time_flies = true;
+    WAIT_UNTIL(n_senders == 0 && status_of(leader).erasures == 1 &&
+               status_of(leader).erasures_pending == 0);
+    assert_true(waited_s <= 70);
+}
+
+int main(void)
+{
+    pthread_key_create(&sender_key, sender_ends);
+    const struct CMUnitTest tests[] = {
+        TEST(a_transfer_resumes_after_each_break_and_then_frees_its_checkpoint),
+        TEST(the_sender_gives_up_a_receiver_that_stays_away),
+        TEST(an_erasure_waits_a_minute_at_most),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
