@@ -3,7 +3,8 @@
 # The parts hard-disk and past of bench/server. Their loads are in bench/disk/.
 # docs/internals/benchmarks.md has the method.
 
-hard_disk_measures=(start overwrites most deletes expiry demotion compaction defragment purge scrubber filling backup export transfer)
+hard_disk_measures=(start overwrites most deletes expiry demotion compaction purge scrubber filling backup export transfer
+    defragment)
 past_measures=(rollback catch-up puts)
 
 # measures_choose NAME…: those of them that --measure allows, in $chosen
@@ -72,6 +73,7 @@ part_hard_disk() {
     local seconds keys value_bytes values=text rate memory memory_mib data limited_by flags=() chosen
     local PATH=$PATH:/usr/sbin:/sbin
     measures_choose "${hard_disk_measures[@]}"
+    ((${#measures[@]})) || unset 'chosen[-1]' # The default store gives defragment no work
     ((${#chosen[@]})) || return 0
     [[ -x $build/bench/hard_disk ]] || fail "there is no program $build/bench/hard_disk; --beside takes an earlier release"
     if ! hard_disk_probe; then
