@@ -408,7 +408,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     error = current_get(tiers, hash, space, key, key_len, &old);
     if (error == 0 || damage_cover(tiers, space, error)) {
         if (old.exists) {
-            heat_prefetch(tiers->heat, hash);
+            tracker_prefetch(heat_tracker(tiers->heat), hash);
         }
         if (counts && old.exists) {
             meta.create_revision = old.meta.create_revision;
@@ -419,7 +419,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
         error = record_apply(
             tiers, hash, record_new(space, key, key_len, value, value_len, &meta, claims), &old);
     }
-    /* A key that is rewritten often should stay in the warm tier. */
+    /* Placement learns whether reads follow such writes. */
     if (error == 0 && old.exists) {
         heat_touch_written(tiers->heat, hash);
     }

@@ -323,8 +323,9 @@ void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options
 static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
     const struct tiers_options *options = &tiers->options;
-    struct hot_options hot_options = {.bytes = options->hot_bytes, .policy = policy_first(options)};
     tiers->heat = heat_new(0);
+    struct hot_options hot_options = {
+        .bytes = options->hot_bytes, .policy = policy_first(options), .heat = tiers->heat};
     tiers->damage = damage_new();
     tiers->kept = kept_new();
     int error =

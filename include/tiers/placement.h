@@ -3,7 +3,7 @@
  * The engine keeps a short history of each key in use, also while its value is on the hard disk. A rule
  * turns that history into a rank. When the SSD is full, the values of the lowest ranks leave. A cold
  * value returns when it is read, if its rank is high enough. The engine lowers the rank of a very large
- * value, and keeps on the SSD what is in memory.
+ * value, and keeps on the SSD what is in memory. If writes fill the SSD, unread values leave first under any rule.
  *
  * A rule promises:
  * - Its rank depends on the history alone. Any thread may ask for it, several at once.
@@ -24,19 +24,24 @@ extern "C" {
 /* The highest rank, and the highest value of each number in a key's history. */
 #define TIERS_RANK_MAX 15
 
-/* The history of a key. Reads and overwrites are its accesses. All but `density` is 0 for a key that was
+/* The history of a key, and the size of its value. The first four fields are 0 for a key that was
  * never used, or that the engine has forgotten. Later releases may add fields at the end.
+ * An overwrite only sets `written`; for a key that nobody has read, also `recency` and `gap`.
  *
  * Time passes in ticks. A tick is the time in which a twelfth of the SSD's values could have been
  * replaced. So a rule works alike at any request rate and size. */
 struct tiers_key_use {
-    uint8_t count;   /* Accesses, older ones counting less */
-    uint8_t recency; /* TIERS_RANK_MAX, less the ticks since the last access */
-    uint8_t gap;     /* Ticks between the last two accesses; TIERS_RANK_MAX after the first one */
+    uint8_t count;   /* Reads, older ones counting less */
+    uint8_t recency; /* TIERS_RANK_MAX, less the ticks since the last read */
+    uint8_t gap;     /* Ticks between the last two reads; TIERS_RANK_MAX after the first one */
     bool written;    /* The last access was an overwrite */
-    /* The reads to expect of such a key, as the engine has learned from all keys with a like history. 10 is
-     * one read in twelve ticks, and each doubling adds 2. The default rule ranks by this alone. */
+    /* The reads to expect for a byte of the value, as the engine has learned from all keys with a like history.
+     * 10 is one read of `mean_bytes` in twelve ticks, and each doubling adds 2. The default rule ranks by this alone. */
     uint8_t density;
+    bool listed; /* Its only known read was part of a list, or a hit in memory after its creation */
+    uint8_t reserved[2];
+    uint32_t stored_bytes; /* Of the value, after compression */
+    uint32_t mean_bytes;   /* Of the values on the SSD; 0: unknown */
 };
 
 struct tiers_rule {

@@ -60,9 +60,10 @@ struct heat {
     _Atomic size_t n_tallies; /* At most n_blocks, so that no block is halved twice in a round */
     struct block *blocks;
     struct tracker tracker;
-    _Atomic uint8_t densities[DENSITY_STATES];
+    _Atomic float densities[DENSITY_STATES];
     /* Of the tracker's sample, by the state that they have met */
     _Atomic uint64_t reads[DENSITY_STATES], writes[DENSITY_STATES];
+    _Atomic uint64_t writes_read;
     struct density_census census; /* Only for heat_learn, as is `density` */
     struct density density;
 };
@@ -177,6 +178,11 @@ const struct tracker *heat_tracker(const struct heat *heat)
     return &heat->tracker;
 }
 
+void heat_bursts_join(struct heat *heat)
+{
+    heat->tracker.joins_bursts = true;
+}
+
 size_t heat_bytes(const struct heat *heat)
 {
     return sizeof(*heat) + heat_words(heat) * sizeof(uint64_t);
@@ -274,12 +280,25 @@ static void tally_count(struct heat *heat, uint64_t key_hash)
     }
 }
 
-static unsigned access_count(struct heat *heat, uint64_t key_hash, bool written)
+/* Counts an access that has met this history, for heat_learn. */
+static void lesson_add(struct heat *heat, uint64_t key_hash, struct tiers_key_use met,
+                       bool is_write)
 {
-    const struct tiers_key_use before = tracker_touch(&heat->tracker, key_hash, written);
-    if (tracker_word_of(&heat->tracker, key_hash) < TRACKER_SAMPLE_WORDS) {
-        _Atomic uint64_t *accesses = written ? heat->writes : heat->reads;
-        atomic_fetch_add_explicit(&accesses[density_state(before)], 1, memory_order_relaxed);
+    if (!is_write && met.written && (met.count < 2 || met.recency < USE_MAX)) {
+        atomic_fetch_add_explicit(&heat->writes_read, 1, memory_order_relaxed);
+    }
+    if (tracker_word_of(&heat->tracker, key_hash) < TRACKER_SAMPLE_WORDS && !met.listed) {
+        _Atomic uint64_t *accesses = is_write ? heat->writes : heat->reads;
+        atomic_fetch_add_explicit(&accesses[density_state(met)], 1, memory_order_relaxed);
+    }
+}
+
+static unsigned read_count(struct heat *heat, uint64_t key_hash, enum use_kind kind)
+{
+    const struct tiers_key_use met = tracker_touch(&heat->tracker, key_hash, kind);
+    /* A pass over all keys tells nothing about the unread ones. */
+    if (kind == USE_READ || !use_is_unread(met)) {
+        lesson_add(heat, key_hash, met, false);
     }
     tally_count(heat, key_hash);
     struct counter counters[ROWS];
@@ -303,25 +322,50 @@ static unsigned access_count(struct heat *heat, uint64_t key_hash, bool written)
 
 unsigned heat_touch(struct heat *heat, uint64_t key_hash)
 {
-    return access_count(heat, key_hash, false);
+    return read_count(heat, key_hash, USE_READ);
 }
 
-unsigned heat_touch_written(struct heat *heat, uint64_t key_hash)
+unsigned heat_touch_listed(struct heat *heat, uint64_t key_hash)
 {
-    return access_count(heat, key_hash, true);
+    return read_count(heat, key_hash, USE_LIST);
 }
 
-struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash)
+void heat_touch_written(struct heat *heat, uint64_t key_hash)
+{
+    lesson_add(heat, key_hash, tracker_touch(&heat->tracker, key_hash, USE_WRITE), true);
+}
+
+void heat_read_confirm(struct heat *heat, uint64_t key_hash)
+{
+    const struct tiers_key_use use = tracker_get(&heat->tracker, key_hash);
+    if (use.written) {
+        lesson_add(heat, key_hash, tracker_touch(&heat->tracker, key_hash, USE_READ), false);
+    } else if (use_is_unread(use)) {
+        /* The sample may count the same hit, which must not teach that first reads repeat. */
+        (void)tracker_touch(&heat->tracker, key_hash, USE_LIST);
+    }
+}
+
+uint64_t heat_writes_read(const struct heat *heat)
+{
+    return atomic_load_explicit(&heat->writes_read, memory_order_relaxed);
+}
+
+struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash, uint32_t stored_bytes,
+                              uint32_t mean_bytes)
 {
     struct tiers_key_use use = tracker_get(&heat->tracker, key_hash);
-    use.density = atomic_load_explicit(&heat->densities[density_state(use)], memory_order_relaxed);
+    use.stored_bytes = stored_bytes;
+    use.mean_bytes = mean_bytes;
+    use.density = density_of(
+        atomic_load_explicit(&heat->densities[density_state(use)], memory_order_relaxed), use);
     return use;
 }
 
 void heat_learn(struct heat *heat, uint64_t keys, double ticks)
 {
     struct density_census *census = &heat->census;
-    uint8_t ranks[DENSITY_STATES];
+    float ranks[DENSITY_STATES];
 
     tracker_census(&heat->tracker, keys, census->keys);
     for (size_t i = 0; i < DENSITY_STATES; i++) {

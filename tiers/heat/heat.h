@@ -1,4 +1,4 @@
-/* Heat: an estimate of how often a key was accessed recently. It covers every key of the store, in
+/* Heat: an estimate of how often a key was read recently. It covers every key of the store, in
  * constant memory.
  *
  * It is a count-min sketch (Cormode, Muthukrishnan 2005) of 4-bit counters, with conservative
@@ -37,13 +37,23 @@ void heat_free(struct heat *heat);
  * smaller tracker has room. One thread at a time; accesses may go on meanwhile. */
 void heat_resize(struct heat *heat, size_t sketch_bytes, size_t tracker_bytes);
 const struct tracker *heat_tracker(const struct heat *heat);
+/* Sets tracker.joins_bursts. Call it before other threads use the heat. */
+void heat_bursts_join(struct heat *heat);
 
-/* Count one read, or one overwrite. Return the new estimate, 1 to HEAT_MAX. */
+/* Count one read, of the key alone or as part of a list. Return the new estimate, 1 to HEAT_MAX. */
 unsigned heat_touch(struct heat *heat, uint64_t key_hash);
-unsigned heat_touch_written(struct heat *heat, uint64_t key_hash);
+unsigned heat_touch_listed(struct heat *heat, uint64_t key_hash);
+/* Notes an overwrite in the key's history. It adds no heat. */
+void heat_touch_written(struct heat *heat, uint64_t key_hash);
+/* Notes a read, unless one is known since the last write. For hits in memory, of which only a sample counts. */
+void heat_read_confirm(struct heat *heat, uint64_t key_hash);
 
-/* The history of a key, with its density. */
-struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash);
+/* The single reads so far of keys that were hardly used before an overwrite. Without it, they would be cold. */
+uint64_t heat_writes_read(const struct heat *heat);
+
+/* The history of a key, with the density of a value of this size. See tiers_key_use. */
+struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash, uint32_t stored_bytes,
+                              uint32_t mean_bytes);
 
 /* Updates the densities by the accesses since the last call, which was so many ticks ago. `keys`: of the
  * store. One thread at a time. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+#define VERSION_AT  7
 #define PIECE_WORDS 4096
 #define PATH_BYTES  4096
 #define NEW_SUFFIX  ".new"
@@ -27,7 +28,8 @@ static bool header_fits(int fd, const struct heat *heat, XXH3_state_t *hash)
 {
     unsigned char header[HEAT_FILE_HEADER_BYTES];
     if (file_read(fd, header, sizeof(header), 0) != (ssize_t)sizeof(header) ||
-        memcmp(header, HEAT_FILE_MAGIC, 8) != 0 ||
+        memcmp(header, HEAT_FILE_MAGIC, VERSION_AT) != 0 ||
+        header[VERSION_AT] > HEAT_FILE_VERSION ||
         little_endian_get(header + 8, 8) != heat_words(heat)) {
         return false;
     }
@@ -81,7 +83,7 @@ static void hashes_read(int fd, struct heat *heat)
          at += (uint64_t)n) {
         for (size_t i = 0; i < (size_t)n / 8 * UNCOUNTED_HITS; i++) {
             tracker_touch(heat_tracker(heat), little_endian_get(bytes + i / UNCOUNTED_HITS * 8, 8),
-                          false);
+                          USE_READ);
         }
     }
 }
@@ -131,6 +133,7 @@ static bool heat_file_write(int fd, const struct heat *heat)
 {
     unsigned char header[HEAT_FILE_HEADER_BYTES] = HEAT_FILE_MAGIC;
     unsigned char sum[8];
+    header[VERSION_AT] = HEAT_FILE_VERSION;
     little_endian_put(header + 8, heat_words(heat), 8);
     XXH3_state_t *hash = XXH3_createState();
     bool ok = hash != NULL && XXH3_64bits_reset(hash) == XXH_OK &&

@@ -1,7 +1,7 @@
 /* The heat of an earlier run, or of the node that the state came from. It is in a file beside the index.
  *
- * Format, with little-endian integers: "TKVHEAT" and a zero byte, u64 number of words, the words,
- * u64 XXH3-64 of everything before. The heat is only a hint. A damaged file, or one for a sketch of
+ * Format, with little-endian integers: "TKVHEAT", u8 version, u64 number of words, the words,
+ * u64 XXH3-64 of everything before. The heat is only a hint. A damaged file, one of a later version, or one for a sketch of
  * another size, is ignored.
  *
  * The u64 hashes of the keys that were in memory may follow. Most of their reads were not counted, and the next
@@ -17,6 +17,9 @@
 #define HEAT_FILE_NAME         "heat"
 #define HEAT_FILE_HEADER_BYTES 16
 #define HEAT_FILE_MAGIC        "TKVHEAT"
+/* Raise it with any change to the layout of sketch or tracker, and convert the older words when loading.
+ * A state transfer carries words of version 0. */
+#define HEAT_FILE_VERSION 0
 
 /* Loads the file in `directory`, if there is one. True: the heat was loaded. Call it before other
  * threads use the heat. */

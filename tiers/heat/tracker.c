@@ -21,6 +21,11 @@
 #define EXTRA_BITS  5
 #define EXTRA_MASK  UINT64_C(0x1F)
 
+/* This gap, with a count below 2, stands for tiers_key_use.listed. Such a key begins as an old one, so that
+ * a pass over all keys replaces its own entries. */
+#define GAP_LISTED     (USE_MAX - 1)
+#define RECENCY_LISTED 3
+
 /* The table also has deleted keys. So at least this part of a store's keys counts as unused. */
 #define UNUSED_SHARE_MIN 50
 
@@ -51,9 +56,11 @@ static uint64_t tag_at(uint64_t word, unsigned i)
 static inline struct tiers_key_use use_at(uint64_t word, unsigned i)
 {
     const uint64_t entry = word >> i * ENTRY_BITS, extra = word >> (EXTRA_SHIFT + i * EXTRA_BITS);
+    const bool listed = (extra & USE_MAX) == GAP_LISTED && (entry >> 4 & USE_MAX) < 2;
     return (struct tiers_key_use){.count = entry >> 4 & USE_MAX,
                                   .recency = entry & USE_MAX,
-                                  .gap = extra & USE_MAX,
+                                  .gap = listed ? USE_MAX : extra & USE_MAX,
+                                  .listed = listed,
                                   .written = (extra >> 4 & 1) != 0};
 }
 
@@ -65,7 +72,8 @@ static inline uint64_t word_with(uint64_t word, unsigned i, uint64_t tag, struct
     return use.count + use.recency == 0
                ? word
                : word | (tag << 8 | (uint64_t)use.count << 4 | use.recency) << shift |
-                     ((uint64_t)use.written << 4 | use.gap) << extra_shift;
+                     ((uint64_t)use.written << 4 | (use.listed ? GAP_LISTED : use.gap))
+                         << extra_shift;
 }
 
 static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot *ret_slot)
@@ -84,10 +92,16 @@ static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot
     return false;
 }
 
+/* Whether a write must leave the entry: it has recent reads, or had many. */
+static bool use_is_kept(struct tiers_key_use use)
+{
+    return !use_is_unread(use) && (use.count > 2 || use.recency >= RECENCY_LISTED);
+}
+
 static unsigned worth_at(uint64_t word, unsigned i)
 {
     struct tiers_key_use use = use_at(word, i);
-    return 2u * use.count + use.recency;
+    return 2u * use.count + use.recency + (use_is_kept(use) ? USE_MAX : 0);
 }
 
 static struct slot slot_least_used(_Atomic uint64_t *bucket)
@@ -107,7 +121,30 @@ static struct slot slot_least_used(_Atomic uint64_t *bucket)
     return least;
 }
 
-struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash, bool written)
+static struct tiers_key_use use_after(struct tiers_key_use use, enum use_kind kind,
+                                      bool joins_bursts)
+{
+    if (kind == USE_LIST ? !use_is_unread(use) : kind != USE_WRITE) {
+        uint8_t gap = use_is_unread(use) ? USE_MAX : (uint8_t)(USE_MAX - use.recency);
+        const bool joins = joins_bursts && gap == 0 && use.count > 1;
+        const bool counts = use.count < USE_MAX && (!joins || kind == USE_REPEAT);
+        gap = joins ? use.gap : gap;
+        return (struct tiers_key_use){.count = (uint8_t)(use.count + counts),
+                                      .recency = USE_MAX,
+                                      .gap = gap == GAP_LISTED ? GAP_LISTED - 1 : gap};
+    }
+    if (kind == USE_LIST) {
+        return (struct tiers_key_use){.count = 1, .recency = RECENCY_LISTED, .listed = true};
+    }
+    if (use_is_unread(use)) {
+        use = (struct tiers_key_use){.recency = USE_MAX, .gap = USE_MAX};
+    }
+    use.written = true;
+    return use;
+}
+
+struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash,
+                                   enum use_kind kind)
 {
     _Atomic uint64_t *bucket = bucket_of(tracker, key_hash);
     uint64_t tag = tag_of(key_hash);
@@ -117,12 +154,12 @@ struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_h
         before = use_at(slot.word, slot.i);
     } else {
         slot = slot_least_used(bucket);
+        if (kind == USE_WRITE && use_is_kept(use_at(slot.word, slot.i))) {
+            return before;
+        }
     }
-    const struct tiers_key_use use = {.count = (uint8_t)(before.count + (before.count < USE_MAX)),
-                                      .recency = USE_MAX,
-                                      .gap = (uint8_t)(USE_MAX - before.recency),
-                                      .written = written};
-    uint64_t word = word_with(slot.word, slot.i, tag, use);
+    uint64_t word =
+        word_with(slot.word, slot.i, tag, use_after(before, kind, tracker->joins_bursts));
     if (word != slot.word) {
         atomic_store_explicit(slot.place, word, memory_order_relaxed);
     }
@@ -152,7 +189,7 @@ void tracker_census(const struct tracker *tracker, uint64_t keys, uint32_t ret_k
         const uint64_t word = atomic_load_explicit(&tracker->words[at], memory_order_relaxed);
         for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD && word != 0; i++) {
             const unsigned state = density_state(use_at(word, i));
-            ret_keys[state]++;
+            ret_keys[state] += !use_at(word, i).listed;
             known += state != DENSITY_UNUSED;
         }
     }
@@ -188,7 +225,8 @@ void tracker_age(const struct tracker *tracker, struct use_aging aging)
         for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD && word != 0; i++) {
             struct tiers_key_use use = use_at(word, i);
             use.count = (uint8_t)(use.count >> aging.halve);
-            use.recency = (uint8_t)(use.recency > aging.ticks ? use.recency - aging.ticks : 0);
+            const unsigned steps = aging.ticks - (use.recency <= RECENCY_SLOW ? aging.skipped : 0);
+            use.recency = (uint8_t)(use.recency > steps ? use.recency - steps : 0);
             aged = word_with(aged, i, tag_at(word, i), use);
         }
         if (aged != word) {

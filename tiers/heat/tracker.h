@@ -19,7 +19,8 @@
 
 struct use_aging {
     unsigned ticks;
-    bool halve; /* The counts */
+    unsigned skipped; /* Those of them that do not count from RECENCY_SLOW down */
+    bool halve;       /* The counts */
 };
 
 #define TRACKER_KEYS_PER_WORD 3
@@ -27,10 +28,16 @@ struct use_aging {
 struct tracker {
     _Atomic uint64_t *words; /* Owned by the caller; zeros at first */
     _Atomic size_t n_words;  /* A power of two, at least 2 */
+    /* From a count of 2 on, further reads in the same tick change nothing: a burst says little about later reads */
+    bool joins_bursts;
 };
 
-/* Counts one access. Returns the history before it. The tracker leaves `density` at 0. */
-struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash, bool written);
+/* USE_REPEAT is a read that counts even in a burst. */
+enum use_kind { USE_READ, USE_WRITE, USE_LIST, USE_REPEAT };
+
+/* Counts one access. Returns the history before it, without density and sizes. A write replaces no key that is in use. */
+struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash,
+                                   enum use_kind kind);
 struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash);
 /* Makes the processor fetch the memory that the functions above read. */
 void tracker_prefetch(const struct tracker *tracker, uint64_t key_hash);

@@ -32,7 +32,7 @@ struct hot_entry {
     uint8_t state;      /* enum hot_entry_state */
     uint8_t generation; /* Which instance of the shard's policy has it: see hot/policy.h */
     bool was_clean;     /* The key was in hot and clean before it was written */
-    bool was_read;      /* A read has brought the key into hot, or the policy knows of a hit */
+    bool was_read;      /* A read has brought the key into hot, or has found it there */
 };
 
 _Static_assert(sizeof(struct hot_entry) % _Alignof(struct tiers_record) == 0,

@@ -299,7 +299,7 @@ int hot_open(const struct hot_options *options, struct hot **ret_hot)
             hot_close(hot);
             return result;
         }
-        hot->n_shards++;
+        hot->shards[hot->n_shards++].policy.heat = options->heat;
     }
     *ret_hot = hot;
     return 0;

@@ -29,6 +29,8 @@ struct hot_options {
     uint64_t bytes;  /* The limit */
     unsigned shards; /* A power of two; 0: depends on `bytes` */
     const struct policy_type *policy;
+    struct heat
+        *heat; /* Learns of the first hit on each key that a write has brought in. May be NULL */
 };
 
 struct hot_stats {

@@ -2,6 +2,8 @@
  * would have evicted these anyway. No I/O and no lock. Fails only if out of memory. */
 #include "hot/policy.h"
 
+#include "heat/heat.h"
+
 #include "tiers/tiers.h"
 
 #include <assert.h>
@@ -18,18 +20,28 @@ static struct hot_policy_instance *instance_of(struct hot_policy *policy,
     return entry->generation == policy->generation ? &policy->now : &policy->before;
 }
 
+void hot_policy_first_hit(const struct hot_policy *policy, struct hot_entry *entry)
+{
+    entry->was_read = true;
+    if (policy->heat != NULL) {
+        heat_read_confirm(policy->heat, entry->node.key_hash);
+    }
+}
+
 /* If the policy tolerates it, hits on the newest entries are left out. Otherwise threads that read
  * the same few keys would pass the policy's lists back and forth between their processor caches. */
 void hot_policy_tell_hits(struct hot_policy *policy)
 {
     for (unsigned i = 0; i < policy->n_hits; i++) {
         struct hot_entry *entry = policy->hits[i];
+        if (__builtin_expect(!entry->was_read, false)) {
+            hot_policy_first_hit(policy, entry);
+        }
         if (policy->time - entry->policy_time < policy->late) {
             continue;
         }
         struct hot_policy_instance *instance = instance_of(policy, entry);
         entry->policy_time = ++policy->time;
-        entry->was_read = true;
         instance->type->hit(instance->policy, &entry->node);
     }
     policy->n_hits = 0;

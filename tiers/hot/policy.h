@@ -25,6 +25,7 @@ struct hot_policy {
     uint8_t n_hits;     /* Hits in `hits`, not told yet, in their order */
     size_t n;           /* Entries in both instances */
     struct hot_entry *hits[HOT_POLICY_HITS_MAX];
+    struct heat *heat; /* See hot_options */
 };
 
 /* Returns 0 or TIERS_NO_MEMORY. */
@@ -53,6 +54,9 @@ void hot_policy_revert(struct hot_policy *policy);
 /* Hands over up to `n_max` entries. Those that would be evicted first go first, so that their order
  * is kept. True: there are more. */
 bool hot_policy_move(struct hot_policy *policy, size_t n_max);
+
+/* For a hit on an entry without `was_read`. */
+void hot_policy_first_hit(const struct hot_policy *policy, struct hot_entry *entry);
 
 /* Only for hot_policy_hit. */
 void hot_policy_tell_hits(struct hot_policy *policy);

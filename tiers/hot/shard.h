@@ -77,6 +77,8 @@ static inline enum hot_found hot_get_inline(struct hot *hot, uint64_t hash, enum
     } else {
         if (entry->state == HOT_CLEAN) {
             hot_policy_hit(&shard->policy, entry);
+        } else if (!entry->was_read) {
+            hot_policy_first_hit(&shard->policy, entry);
         }
         *ret_record = hot_entry_record(entry);
         record_retain(*ret_record);

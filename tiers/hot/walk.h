@@ -11,7 +11,7 @@ struct hot_walk {
 };
 
 /* Runs under the lock of a shard, so it must be short and take no lock. The record is borrowed.
- * `was_read`: its key was read. Hits on the newest records may go unnoticed. */
+ * `was_read`: its key was read. The last few hits may be missing. */
 typedef void (*hot_walk_visit)(void *context, uint64_t hash, const struct tiers_record *record,
                                bool was_read);
 

@@ -1,8 +1,8 @@
 /* The arithmetic of demotion and promotion. Pure. The mover asks before each batch of demotion, and
  * once in a window.
  *
- * The histogram need not be exact. If its cut frees too little, the hand completes a round without
- * reaching the budget. After each such round, the cut is four degrees higher, and shorter values
+ * The histogram need not be exact. If its cut frees too little, the hand completes a round in
+ * vain. Each such round raises a lower limit of the cut, and shorter values
  * leave, too. In the end everything leaves (controller_exhausted).
  */
 #include "mover/controller.h"
@@ -105,7 +105,12 @@ void controller_decide(const struct controller_input *input,
     const bool knows_ranks =
         !input->first_round || histogram_total(&input->histogram) >= values / 2;
     unsigned heat = excess > 0 && knows_ranks ? heat_cut(&input->histogram, share) : 0;
-    heat += input->rounds_in_vain * HEAT_STEP;
+    if (input->writes_alone && input->rounds_in_vain == 0) {
+        heat = heat < CONTROLLER_UNREAD_RANK_MAX ? heat : CONTROLLER_UNREAD_RANK_MAX;
+    } else if (input->rounds_in_vain > 0) {
+        const unsigned least = CONTROLLER_UNREAD_RANK_MAX + (input->rounds_in_vain - 1) * HEAT_STEP;
+        heat = heat > least ? heat : least;
+    }
     if (heat > HEAT_MAX) {
         heat = HEAT_MAX;
     }

@@ -46,6 +46,9 @@ void controller_histogram_add(struct controller_histogram *histogram, unsigned h
  * does not pass for the whole warm tier. */
 void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes);
 
+/* While writes alone fill the tier, the ranks up to this one are those of the unread values. */
+#define CONTROLLER_UNREAD_RANK_MAX 1
+
 struct controller_input {
     uint64_t warm_used_bytes;  /* That count against the budget */
     uint64_t warm_index_bytes; /* Those of them that cannot leave */
@@ -54,7 +57,8 @@ struct controller_input {
     struct controller_histogram histogram;
     bool first_round;              /* Since the start: the histogram may have only the first keys */
     bool merges_at_once;           /* The tier keeps its budget, garbage included */
-    unsigned rounds_in_vain;       /* Rounds of the hand that did not reach the budget */
+    bool writes_alone;             /* Unread values get a round of their own */
+    unsigned rounds_in_vain;       /* Rounds of the hand that freed little */
     uint64_t bytes_per_second_max; /* Limit of writing to the cold tier; 0: none */
 };
 

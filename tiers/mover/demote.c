@@ -37,6 +37,9 @@
 /* Demotion is urgent if the warm tier exceeds its budget by more than an eighth. */
 #define URGENT_SHARE 8
 
+/* A round that frees this part of the budget is not in vain. */
+#define FRUITFUL_SHARE 32
+
 uint64_t mover_warm_budget(struct mover *mover)
 {
     struct warm_usage usage;
@@ -140,7 +143,13 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
                 : "the index alone takes %llu bytes of warm_bytes; all values are cold",
             (unsigned long long)usage.used_bytes);
     }
-    demotion->rounds_in_vain += !demotion->joined_round;
+    /* Steady writes may keep the tier over its budget, however much leaves. */
+    if (demotion->round_room < mover_warm_budget(mover) / FRUITFUL_SHARE) {
+        demotion->rounds_in_vain += !demotion->joined_round;
+    } else if (demotion->rounds_in_vain > 0) {
+        demotion->rounds_in_vain--;
+    }
+    demotion->round_room = 0;
     demotion->joined_round = false;
     demotion->rounds++;
     demotion->round_keys = 0;
@@ -183,6 +192,7 @@ static bool values_point(struct mover *mover, const struct demote_batch *batch)
         demotion->rank_taken = rank_highest(batch);
     }
     demotion->round_keys += batch->chosen_keys;
+    demotion->round_room += batch->chosen_room;
     demotion->round_can_leave += batch->can_leave;
     engine_count(&mover->tiers->counters.demoted_keys, batch->chosen_keys);
     engine_count(&mover->tiers->counters.demoted_bytes, batch->chosen_bytes);

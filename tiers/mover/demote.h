@@ -16,6 +16,7 @@ struct mover_demotion {
     bool in_window;           /* It took values in this window of the controller */
     unsigned rank_taken;      /* The highest of the last batch that took values */
     uint64_t round_keys;      /* Demoted in this round of the hand */
+    uint64_t round_room;      /* That they have freed */
     uint64_t round_can_leave; /* Values of this round that could leave, whatever their heat */
     unsigned rounds_in_vain;  /* See controller_input */
     uint64_t exhausted_bytes; /* The load when nothing was left to demote; 0: something is */

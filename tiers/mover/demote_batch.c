@@ -186,6 +186,7 @@ static void hand_decide(const struct demote_batch *batch)
         .histogram = mover->hand.histogram,
         .first_round = mover->demotion.rounds == 0,
         .merges_at_once = mover->merges.is_calm && mover_promote_is_busy(mover),
+        .writes_alone = mover->placer.writes_alone,
         .rounds_in_vain = mover->demotion.rounds_in_vain,
         .bytes_per_second_max =
             mover_demote_urgent(mover, 0) ? 0 : mover->copies.rate.bytes_per_second_max,

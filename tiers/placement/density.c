@@ -20,6 +20,9 @@
 #define RANK_OF_ONE_READ   10
 #define RANKS_PER_DOUBLING 2
 
+/* Added to each size, so that tiny values do not rank without limit. */
+#define ITEM_BYTES 32.0F
+
 void density_learn(struct density *density, const struct density_census *census, double ticks)
 {
     const double fading = exp2(-ticks / HALF_LIFE_TICKS);
@@ -32,12 +35,26 @@ void density_learn(struct density *density, const struct density_census *census,
     }
 }
 
-/* The highest rank is left to values that are in memory. */
-static uint8_t rank_of(double rate)
+static float rank_of(double rate)
 {
-    const double reads = fmax(rate * TICKS_PER_TURNOVER, 1e-9);
-    return (uint8_t)fmin(fmax(RANK_OF_ONE_READ + RANKS_PER_DOUBLING * log2(reads), 0),
-                         TIERS_RANK_MAX - 1);
+    return (float)(RANK_OF_ONE_READ +
+                   RANKS_PER_DOUBLING * log2(fmax(rate * TICKS_PER_TURNOVER, 1e-9)));
+}
+
+uint8_t density_of(float state_rank, struct tiers_key_use use)
+{
+    if (use.listed) {
+        return DENSITY_RETURNS - 1;
+    }
+    float rank = state_rank;
+    if (use.mean_bytes > 0) {
+        rank += RANKS_PER_DOUBLING * log2f(((float)use.mean_bytes + ITEM_BYTES) /
+                                           ((float)use.stored_bytes + ITEM_BYTES));
+    }
+    /* However large a value in use is, it may take room that nothing else needs. */
+    const float least = use.count > 1 && state_rank >= DENSITY_RETURNS ? DENSITY_RETURNS : 0;
+    /* The highest rank is left to values that are in memory. */
+    return (uint8_t)(rank < least ? least : rank < TIERS_RANK_MAX ? rank : TIERS_RANK_MAX - 1);
 }
 
 /* The rate of reads before anything is known. A key that was read once gets too little for a promotion. */
@@ -96,7 +113,7 @@ static double rate_best(const struct stay stays[DENSITY_AGES], size_t age)
 
 /* Ranks the states that differ only in their age. */
 static void ages_rank(const struct density_sums sums[DENSITY_AGES],
-                      const double guesses[DENSITY_AGES], uint8_t ret_ranks[DENSITY_AGES])
+                      const double guesses[DENSITY_AGES], float ret_ranks[DENSITY_AGES])
 {
     struct stay stays[DENSITY_AGES];
     for (size_t age = 0; age < DENSITY_AGES; age++) {
@@ -104,7 +121,10 @@ static void ages_rank(const struct density_sums sums[DENSITY_AGES],
         const double rate = (sums[age].reads + GUESS_READS) / key_ticks;
         const double accesses = rate + sums[age].writes / key_ticks;
         /* The last age has no end. */
-        const double ended = -expm1(-accesses * (age == DENSITY_AGES - 1 ? TICKS_PER_TURNOVER : 1));
+        const unsigned ticks = age == DENSITY_AGES - 1                ? TICKS_PER_TURNOVER
+                               : age + RECENCY_SLOW >= TIERS_RANK_MAX ? TICKS_PER_SLOW_STEP
+                                                                      : 1;
+        const double ended = -expm1(-accesses * ticks);
         stays[age] = (struct stay){.rate = rate, .ticks = ended / accesses, .left = 1 - ended};
     }
     for (size_t age = 0; age < DENSITY_AGES; age++) {
@@ -112,7 +132,7 @@ static void ages_rank(const struct density_sums sums[DENSITY_AGES],
     }
 }
 
-void density_ranks(const struct density *density, uint8_t ret_ranks[DENSITY_STATES])
+void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES])
 {
     double guesses[DENSITY_LEVELS][DENSITY_AGES];
     rates_guess(density, guesses);
@@ -122,6 +142,12 @@ void density_ranks(const struct density *density, uint8_t ret_ranks[DENSITY_STAT
             ages_rank(&density->of[first], guesses[level], &ret_ranks[first]);
         }
     }
+    /* Keys that were only written borrow nothing from those that were read. */
+    for (size_t age = 0; age < DENSITY_AGES; age++) {
+        guesses[0][age] = rate_assumed(0, age);
+    }
+    const size_t unread = state_of(KINDS - 1, 0, 0);
+    ages_rank(&density->of[unread], guesses[0], &ret_ranks[unread]);
     const struct density_sums *unused = &density->of[DENSITY_UNUSED];
     /* If first reads go on at their pace, a key waits for half the time in which all are read. */
     ret_ranks[DENSITY_UNUSED] = rank_of(2 * unused->reads / (unused->key_ticks + 1));

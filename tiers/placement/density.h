@@ -1,4 +1,4 @@
-/* Hit density: the reads that a value is expected to answer, for the time that it takes room on the SSD
+/* Hit density: the reads that a value is expected to answer, for the bytes and the time that it takes on the SSD
  * (after LHD, Beckmann et al. 2018). Pure; one thread.
  *
  * Keys with a like history are in the same state. For each state, the engine counts its keys and their
@@ -14,12 +14,26 @@
 /* A turnover is the time in which all values of the SSD could have been replaced. */
 #define TICKS_PER_TURNOVER 12
 
+/* From this recency down, a step takes several ticks. So the history covers a few turnovers. */
+#define RECENCY_SLOW        5
+#define TICKS_PER_SLOW_STEP 6
+
+/* The lowest density with which a cold value can return. */
+#define DENSITY_RETURNS 2
+
 #define DENSITY_LEVELS 8 /* Of the count */
 #define DENSITY_GAPS   4
 #define DENSITY_AGES   (TIERS_RANK_MAX + 1)
 /* The state of the keys without a history follows all others. */
 #define DENSITY_UNUSED (2u * DENSITY_GAPS * DENSITY_LEVELS * DENSITY_AGES)
 #define DENSITY_STATES (DENSITY_UNUSED + 1)
+
+/* No read of the key is remembered. */
+static inline bool use_is_unread(struct tiers_key_use use)
+{
+    return use.count == 0 &&
+           (use.recency == 0 || (use.written && use.gap == TIERS_RANK_MAX && !use.listed));
+}
 
 static inline unsigned density_state(struct tiers_key_use use)
 {
@@ -49,7 +63,10 @@ struct density {
 /* Adds a census that covers so many ticks. */
 void density_learn(struct density *density, const struct density_census *census, double ticks);
 
-/* Computes tiers_key_use.density for each state. */
-void density_ranks(const struct density *density, uint8_t ret_ranks[DENSITY_STATES]);
+/* Computes the rank of each state for a value of the mean size, neither rounded nor limited. */
+void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES]);
+
+/* tiers_key_use.density, from the rank of the key's state and the other fields. Any thread. */
+uint8_t density_of(float state_rank, struct tiers_key_use use);
 
 #endif

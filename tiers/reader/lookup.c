@@ -6,8 +6,8 @@
 #include "damage.h"
 #include "fetcher/hints.h"
 #include "hot/shard.h"
-#include "mover/controller.h"
 #include "mover/mover.h"
+#include "mover/placer.h"
 #include "record/record_hash.h"
 
 /* One hit in hot out of this many, on average, counts as heat. They are selected at random. All
@@ -54,7 +54,8 @@ static unsigned access_note(struct tiers_reader *reader, const struct query *que
     if (reader->unlisted) {
         engine_count(&reader->tiers->hinted_reads, 1);
     }
-    return heat_touch(reader->tiers->heat, query->hash);
+    return (query->access != NULL ? heat_touch_listed : heat_touch)(reader->tiers->heat,
+                                                                    query->hash);
 }
 
 /* True: the record has entered the hot tier. */
@@ -79,19 +80,18 @@ static bool record_admit(struct tiers_reader *reader, const struct query *query,
  * enters memory always should: its further reads never come here. So it pushes out other records only
  * if it deserves a place in the warm tier. */
 static bool cold_place(struct tiers_reader *reader, const struct query *query,
-                       const struct tiers_record *record)
+                       const struct tiers_record *record, const struct cold_location *location)
 {
     struct tiers *tiers = reader->tiers;
     unsigned heat = access_note(reader, query, &reader->counters.hits_cold);
-    unsigned rank = placement_rank(tiers->placement_rule, heat_use(tiers->heat, query->hash));
-    bool deserves = rank >= atomic_load_explicit(&tiers->deserving_rank, memory_order_relaxed);
+    const struct placer_verdict verdict =
+        placer_cold_read(tiers, query->hash, heat, record, location);
     /* A hint names a value that is warm on another node. */
     if (reader->unlisted) {
         engine_count(&tiers->hinted_cold_reads, 1);
     }
-    return record_admit(reader, query, deserves ? heat : 0, record) || reader->unlisted ||
-           (deserves && controller_rank(rank, record->value_len) >=
-                            atomic_load_explicit(&tiers->promote_heat_min, memory_order_relaxed));
+    return record_admit(reader, query, verdict.deserves ? heat : 0, record) || reader->unlisted ||
+           verdict.returns;
 }
 
 int reader_record_make(const struct query *query, const struct warm_item *item, const void *value,
@@ -201,7 +201,11 @@ void reader_warm_answered(struct tiers_reader *reader, const struct query *query
         reader->tier = TIERS_TIER_WARM;
         record_admit(reader, query, access_note(reader, query, &reader->counters.hits_warm),
                      record);
-        hint_note(reader, HINT_WARM, record);
+        /* Other nodes would fetch each value of a pass over all keys. */
+        if (query->access == NULL ||
+            !tracker_get(heat_tracker(reader->tiers->heat), query->hash).listed) {
+            hint_note(reader, HINT_WARM, record);
+        }
     } else if (status == TIERS_NOT_FOUND && !reader->quiet) {
         engine_count(&reader->counters.misses, 1);
     }
@@ -211,7 +215,7 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
                           const struct tiers_record *record, const struct cold_location *location)
 {
     reader->tier = TIERS_TIER_COLD;
-    if (!reader->quiet && cold_place(reader, query, record)) {
+    if (!reader->quiet && cold_place(reader, query, record, location)) {
         mover_offer(reader->tiers->mover, record, location);
         hint_note(reader, HINT_PROMOTED, record);
     }

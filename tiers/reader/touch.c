@@ -131,11 +131,11 @@ static void key_touch(struct tiers_reader *reader, enum tiers_space space,
     enum stage stage = STAGE_WARM;
     int status = reader_lookup(reader, &query, false, &record, &item, &stage);
     const bool is_cold = stage == STAGE_COLD;
-    query.access = NULL;
 
     if (status == TIERS_PENDING && is_cold && access->value != NULL) {
         cold_touch(reader, &query, &item, access);
     } else if (status == TIERS_PENDING) {
+        query.access = NULL;
         warm_read_rest(reader->warm_read);
         /* Half of the places stay free for reads that somebody waits for. */
         const bool has_room = (is_cold ? reader->n_cold : reader->n_warm) <

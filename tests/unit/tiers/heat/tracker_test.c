@@ -21,7 +21,7 @@ static int set_up(void **state)
 static void touch(unsigned number, unsigned times)
 {
     for (unsigned i = 0; i < times; i++) {
-        tracker_touch(&tracker, numbered_key(number).hash, false);
+        tracker_touch(&tracker, numbered_key(number).hash, USE_READ);
     }
 }
 
@@ -66,12 +66,15 @@ static void a_key_keeps_the_gap_and_the_kind_of_its_last_access(void **state)
 {
     enum { KEYS = 200 };
     for (unsigned i = 0; i < KEYS; i++) {
-        (void)tracker_touch(&tracker, packed_hash(i), false);
+        (void)tracker_touch(&tracker, packed_hash(i), USE_READ);
         assert_int_equal(tracker_get(&tracker, packed_hash(i)).gap, USE_MAX);
     }
     for (unsigned i = 0; i < KEYS; i++) {
         tracker_age(&tracker, (struct use_aging){.ticks = i % 20 == 19});
-        assert_int_equal(tracker_touch(&tracker, packed_hash(i), i % 2 == 1).count, 1);
+        assert_int_equal(tracker_touch(&tracker, packed_hash(i), USE_READ).count, 1);
+        if (i % 2 == 1) {
+            (void)tracker_touch(&tracker, packed_hash(i), USE_WRITE);
+        }
     }
     tracker_age(&tracker, (struct use_aging){.ticks = 1, .halve = true});
     for (unsigned i = 0; i < KEYS; i++) {
@@ -108,6 +111,25 @@ static void a_flood_of_new_keys_replaces_no_popular_one(void **state)
     assert_in_range(mistaken, 0, FLOOD / 25);
 }
 
+static void writes_and_a_pass_leave_the_history_of_keys_that_were_read(void **state)
+{
+    for (uint64_t tag = 1; tag <= 5; tag++) {
+        (void)tracker_touch(&tracker, tag << 32, USE_READ);
+    }
+    tracker_age(&tracker, (struct use_aging){.ticks = 4});
+    for (uint64_t tag = 6; tag <= 100; tag++) {
+        (void)tracker_touch(&tracker, tag << 32, USE_LIST);
+    }
+    for (uint64_t tag = 1; tag <= 200; tag++) {
+        (void)tracker_touch(&tracker, tag << 32, USE_WRITE);
+    }
+    for (uint64_t tag = 1; tag <= 5; tag++) {
+        assert_int_equal(tracker_get(&tracker, tag << 32).count, 1);
+        assert_int_equal(tracker_get(&tracker, tag << 32).recency, USE_MAX - 4);
+    }
+    assert_true(tracker_get(&tracker, UINT64_C(100) << 32).listed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +137,7 @@ int main(void)
         cmocka_unit_test_setup(a_key_keeps_the_gap_and_the_kind_of_its_last_access, set_up),
         cmocka_unit_test_setup(the_words_of_an_older_release_keep_three_keys_of_four, set_up),
         cmocka_unit_test_setup(a_flood_of_new_keys_replaces_no_popular_one, set_up),
+        cmocka_unit_test_setup(writes_and_a_pass_leave_the_history_of_keys_that_were_read, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "tiers/mover/controller.h"
 #include "tiers/mover/private.h"
+#include "tiers/reader/private.h"
 #include "unit/tiers/numbered.h"
 
 #include <math.h>
@@ -450,6 +451,138 @@ static void the_default_rule_learns_that_a_first_read_foretells_a_second(void **
     assert_int_equal(placement.rule.switches, 0);
 }
 
+static void window_end(struct load *load)
+{
+    assert_int_equal(tiers_flush(load->f->tiers), 0);
+    load->f->clock_ms += CONTROLLER_WINDOW_MS;
+    fixture_settle(load->f);
+}
+
+static void job_write(struct load *load, size_t from, size_t to, size_t value_len)
+{
+    for (size_t i = from; i < to; i += 100) {
+        model_put_range(load->f->tiers, load->model, i, i + 100, value_len);
+        window_end(load);
+    }
+}
+
+static void range_read(struct load *load, size_t from, size_t to, unsigned times)
+{
+    for (size_t i = 0; i < times * (to - from); i++) {
+        read_key(load, from + i % (to - from));
+        if (i % 100 == 99) {
+            window_end(load);
+        }
+    }
+}
+
+/* As a list does: it reads the values first, and counts them afterwards. */
+static void range_list(struct load *load, size_t from, size_t to)
+{
+    for (size_t i = from; i < to; i++) {
+        char key[32];
+        struct tiers_access access = {.key = key, .key_len = model_key_text(i, key)};
+        const struct tiers_record *record = NULL;
+        load->reader->quiet = true;
+        assert_int_equal(
+            tiers_reader_get_wait(load->reader, TIERS_SPACE_USER, key, access.key_len, &record), 0);
+        load->reader->quiet = false;
+        access.value = tiers_record_value(record);
+        access.value_len = record->value_len;
+        tiers_reader_touch(load->reader, TIERS_SPACE_USER, &access, 1);
+        tiers_record_release(record);
+        if (i % 100 == 99) {
+            window_end(load);
+        }
+    }
+}
+
+/* After the waiting promotions. */
+static size_t cold_count(struct load *load, size_t from, size_t to)
+{
+    struct warm_read *read = load->reader->warm_read;
+    size_t n = 0;
+    load->f->clock_ms += 60000;
+    fixture_settle(load->f);
+    assert_int_equal(warm_read_begin(read), 0);
+    for (size_t i = from; i < to; i++) {
+        char key[32];
+        struct warm_item item;
+        assert_int_equal(warm_get(read, TIERS_SPACE_USER, key, model_key_text(i, key), &item), 0);
+        n += item.cold;
+    }
+    warm_read_end(read);
+    return n;
+}
+
+static void overwrites_and_small_new_keys_displace_nothing_that_is_read(void **state)
+{
+    enum { FIRST = 1000, END = 1900 };
+    struct load *load = *state;
+    range_read(load, FIRST, END, 5);
+    const size_t before = cold_count(load, FIRST, END);
+    assert_in_range(before, 0, (END - FIRST) / 2);
+    job_write(load, END, KEYS, VALUE_BYTES);
+    job_write(load, END, (size_t)2 * KEYS, VALUE_BYTES / 4);
+    assert_int_equal(cold_count(load, FIRST, END), before);
+}
+
+static void one_read_from_memory_protects_a_new_value_from_writes(void **state)
+{
+    struct load *load = *state;
+    reopen(load, NULL);
+    job_write(load, KEYS, KEYS + 100, VALUE_BYTES / 4);
+    model_put_range(load->f->tiers, load->model, KEYS + 100, KEYS + 200, VALUE_BYTES);
+    range_read(load, KEYS + 100, KEYS + 200, 1);
+    range_read(load, KEYS, KEYS + 100, 1);
+    const size_t before = cold_count(load, KEYS, KEYS + 200);
+    assert_in_range(before, 0, 100);
+    job_write(load, 0, KEYS, VALUE_BYTES);
+    assert_int_equal(cold_count(load, KEYS, KEYS + 200), before);
+}
+
+/* The lists before it have taught that a first read foretells more. */
+static void one_pass_of_lists_over_all_keys_displaces_nothing(void **state)
+{
+    enum { FIRST = 1000, END = 1900 };
+    struct load *load = *state;
+    for (size_t i = 4 * FIRST / 100; i < 4 * END / 100; i++) {
+        range_list(load, i / 4 * 100, i / 4 * 100 + 100);
+    }
+    assert_int_equal(cold_count(load, FIRST, END), 0);
+    const uint64_t promoted = fixture_stats(load->f).promoted_warm_keys;
+    range_list(load, 0, KEYS);
+    assert_int_equal(cold_count(load, FIRST, END), 0);
+    assert_in_range(fixture_stats(load->f).promoted_warm_keys - promoted, 0, KEYS / 50);
+}
+
+static void small_values_win_over_large_ones_that_are_read_as_often(void **state)
+{
+    enum { SMALL = 2000, ALL = SMALL + 200 };
+    struct load *load = *state;
+    random_init(&load->random, SCAN_SEED);
+    job_write(load, 0, SMALL, 200);
+    fixture_fill(load->f, load->model, SMALL, ALL, 30000);
+    for (size_t i = 0; i < (size_t)6 * ALL; i++) {
+        read_key(load, random_next(&load->random) % ALL);
+        if (i % 200 == 0) {
+            window_end(load);
+        }
+    }
+    assert_in_range(cold_count(load, 0, SMALL), 0, SMALL / 10);
+}
+
+static void a_large_value_in_use_takes_the_room_of_unread_ones(void **state)
+{
+    struct load *load = *state;
+    const size_t key = KEYS / 4;
+    fixture_fill(load->f, load->model, key, key + 1, 60000);
+    job_write(load, key + 100, KEYS, VALUE_BYTES);
+    assert_int_equal(cold_count(load, key, key + 1), 1);
+    range_read(load, key, key + 1, 3);
+    assert_int_equal(cold_count(load, key, key + 1), 0);
+}
+
 static unsigned first_read_rank(const struct tiers_key_use *use)
 {
     return use->count == 1 && use->gap == TIERS_RANK_MAX ? 1000 : 0;
@@ -526,6 +659,11 @@ int main(void)
         TEST(under_an_eager_rule_one_seek_serves_each_value_of_a_burst),
         TEST(a_value_that_waits_for_promotion_hides_no_write),
         TEST(the_default_rule_learns_that_a_first_read_foretells_a_second),
+        TEST(overwrites_and_small_new_keys_displace_nothing_that_is_read),
+        TEST(one_read_from_memory_protects_a_new_value_from_writes),
+        TEST(one_pass_of_lists_over_all_keys_displaces_nothing),
+        TEST(small_values_win_over_large_ones_that_are_read_as_often),
+        TEST(a_large_value_in_use_takes_the_room_of_unread_ones),
         TEST(a_rule_of_ones_own_may_promote_and_rank_too_high),
         TEST(a_rule_of_ones_own_may_refuse_promotions),
         TEST(an_unknown_rule_is_refused),

@@ -23,7 +23,11 @@ static struct store store_new(unsigned keys, size_t tracker_bytes)
 
 static void access_key(struct store *store, unsigned number, bool written)
 {
-    (written ? heat_touch_written : heat_touch)(store->heat, numbered_key(number).hash);
+    if (written) {
+        heat_touch_written(store->heat, numbered_key(number).hash);
+    } else {
+        heat_touch(store->heat, numbered_key(number).hash);
+    }
     if (++store->accesses % TICK_READS == 0) {
         heat_learn(store->heat, store->keys, 1);
         tracker_age(heat_tracker(store->heat), (struct use_aging){.ticks = 1});
@@ -35,7 +39,7 @@ static double density_from(const struct store *store, unsigned first)
 {
     unsigned sum = 0;
     for (unsigned i = first; i < first + 100; i++) {
-        sum += heat_use(store->heat, numbered_key(i).hash).density;
+        sum += heat_use(store->heat, numbered_key(i).hash, 0, 0).density;
     }
     return sum / 100.0;
 }
