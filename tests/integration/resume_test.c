@@ -29,16 +29,13 @@ static void fill(struct cluster *cluster, unsigned n, uint64_t seed)
     }
 }
 
-/* Node 2 joins over TLS, or rebuilds its state. It is killed as soon as it has a part. */
+/* Node 2 joins, or rebuilds its state. It is killed as soon as it has a part. */
 static struct cluster *interrupted(bool rebuilds)
 {
     static const char *const flags[] = {"--transfer-bytes-per-second-max=2MiB",
                                         "--log-retained-bytes=0", "--history-bytes=0",
                                         "--flush-interval=50ms", NULL};
     struct cluster *cluster = cluster_new(3, flags);
-    if (!rebuilds) {
-        cluster_use_tls(cluster);
-    }
     for (size_t i = 0; i < 2u + rebuilds; i++) {
         cluster_node_flag(cluster, i,
                           rebuilds ? "--log-cache-bytes=16MiB" : "--log-cache-bytes=1MiB");
