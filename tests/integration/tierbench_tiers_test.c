@@ -231,7 +231,8 @@ static void each_combination_has_the_figures_of_a_run_of_its_own(void **state)
     assert_string_equal(string(row, "name"), "recency/s3fifo");
     assert_true(number(row, "cold_share") == number(alone, "cold_share"));
     assert_true(number(row, "seeks") == number(alone, "seeks"));
-    assert_true(number(row, "hot_share") != number(element(all, "rows", 3 * 6 + 2), "hot_share"));
+    assert_true(number(row, "hot_used_bytes") !=
+                number(element(all, "rows", 3 * 6 + 2), "hot_used_bytes"));
     assert_true(number(row, "cold_share") < number(element(all, "rows", 2 * 6 + 3), "cold_share"));
     for (size_t i = 0; i < 6; i++) {
         const json_t *entry = element(all, "league", i);

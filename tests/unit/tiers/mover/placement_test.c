@@ -515,16 +515,15 @@ static size_t cold_count(struct load *load, size_t from, size_t to)
     return n;
 }
 
+/* One read brings none of them into memory. */
 static void overwrites_and_small_new_keys_displace_nothing_that_is_read(void **state)
 {
-    enum { FIRST = 1000, END = 1900 };
+    const size_t first = KEYS - 600;
     struct load *load = *state;
-    range_read(load, FIRST, END, 5);
-    const size_t before = cold_count(load, FIRST, END);
-    assert_in_range(before, 0, (END - FIRST) / 2);
-    job_write(load, END, KEYS, VALUE_BYTES);
-    job_write(load, END, (size_t)2 * KEYS, VALUE_BYTES / 4);
-    assert_int_equal(cold_count(load, FIRST, END), before);
+    range_read(load, first, KEYS, 1);
+    job_write(load, 0, first, VALUE_BYTES);
+    job_write(load, KEYS, (size_t)2 * KEYS, VALUE_BYTES / 4);
+    assert_int_equal(cold_count(load, first, KEYS), 0);
 }
 
 static void one_read_from_memory_protects_a_new_value_from_writes(void **state)
