@@ -19,8 +19,9 @@
 /* Records with a gap up to this size are read together: a disk passes over the gap sooner than it
  * starts another command. */
 #define COLD_READ_GAP_BYTES (16u << 10)
-/* Limit for neighbours that are read together. */
-#define COLD_READ_MERGED_BYTES_MAX (256u << 10)
+/* Limit for neighbours that are read together. It takes a hard disk as long as a seek. The next read begins in the
+ * last block of this one, which costs another. */
+#define COLD_READ_MERGED_BYTES_MAX (1u << 20)
 
 /* A request for one record. */
 struct cold_request {

@@ -120,7 +120,7 @@ static uint64_t room_bytes(struct mover *mover)
         return 0;
     }
     mover_cold_enter(mover);
-    const uint64_t bytes = cold_room_spare(tiers->cold, kept_bytes) / 2;
+    const uint64_t bytes = cold_room_spare(tiers->cold, kept_bytes) / 4 * 3;
     mover_cold_leave(mover);
     return bytes;
 }

@@ -15,11 +15,12 @@
 
 #define STRETCH_BYTES    (4u << 20)
 #define STRETCH_KEYS_MAX 8192
-/* A stretch with more seeks is scattered. A pass aims lower, so that a few new values do not call for the next. */
-#define SEEKS_MAX    12
-#define SEEKS_WANTED 8
-#define PIECE_BYTES  (STRETCH_BYTES / SEEKS_WANTED)
-#define GAIN_MIN     3
+/* A stretch with more seeks is scattered: a list pays them again for each of its pages. A pass aims lower, so that a
+ * few new values do not call for the next. */
+#define SEEKS_MAX    3
+#define SEEKS_WANTED 2
+#define PIECE_BYTES  (STRETCH_BYTES / SEEKS_MAX)
+#define GAIN_MIN     2
 /* Records with a gap up to this size count as neighbours. */
 #define GAP_BYTES (128u << 10)
 
@@ -150,7 +151,7 @@ uint64_t compact_plan_next(struct compact_plan *plan, uint64_t memory_bytes, uin
         }
     }
     uint64_t runs = number_most(runs_of(&all) / SEEKS_WANTED + 1, memory_bytes / READ_BYTES_WANTED);
-    runs = number_most(number_least(runs, memory_bytes / READ_BYTES_MIN), SEEKS_WANTED);
+    runs = number_least(runs, memory_bytes / READ_BYTES_MIN);
     const uint64_t bytes_min = number_most(all.live_bytes / GROUPS_WANTED, 8 * memory_bytes);
     while (plan->to < plan->n && plan->n_groups < GROUPS_MAX) {
         struct tally group = {0};

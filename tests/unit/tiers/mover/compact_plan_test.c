@@ -43,16 +43,16 @@ static unsigned groups_count(struct compact_plan *plan, uint64_t memory_bytes, u
 
 static void merges_are_as_narrow_as_one_pass_and_the_memory_allow(void **state)
 {
-    assert_int_equal(groups_count(plan_of(120, 0), 24 * MIB, UINT64_MAX), 8);
+    assert_int_equal(groups_count(plan_of(30, 0), 24 * MIB, UINT64_MAX), 2);
     assert_int_equal(groups_count(plan_of(120, 0), 8 * MIB, UINT64_MAX), 15);
-    assert_int_equal(groups_count(plan_of(12, 0), 24 * MIB, UINT64_MAX), 0);
+    assert_int_equal(groups_count(plan_of(3, 0), 24 * MIB, UINT64_MAX), 0);
 }
 
 /* A run has 16 MB. */
 static void a_group_fits_the_room_and_gains_enough(void **state)
 {
     assert_int_equal(groups_count(plan_of(120, 0), 24 * MIB, 64 * MIB), 30);
-    assert_int_equal(groups_count(plan_of(120, 0), 24 * MIB, 32 * MIB), 0);
+    assert_int_equal(groups_count(plan_of(120, 0), 24 * MIB, 16 * MIB), 0);
     assert_int_equal(groups_count(plan_of(120, 0), 24 * MIB, 0), 0);
 }
 
