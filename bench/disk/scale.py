@@ -60,10 +60,12 @@ class Scale:
         """Values that do not compress, in a random order of the keys."""
         def write(at: int) -> None:
             body = b'{"then":[%s]}' % b",".join(
-                b'{"put":"team%05d/key%09d","value_base64":"%s"}' % (n % self.folders, n, values[n % len(values)])
+                b'{"put":"team%05d/key%09d","value_base64":"%s"}'
+                % (n % self.folders, n, values[n % len(values)])
                 for n in order[at:at + BATCH_KEYS])
             with closing(self.node.connect()) as connection:
-                wait(lambda: send(connection, "POST", "/txn", body, {})[0] == 200, lambda: "a write", PATIENCE_S)
+                wait(lambda: send(connection, "POST", "/txn", body, {})[0] == 200,
+                     lambda: "a write", PATIENCE_S)
 
         def has_settled() -> bool:
             cold = self.node.metric("tiers_cold_keys")
