@@ -45,16 +45,14 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The last erasure that has left all files. No purge reaches the stored part of a state transfer. */
+/* The last erasure that has left all files. */
 static uint64_t finished(const struct replica *replica)
 {
-    const uint64_t last =
-        replica->fetching.has_part ? replica->eraser.logged : replica->eraser.last;
     struct history_status history = {.erased = history_left_erased(replica->history_feed.left)};
     if (replica->history_feed.history != NULL) {
         history_status(replica->history_feed.history, &history);
     }
-    return least(least(last, history.erased),
+    return least(least(replica->eraser.last, history.erased),
                  least(tiers_purged(replica->tiers), log_purged(replica->backend.log)));
 }
 
@@ -119,7 +117,9 @@ void eraser_turn(struct replica *replica)
     if (eraser->logged == eraser->last) {
         return;
     }
-    if (log_purged(replica->backend.log) < eraser->last) {
+    /* No purge reaches a state that is being received. The log waits for it, since a restart asks the log what is done. */
+    if (log_purged(replica->backend.log) < eraser->last && !replica->fetching.has_part &&
+        replica->fetching.fetch == NULL) {
         log_pass(replica);
     }
     const uint64_t serial = finished(replica);

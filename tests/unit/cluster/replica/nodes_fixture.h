@@ -52,6 +52,7 @@ struct node {
     bool force_new_cluster;
     unsigned initial_voters;
     const char *version; /* "test": the cluster uses the commands of release 0.1 alone */
+    void (*options_adjust)(struct replica_options *options); /* May be NULL */
     const struct fixture *fixture;
 };
 
@@ -217,6 +218,9 @@ static inline int node_try_start(struct node *node, bool bootstrap, char *error,
                                       .state_received = on_state_received,
                                       .on_failed = on_failed,
                                       .context = node};
+    if (node->options_adjust != NULL) {
+        node->options_adjust(&options);
+    }
     if (replica_start(&options, &replica, error, error_size) != 0) {
         assert_int_equal(tiers_close(node->tiers), 0);
         return -1;
