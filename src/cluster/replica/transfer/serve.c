@@ -42,6 +42,8 @@
 #define BUSY_TRIES_MAX 50
 /* How often a transfer that waits looks whether it is in the way of writes. */
 #define LOOK_MS 100
+/* A connection that has brought the receiver no further counts as a wait of this length. */
+#define FRUITLESS_MS 30000
 
 /* What the thread has while it sends. */
 struct sending {
@@ -184,14 +186,17 @@ static int stream_write(void *context, const void *bytes, size_t n)
     return n == 0 ? 0 : bytes_send(sending, bytes, n);
 }
 
+static bool has_waited_enough(const struct sending *sending, bool is_sent)
+{
+    return sending->waited_ms >=
+           (is_sent || sending->serving->is_hurried ? HOLD_MS_MAX : TRANSFER_KEEP_MS);
+}
+
 /* Whether the receiver comes back for more. Even a stream that has left whole may not have arrived. */
 static bool receiver_await(struct sending *sending, bool is_sent)
 {
     struct transfer_serving *serving = sending->serving;
-    if (sending->offset > sending->offset_most) {
-        sending->offset_most = sending->offset;
-        sending->waited_ms = 0;
-    }
+    const uint64_t offset_before = sending->offset;
     if (!is_sent) {
         shutdown(serving->link.fd, SHUT_WR);
     }
@@ -200,15 +205,19 @@ static bool receiver_await(struct sending *sending, bool is_sent)
         if (recv(serving->link.fd, &release, 1, MSG_DONTWAIT) > 0) {
             return false;
         }
-        if (sending->waited_ms >=
-                (is_sent || serving->is_hurried ? HOLD_MS_MAX : TRANSFER_KEEP_MS) ||
-            sending_pause(sending, RETURN_PAUSE_NS) != 0) {
+        if (has_waited_enough(sending, is_sent) || sending_pause(sending, RETURN_PAUSE_NS) != 0) {
             serving->is_abandoned = !is_sent;
             return false;
         }
         sending->waited_ms += clock_now_ms() - before_ms;
     }
-    return true;
+    if (sending->offset > sending->offset_most) {
+        sending->offset_most = sending->offset;
+        sending->waited_ms = 0;
+    } else if (sending->offset <= offset_before) {
+        sending->waited_ms += FRUITLESS_MS;
+    }
+    return !has_waited_enough(sending, false);
 }
 
 /* Asks the Raft loop for the manifest. False: the loop has none. */

@@ -12,7 +12,7 @@
 
 static _Atomic uint64_t sent_bytes, n_breaks, waited_s, n_senders;
 static pthread_key_t sender_key;
-static _Atomic bool stays_broken, time_flies;
+static _Atomic bool stays_broken, drops_large, time_flies;
 static _Thread_local bool is_sender;
 
 static void sender_ends(void *unused)
@@ -30,7 +30,7 @@ ssize_t send(int fd, const void *bytes, size_t n, int flags)
         n_senders++;
         pthread_setspecific(sender_key, &sender_key);
     }
-    if (is_sender && sent_bytes / BREAK_BYTES > n_breaks) {
+    if (is_sender && (sent_bytes / BREAK_BYTES > n_breaks || (drops_large && n > 1500))) {
         n_breaks++;
         shutdown(fd, SHUT_RDWR);
     }
@@ -61,7 +61,7 @@ static struct node *leave_behind(struct fixture *fixture)
 {
     static char value[VALUE_BYTES];
     sent_bytes = n_breaks = waited_s = 0;
-    stays_broken = time_flies = false;
+    stays_broken = drops_large = time_flies = false;
     nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *away = a_follower(fixture, leader);
     node_stop(away);
@@ -123,12 +123,22 @@ static void an_erasure_waits_a_minute_at_most(void **state)
     assert_true(waited_s <= 70);
 }
 
+static void a_receiver_that_calls_in_vain_does_not_keep_the_checkpoint(void **state)
+{
+    struct node *away = leave_behind(*state);
+    drops_large = true;
+    node_start(away, false);
+    WAIT_UNTIL(away->begun > 1 || n_breaks > 40);
+    assert_true(away->begun > 1);
+}
+
 int main(void)
 {
     pthread_key_create(&sender_key, sender_ends);
     const struct CMUnitTest tests[] = {
         TEST(a_transfer_resumes_after_each_break_and_then_frees_its_checkpoint),
         TEST(the_sender_gives_up_a_receiver_that_stays_away),
+        TEST(a_receiver_that_calls_in_vain_does_not_keep_the_checkpoint),
         TEST(an_erasure_waits_a_minute_at_most),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
