@@ -1,18 +1,22 @@
 /* A node that is killed during a state transfer goes on with the part that it has stored. */
 #include "lib/expect.h"
 #include "lib/random.h"
+#include "lib/tap.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
-#define VALUES   32
-#define RESUMES  "state transfer resumes"
-#define INDEX    "state/1/warm/data.mdb"
-#define PROGRESS "state/2/warm/progress"
+#define VALUES     32
+#define RESUMES    "state transfer resumes"
+#define INDEX      "state/1/warm/data.mdb"
+#define PROGRESS   "state/2/warm/progress"
+#define PART_BYTES (1536u << 10)
+
+static struct tap *tap;
 
 static const char *path_of(const struct cluster *cluster, const char *name)
 {
-    return textf("%s/%s", cluster_directory(cluster, 2), name);
+    return textf("%s/%s", cluster_directory(cluster, 1), name);
 }
 
 static bool has_file(const struct cluster *cluster, const char *name)
@@ -29,35 +33,44 @@ static void fill(struct cluster *cluster, unsigned n, uint64_t seed)
     }
 }
 
-/* Node 2 joins, or rebuilds its state. It is killed as soon as it has a part. */
+/* Node 1 joins over TLS, or rebuilds its state. The tap lets only a part through, and then the node is killed. It is an
+ * observer, so that the leader stays meanwhile. */
 static struct cluster *interrupted(bool rebuilds)
 {
-    static const char *const flags[] = {"--transfer-bytes-per-second-max=2MiB",
-                                        "--log-retained-bytes=0", "--history-bytes=0",
-                                        "--flush-interval=50ms", NULL};
-    struct cluster *cluster = cluster_new(3, flags);
-    for (size_t i = 0; i < 2u + rebuilds; i++) {
-        cluster_node_flag(cluster, i,
-                          rebuilds ? "--log-cache-bytes=16MiB" : "--log-cache-bytes=1MiB");
+    const char *const flags[] = {rebuilds ? "--log-cache-bytes=16MiB" : "--log-cache-bytes=1MiB",
+                                 "--log-retained-bytes=0", "--history-bytes=0",
+                                 "--flush-interval=50ms", NULL};
+    struct cluster *cluster = cluster_new(2, flags);
+    if (!rebuilds) {
+        cluster_use_tls(cluster);
+    }
+    tap = tap_open(cluster_raft_address(cluster, 0), "unsaid");
+    cluster_node_flag(cluster, 0, textf("--raft-address=%s", tap_address(tap)));
+    cluster_node_flag(cluster, 1, "--observer=true");
+    for (size_t i = 0; i < 1u + rebuilds; i++) {
         cluster_node_run(cluster, i);
     }
     fill(cluster, VALUES, 0);
     cluster_expect_agreement(cluster);
     if (rebuilds) {
-        cluster_node_stop(cluster, 2);
+        cluster_node_stop(cluster, 1);
         assert_int_equal(rename(path_of(cluster, INDEX), path_of(cluster, "aside")), 0);
     } else {
         WAIT_UNTIL(cluster_status_number(cluster, 0, "raft.first_log_index") > VALUES / 2);
     }
-    cluster_node_start(cluster, 2);
-    WAIT_UNTIL(has_file(cluster, PROGRESS) || has_file(cluster, "state/2/manifest"));
-    cluster_node_kill(cluster, 2);
-    if (!has_file(cluster, PROGRESS)) { /* This test was held up */
-        cluster_stop(cluster);
-        skip();
-    }
+    tap_allow(tap, PART_BYTES);
+    cluster_node_start(cluster, 1);
+    WAIT_UNTIL(has_file(cluster, PROGRESS));
+    cluster_node_kill(cluster, 1);
+    tap_allow(tap, SIZE_MAX);
     fill(cluster, 2, VALUES);
     return cluster;
+}
+
+static int tear_down(void **state)
+{
+    tap_close(tap);
+    return cluster_teardown(state);
 }
 
 static void finish(struct cluster *cluster, size_t n_resumptions)
@@ -65,9 +78,9 @@ static void finish(struct cluster *cluster, size_t n_resumptions)
     cluster_restart(cluster);
     cluster_expect_agreement(cluster);
     WAIT_UNTIL(!has_file(cluster, PROGRESS));
-    cluster_node_stop(cluster, 2);
-    assert_int_equal(cluster_logged(cluster, 2, RESUMES), n_resumptions);
-    assert_int_equal(cluster_logged(cluster, 2, "checkpoint"), 0); /* No complaint */
+    cluster_node_stop(cluster, 1);
+    assert_int_equal(cluster_logged(cluster, 1, RESUMES), n_resumptions);
+    assert_int_equal(cluster_logged(cluster, 1, "checkpoint"), 0); /* No complaint */
     cluster_stop(cluster);
 }
 
@@ -99,12 +112,11 @@ static void the_part_is_removed_if_the_log_serves_after_all(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_join_resumes, cluster_teardown),
-        cmocka_unit_test_teardown(a_rebuild_resumes, cluster_teardown),
+        cmocka_unit_test_teardown(a_join_resumes, tear_down),
+        cmocka_unit_test_teardown(a_rebuild_resumes, tear_down),
         cmocka_unit_test_teardown(the_state_of_a_restarted_sender_is_not_mixed_with_the_part,
-                                  cluster_teardown),
-        cmocka_unit_test_teardown(the_part_is_removed_if_the_log_serves_after_all,
-                                  cluster_teardown),
+                                  tear_down),
+        cmocka_unit_test_teardown(the_part_is_removed_if_the_log_serves_after_all, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,9 @@
 #include "base/file.h"
 #include "checkpoint/progress.h"
 #include "cold/header.h"
+#include "lib/faults/crash_points.h"
+
+#include <sys/wait.h>
 
 #define SOURCE_ENDED -101
 #define STEP_BYTES   (800u << 10) /* A step of the progress, and a frame */
@@ -88,6 +91,28 @@ static struct checkpoint_progress break_late(struct rot *rot)
     return progress_of(rot);
 }
 
+static void a_power_cut_leaves_what_the_progress_names(void **state)
+{
+    struct rot *rot = *state;
+    const uint64_t end = break_late(rot).place.offset;
+    char graves[TEMP_FOLDER_PATH_BYTES];
+    int status = 0;
+    rot_rewind(rot);
+    temp_folder_make(graves);
+    const pid_t child = crash_fork();
+    if (child == 0) {
+        const struct crash_plan plan = {.fate = CRASH_NEVER};
+        crash_points_arm(rot->to->folder, graves, &plan, crash_report_new());
+        (void)install_until(rot, end);
+        crash_points_power_off();
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    temp_folder_remove(graves);
+    assert_int_equal(WEXITSTATUS(status), CRASH_EXIT_STATUS);
+    assert_int_equal(progress_of(rot).place.offset, end);
+    finish(rot);
+}
+
 static const char *segment_path(const struct rot *rot, uint64_t id)
 {
     static char path[sizeof(rot->to->cold_dir) + COLD_NAME_BYTES];
@@ -122,6 +147,32 @@ static void a_part_that_is_damaged_or_of_another_stream_is_refused(void **state)
     assert_int_equal(install_until(rot, rot->tape.n), TIERS_STALE);
 }
 
+/* Reading all segments again would take longer than any sender waits. */
+static void rot_in_an_earlier_segment_is_found_without_a_read(void **state)
+{
+    struct rot *rot = *state;
+    struct warm_item item;
+    const struct checkpoint_progress progress = break_late(rot);
+    size_t number = rot_key(rot, 0, true, &item);
+    while (item.location.segment >= progress.segment) {
+        number = rot_key(rot, number + 1, true, &item);
+    }
+    scribble(segment_path(rot, item.location.segment),
+             item.location.offset + item.location.bytes / 2);
+    assert_int_equal(install_until(rot, rot->tape.n), 0);
+    rot->to->options.repairs = true;
+    rot->to->options.scrub_interval_ms = 3600000;
+    rot->to->options.now_ms = fixture_clock;
+    rot_expect_copy(rot, number);
+    fixture_open(rot->to, false);
+    for (unsigned minutes = 0; fixture_stats(rot->to).scrub_damages == 0; minutes++) {
+        assert_true(minutes < 60);
+        rot->to->clock_ms += 60000;
+        fixture_settle(rot->to);
+    }
+    fixture_close(rot->to);
+}
+
 static int rest_compare(void *context, const void *bytes, size_t n)
 {
     struct tape *tape = context;
@@ -148,8 +199,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_break_loses_a_step_at_most),
         cmocka_unit_test(files_may_be_ahead_of_the_progress),
+        cmocka_unit_test(a_power_cut_leaves_what_the_progress_names),
         cmocka_unit_test(a_torn_tail_is_replaced),
         cmocka_unit_test(a_part_that_is_damaged_or_of_another_stream_is_refused),
+        cmocka_unit_test(rot_in_an_earlier_segment_is_found_without_a_read),
         cmocka_unit_test(the_sender_resumes_at_any_offset),
     };
     return cmocka_run_group_tests(tests, set_up, rot_tear_down);
