@@ -33,8 +33,7 @@ struct datadir {
     int lock_fd;
     int cold_lock_fd;
     uint64_t state; /* Number of the live state */
-    uint64_t
-        next; /* Of the state that datadir_next has begun, perhaps before the opening; 0: none */
+    uint64_t next;  /* Of the state that datadir_next has begun, also in an earlier run; 0: none */
     uint64_t owner_id;
     unsigned version;      /* Of its format: see datadir_upgrade */
     char *log_path;        /* The replica makes it */
