@@ -54,11 +54,13 @@ static bool is_broken(const char *how)
     return broken != NULL && strcmp(broken, how) == 0;
 }
 
-/* A leader answers consistent reads without asking whether it still is one. */
+/* A leader answers consistent reads without asking whether it still is one. A new one first catches up, or
+ * its read index would stop a follower that is ahead (health/agreement.h). */
 int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
                void *owner)
 {
-    if (!is_broken("read without a quorum") || !driver_is_leader(driver)) {
+    if (!is_broken("read without a quorum") || !driver_is_leader(driver) ||
+        driver->applied < driver->election_index) {
         return read_really(driver, witness, done, owner);
     }
     done(owner, 0, driver->applied);
