@@ -446,7 +446,9 @@ static inline int scenario_open(struct scenario *scenario)
     f->options.on_failed = scenario_on_failed;
     f->options.on_ready = NULL;
     f->options.on_event = NULL;
-    f->options.warm_map_bytes = SCENARIO_MAP_BYTES;
+    /* All values may return, and no demotion makes room for them. */
+    f->options.warm_map_bytes =
+        SCENARIO_MAP_BYTES + (scenario->kind == SCENARIO_PROMOTION ? SCENARIO_MAP_BYTES / 4 : 0);
     f->options.cold_segment_bytes = 64u << 10;
     f->options.scrub_interval_ms = scenario->damaged != SIZE_MAX ? 3600000 : 0;
     const int error = engine_open(&f->options, false, &f->tiers, f->text, sizeof(f->text));
@@ -782,6 +784,7 @@ static inline int scenario_wait(pid_t child)
 /* Makes the folders as they are before a run: a fresh copy of the prepared state, or nothing. */
 static inline void scenario_reset(struct scenario *scenario, enum scenario_kind kind)
 {
+    scenario->kind = kind;
     temp_folder_remove(scenario->work);
     temp_folder_remove(scenario->graves);
     assert_int_equal(mkdir(scenario->graves, 0700), 0);
@@ -937,8 +940,8 @@ static inline void scenario_prepare(struct scenario *scenario, enum scenario_lay
         return;
     }
     scenario_place(scenario, scenario->base);
-    assert_int_equal(scenario_open(scenario), 0);
     scenario_model_set(scenario, SCENARIO_PREPARE, 0);
+    assert_int_equal(scenario_open(scenario), 0);
     if (layout == SCENARIO_MIXED) {
         scenario_mix(scenario);
     } else {
@@ -961,9 +964,9 @@ static inline int scenario_scatter(void **state)
     struct scenario *scenario = *state;
     snprintf(scenario->base, sizeof(scenario->base), "%s/apart", scenario->f->folder);
     scenario_place(scenario, scenario->base);
+    scenario_model_set(scenario, SCENARIO_PREPARE, 0);
     assert_int_equal(scenario_open(scenario), 0);
     scenario->f->tiers->budgets.warm_bytes = 128u << 10;
-    scenario_model_set(scenario, SCENARIO_PREPARE, 0);
     assert_true(scenario_run(scenario, SCENARIO_PREPARE));
     fixture_close(scenario->f);
     scenario_place(scenario, scenario->work);
