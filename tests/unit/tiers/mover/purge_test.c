@@ -419,7 +419,7 @@ static void a_purge_waits_for_a_cold_disk_that_is_suspended_or_full(void **state
     seconds_pass(f, 3);
     assert_int_equal(pieces_in(f->warm_dir), 0);
     small_disk.warm_free_bytes = 0;
-    small_disk_leave(0);
+    small_disk.cold_bytes = 1; /* Not even the cut of a dead tail makes room */
     tiers_cold_suspend(f->tiers, false);
     seconds_pass(f, 5);
     assert_int_equal(tiers_purged(f->tiers), 0);
