@@ -273,6 +273,7 @@ static void a_backup_goes_on_with_compressed_ones_too(void **state)
         fixture_fill(rot->from, rot->model, i, i + 40, VALUE_BYTES);
         fixture_fill(rot->from, rot->model, i + 40, i + 80, 16 * VALUE_BYTES);
     }
+    rot->from->tiers->budgets.warm_bytes = 64u << 10; /* The short ones leave last */
     fixture_settle(rot->from);
     fixture_reopen(rot->from, false);
     a_backup_goes_on_with_repaired_cold_values(state);
