@@ -284,7 +284,7 @@ static void tally_count(struct heat *heat, uint64_t key_hash)
 static void lesson_add(struct heat *heat, uint64_t key_hash, struct tiers_key_use met,
                        bool is_write)
 {
-    if (!is_write && met.written && (met.count < 2 || met.recency < USE_MAX)) {
+    if (!is_write && met.written && (met.count < 2 || met.recency < USE_MAX || met.gap > 0)) {
         atomic_fetch_add_explicit(&heat->writes_read, 1, memory_order_relaxed);
     }
     if (tracker_word_of(&heat->tracker, key_hash) < TRACKER_SAMPLE_WORDS && !met.listed) {

@@ -92,16 +92,23 @@ static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot
     return false;
 }
 
+/* The ticks since the last read. After an overwrite, `gap` has those up to it. */
+static uint8_t read_age(struct tiers_key_use use)
+{
+    const unsigned age = USE_MAX - use.recency + (use.written && !use.listed ? use.gap : 0u);
+    return age >= GAP_LISTED || use_is_unread(use) ? USE_MAX : (uint8_t)age;
+}
+
 /* Whether a write must leave the entry: it has recent reads, or had many. */
 static bool use_is_kept(struct tiers_key_use use)
 {
-    return !use_is_unread(use) && (use.count > 2 || use.recency >= RECENCY_LISTED);
+    return !use_is_unread(use) && (use.count > 2 || read_age(use) <= USE_MAX - RECENCY_LISTED);
 }
 
 static unsigned worth_at(uint64_t word, unsigned i)
 {
     struct tiers_key_use use = use_at(word, i);
-    return 2u * use.count + use.recency + (use_is_kept(use) ? USE_MAX : 0);
+    return 2u * use.count + (use_is_kept(use) ? 2u * USE_MAX - read_age(use) : use.recency);
 }
 
 static struct slot slot_least_used(_Atomic uint64_t *bucket)
@@ -125,19 +132,19 @@ static struct tiers_key_use use_after(struct tiers_key_use use, enum use_kind ki
                                       bool joins_bursts)
 {
     if (kind == USE_LIST ? !use_is_unread(use) : kind != USE_WRITE) {
-        uint8_t gap = use_is_unread(use) ? USE_MAX : (uint8_t)(USE_MAX - use.recency);
+        const uint8_t gap = read_age(use);
         const bool joins = joins_bursts && gap == 0 && use.count > 1;
         const bool counts = use.count < USE_MAX && (!joins || kind == USE_REPEAT);
-        gap = joins ? use.gap : gap;
         return (struct tiers_key_use){.count = (uint8_t)(use.count + counts),
                                       .recency = USE_MAX,
-                                      .gap = gap == GAP_LISTED ? GAP_LISTED - 1 : gap};
+                                      .gap = joins ? use.gap : gap};
     }
     if (kind == USE_LIST) {
         return (struct tiers_key_use){.count = 1, .recency = RECENCY_LISTED, .listed = true};
     }
-    if (use_is_unread(use)) {
-        use = (struct tiers_key_use){.recency = USE_MAX, .gap = USE_MAX};
+    if (!use.listed) {
+        use.gap = read_age(use);
+        use.recency = USE_MAX;
     }
     use.written = true;
     return use;

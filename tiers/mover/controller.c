@@ -29,6 +29,8 @@
 /* If garbage may not pile up, each round makes merges write the whole warm tier anew. A round then frees this part
  * of the tier, but no more than half of the values. */
 #define ROUND_SHARE_MIN (1.0 / 5)
+/* That raises the cut by at most so many ranks: a doubling of the density. */
+#define ROUND_RANKS_MAX 2
 
 /* The model of costs and savings: see controller.h. */
 #define MOVE_US           50
@@ -98,6 +100,7 @@ void controller_decide(const struct controller_input *input,
                                 : excess;
     double share = excess > 0 ? (double)excess / (double)values : 0;
     share = fmax(share, CUT_SHARE_MIN);
+    const unsigned highest = heat_cut(&input->histogram, share) + ROUND_RANKS_MAX;
     if (input->merges_at_once && excess > 0) {
         share = fmax(share,
                      fmin(ROUND_SHARE_MIN * (double)input->warm_used_bytes / (double)values, 0.5));
@@ -105,6 +108,7 @@ void controller_decide(const struct controller_input *input,
     const bool knows_ranks =
         !input->first_round || histogram_total(&input->histogram) >= values / 2;
     unsigned heat = excess > 0 && knows_ranks ? heat_cut(&input->histogram, share) : 0;
+    heat = heat < highest ? heat : highest;
     if (input->writes_alone && input->rounds_in_vain == 0) {
         heat = heat < CONTROLLER_UNREAD_RANK_MAX ? heat : CONTROLLER_UNREAD_RANK_MAX;
     } else if (input->rounds_in_vain > 0) {

@@ -143,7 +143,11 @@ struct placer_verdict placer_cold_read(struct tiers *tiers, uint64_t key_hash, u
         placer->passed++;
     }
     const unsigned rank = placement_rank(rule, use);
-    const bool deserves = rank >= tiers->deserving_rank;
+    const unsigned needed = tiers->deserving_rank;
+    /* Neighbouring densities may differ by rounding alone. After one read, that pays for no move. */
+    const bool doubtful = rule == placement_rule_default && use.count <= 1 &&
+                          needed > DENSITY_RETURNS && needed < HEAT_MAX - 1;
+    const bool deserves = rank >= needed + doubtful;
     /* Room goes by reads for a byte. But whether a move pays goes by the seeks that it saves. */
     const uint8_t unsized = heat_use(tiers->heat, key_hash, 0, 0).density;
     if (unsized > use.density || unsized < DENSITY_RETURNS) {
@@ -171,6 +175,10 @@ unsigned placer_rank(struct tiers *tiers, uint64_t key_hash, const void *key, si
     }
     const struct tiers_record *record = NULL;
     unsigned rank = placement_rank(tiers->placement_rule, use);
+    /* The overwrites of a job must not make old reads look recent. */
+    if (writes_alone && use.written) {
+        rank -= (unsigned)number_least(rank, use.gap);
+    }
     if (!use_is_unread(use) &&
         hot_peek(tiers->hot, key_hash, TIERS_SPACE_USER, key, key_len, &record) != HOT_MISS) {
         bool same = tiers_record_digest(record) == item->digest;

@@ -15,11 +15,11 @@ static unsigned frequency_rank(const struct tiers_key_use *use)
 }
 
 /* For jobs that read each key once: a value that they have read leaves before one that they have yet to
- * read. Otherwise as frequency. */
+ * read, and that before a newly written one. Otherwise as frequency. */
 static unsigned scan_rank(const struct tiers_key_use *use)
 {
     if (use->count <= 1) {
-        return use->count + use->recency == 0;
+        return use->written ? 2 : use->count + use->recency == 0;
     }
     return use->count < RANK_SETTLED ? use->count + 1u : RANK_SETTLED;
 }

@@ -78,7 +78,7 @@ static void a_key_keeps_the_gap_and_the_kind_of_its_last_access(void **state)
     }
     tracker_age(&tracker, (struct use_aging){.ticks = 1, .halve = true});
     for (unsigned i = 0; i < KEYS; i++) {
-        assert_int_equal(tracker_get(&tracker, packed_hash(i)).gap, (i + 1) / 20);
+        assert_int_equal(tracker_get(&tracker, packed_hash(i)).gap, i % 2 ? 0 : (i + 1) / 20);
         assert_int_equal(tracker_get(&tracker, packed_hash(i)).written, i % 2);
     }
 }
@@ -125,14 +125,30 @@ static void writes_and_a_pass_leave_the_history_of_keys_that_were_read(void **st
     }
     for (uint64_t tag = 1; tag <= 5; tag++) {
         assert_int_equal(tracker_get(&tracker, tag << 32).count, 1);
-        assert_int_equal(tracker_get(&tracker, tag << 32).recency, USE_MAX - 4);
+        assert_int_equal(tracker_get(&tracker, tag << 32).gap, 4);
     }
     assert_true(tracker_get(&tracker, UINT64_C(100) << 32).listed);
+}
+
+static void overwrites_are_recent_and_keep_the_age_of_the_last_read(void **state)
+{
+    const uint64_t hash = packed_hash(0);
+    (void)tracker_touch(&tracker, hash, USE_READ);
+    for (unsigned i = 1; i <= 3; i++) {
+        tracker_age(&tracker, (struct use_aging){.ticks = 2});
+        (void)tracker_touch(&tracker, hash, USE_WRITE);
+        assert_int_equal(tracker_get(&tracker, hash).recency, USE_MAX);
+        assert_int_equal(tracker_get(&tracker, hash).gap, 2 * i);
+    }
+    tracker_age(&tracker, (struct use_aging){.ticks = 8, .halve = true});
+    (void)tracker_touch(&tracker, hash, USE_WRITE);
+    assert_true(use_is_unread(tracker_get(&tracker, hash)));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(overwrites_are_recent_and_keep_the_age_of_the_last_read, set_up),
         cmocka_unit_test_setup(touches_count_and_age_until_the_key_is_forgotten, set_up),
         cmocka_unit_test_setup(a_key_keeps_the_gap_and_the_kind_of_its_last_access, set_up),
         cmocka_unit_test_setup(the_words_of_an_older_release_keep_three_keys_of_four, set_up),

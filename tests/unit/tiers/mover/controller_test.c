@@ -41,6 +41,18 @@ static void the_threshold_cuts_off_just_enough(void **state)
     assert_int_equal(decide(&input).demote_heat_max, 5);
 }
 
+static void saving_merges_costs_no_value_of_a_far_higher_rank(void **state)
+{
+    struct controller_input input = {.warm_used_bytes = 1600,
+                                     .warm_budget_bytes = 1600,
+                                     .histogram.bytes = {[3] = 100, [9] = 900},
+                                     .merges_at_once = true};
+    assert_in_range(decide(&input).demote_heat_max, 3, 8);
+    input.histogram.bytes[4] = 150;
+    input.histogram.bytes[9] = 750;
+    assert_int_equal(decide(&input).demote_heat_max, 4);
+}
+
 #define PERMILLE 50
 
 static struct controller_thresholds step(struct controller_state *state, uint64_t reads,
@@ -229,6 +241,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(within_the_budget_nothing_is_in_excess),
         cmocka_unit_test(the_threshold_cuts_off_just_enough),
+        cmocka_unit_test(saving_merges_costs_no_value_of_a_far_higher_rank),
         cmocka_unit_test(thresholds_stay_in_their_bounds_whatever_comes),
         cmocka_unit_test(more_cold_reads_never_make_promotion_less_eager),
         cmocka_unit_test(steady_input_settles_and_stays),

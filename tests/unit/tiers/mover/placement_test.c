@@ -582,6 +582,29 @@ static void a_large_value_in_use_takes_the_room_of_unread_ones(void **state)
     assert_int_equal(cold_count(load, key, key + 1), 0);
 }
 
+static void one_read_swaps_no_values_of_neighbouring_ranks(void **state)
+{
+    struct load *load = *state;
+    struct tiers *tiers = load->f->tiers;
+    const struct tiers_record record = {.value_len = VALUE_BYTES / 10};
+    const struct cold_location location = {.bytes = VALUE_BYTES};
+    const uint64_t hash = UINT64_C(7) << 32;
+    for (unsigned reads = 1; reads <= 2; reads++) {
+        (void)heat_touch(tiers->heat, hash);
+        tiers->deserving_rank =
+            heat_use(tiers->heat, hash, record.value_len, tiers->mover->placer.mean_bytes).density;
+        assert_int_equal(placer_cold_read(tiers, hash, reads, &record, &location).deserves,
+                         reads > 1);
+    }
+}
+
+static void scan_keeps_a_written_value_longer_than_an_unused_one(void **state)
+{
+    const struct tiers_rule *scan = tiers_rule_find("scan");
+    const struct tiers_key_use unused = {0}, written = {.recency = USE_MAX, .written = true};
+    assert_true(scan->rank(&written) > scan->rank(&unused));
+}
+
 static unsigned first_read_rank(const struct tiers_key_use *use)
 {
     return use->count == 1 && use->gap == TIERS_RANK_MAX ? 1000 : 0;
@@ -663,6 +686,8 @@ int main(void)
         TEST(one_pass_of_lists_over_all_keys_displaces_nothing),
         TEST(small_values_win_over_large_ones_that_are_read_as_often),
         TEST(a_large_value_in_use_takes_the_room_of_unread_ones),
+        TEST(one_read_swaps_no_values_of_neighbouring_ranks),
+        cmocka_unit_test(scan_keeps_a_written_value_longer_than_an_unused_one),
         TEST(a_rule_of_ones_own_may_promote_and_rank_too_high),
         TEST(a_rule_of_ones_own_may_refuse_promotions),
         TEST(an_unknown_rule_is_refused),
