@@ -26,14 +26,14 @@ extern "C" {
 
 /* The history of a key, and the size of its value. The first four fields are 0 for a key that was
  * never used, or that the engine has forgotten. Later releases may add fields at the end.
- * An overwrite only sets `written`; for a key that nobody has read, also `recency` and `gap`.
+ * An overwrite adds nothing to `count`.
  *
  * Time passes in ticks. A tick is the time in which a twelfth of the SSD's values could have been
  * replaced. So a rule works alike at any request rate and size. */
 struct tiers_key_use {
     uint8_t count;   /* Reads, older ones counting less */
-    uint8_t recency; /* TIERS_RANK_MAX, less the ticks since the last read */
-    uint8_t gap;     /* Ticks between the last two reads; TIERS_RANK_MAX after the first one */
+    uint8_t recency; /* TIERS_RANK_MAX, less the ticks since the last access */
+    uint8_t gap;     /* Ticks from the read before to the last access; or TIERS_RANK_MAX */
     bool written;    /* The last access was an overwrite */
     /* The reads to expect for a byte of the value, as the engine has learned from all keys with a like history.
      * 10 is one read of `mean_bytes` in twelve ticks, and each doubling adds 2. The default rule ranks by this alone. */
