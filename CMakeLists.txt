@@ -14,7 +14,7 @@ option(TIERKV_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(TIERKV_WERROR "Take warnings for errors" OFF)
 option(TIERKV_FUZZ "Build the fuzzers (clang only)" OFF)
 option(TIERKV_JEMALLOC "Link the programs with jemalloc (not with a sanitizer)" ON)
-option(TIERKV_ZOOKEEPER "Build the load for ZooKeeper if its client library is there" ON)
+option(TIERKV_ZOOKEEPER "Has no effect" ON)
 option(TIERKV_ROCKSDB "Build the baseline with RocksDB if its library is there" ON)
 set(TIERKV_SANITIZE "" CACHE STRING "Value of -fsanitize= for everything, or empty")
 

@@ -41,8 +41,7 @@ add_executable(redis_commands baselines/redis_commands.c compare/documents.c)
 target_link_libraries(redis_commands PRIVATE benchlib)
 
 # The loads of the scripts.
-add_executable(write_load compare/write_load.c compare/writes.c compare/documents.c compare/nats_client.c
-                          compare/tls_transport.c)
+add_executable(write_load compare/write_load.c compare/writes.c compare/documents.c compare/tls_transport.c)
 target_link_libraries(write_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)
@@ -61,23 +60,8 @@ if(TIERKV_TESTS)
   add_dependencies(chaos hard_disk)
 endif()
 
-# Debian's library comes without a file for pkg-config. If it is missing, the target does not build
-# the program but removes an old one, so that bench/server can name the target anyway.
-if(TIERKV_ZOOKEEPER)
-  find_path(TIERKV_ZOOKEEPER_INCLUDE zookeeper/zookeeper.h)
-  find_library(TIERKV_ZOOKEEPER_LIBRARY zookeeper_mt)
-endif()
-if(TIERKV_ZOOKEEPER AND TIERKV_ZOOKEEPER_INCLUDE AND TIERKV_ZOOKEEPER_LIBRARY)
-  add_executable(zookeeper_load baselines/zookeeper_load.c compare/writes.c)
-  target_compile_definitions(zookeeper_load PRIVATE THREADED)
-  target_include_directories(zookeeper_load SYSTEM PRIVATE ${TIERKV_ZOOKEEPER_INCLUDE})
-  target_link_libraries(zookeeper_load PRIVATE benchlib ${TIERKV_ZOOKEEPER_LIBRARY})
-else()
-  add_custom_target(zookeeper_load
-                    COMMAND ${CMAKE_COMMAND} -E rm -f ${CMAKE_CURRENT_BINARY_DIR}/zookeeper_load)
-endif()
-
-# Likewise for RocksDB and bench/tiers.
+# If RocksDB is missing, the target does not build the program but removes an old one, so that
+# bench/tiers can name the target anyway.
 if(TIERKV_ROCKSDB)
   find_path(TIERKV_ROCKSDB_INCLUDE rocksdb/c.h)
   find_library(TIERKV_ROCKSDB_LIBRARY rocksdb)

@@ -27,14 +27,13 @@ store_limit() {
     fi
 }
 
-# The functions below work on the store $side: etcd, nats, other (the tierkvd of --beside), or else ours.
-is_tierkvd() { [[ $side != etcd && $side != nats ]]; }
+# The functions below work on the store $side: etcd, other (the tierkvd of --beside), or else ours.
+is_tierkvd() { [[ $side != etcd ]]; }
 
 # store_start NODES
 store_start() {
     case $side in
     etcd) ETCD_QUOTA_BACKEND_BYTES=$((8 << 30)) ETCD_AUTO_COMPACTION_RETENTION=1m etcd_start "$1" ;;
-    nats) nats_start "$1" ;;
     *)
         local tierkvd=$tierkvd
         if [[ $side == other ]]; then tierkvd=$other/src/tierkvd; fi
@@ -57,7 +56,6 @@ store_load() {
     writer=("$build/bench/write_load" --keys "$keys" "${data[@]}" --seed $((++steady_seed)) --connections 8 --in-flight 512)
     case $side in
     etcd) etcd_find_leader && writer+=(--endpoints "$etcd_leader" --api etcd) ;;
-    nats) nats_find_leader && writer+=(--endpoints "$nats_leader" --api nats) ;;
     *) tierkv_find_leader && writer+=(--endpoints "$tierkv_leader") ;;
     esac
 }
@@ -69,19 +67,11 @@ store_write() {
         fail "writes to $side failed: $(tail -n 3 "$work/load")"
 }
 
-# store_fill: writes each of $keys keys once, in a random order; by etcd's transactions where the store has them
+# store_fill: writes each of $keys keys once, in a random order, by etcd's transactions
 store_fill() {
     local how=(--in-flight 16)
-    case $side in
-    nats) how=() ;;
-    etcd) ;;
-    *) tierkv_find_grpc && how+=(--endpoints "$result" --api etcd) ;;
-    esac
+    if is_tierkvd; then tierkv_find_grpc && how+=(--endpoints "$result" --api etcd); fi
     store_write $((keys / 1000 + 120)) --fill "${fill_order:-1}" "${how[@]}"
-    if [[ $side == nats ]]; then
-        nats_find_leader
-        ((nats_keys == keys)) || fail "NATS has $nats_keys of $keys keys"
-    fi
 }
 
 # metric ADDRESS NAME: of a tierkvd, in $result
@@ -197,7 +187,6 @@ steady_rows() {
     case $side in
     tierkv) steady_row "$name" per_second ;;
     etcd) compare "$name, beside etcd" "$(kept tierkv per_second)" "$(kept etcd per_second)" 5 ;;
-    nats) steady_row "$name, beside NATS" per_second ;;
     other) steady_row "$name, other tierkvd" per_second ;;
     esac
     closed_loop_rows
@@ -207,7 +196,6 @@ steady_rows() {
     case $side in
     tierkv | other) steady_row "    follower ready after kill -9 under full load, s" ready 5 at-most ;;&
     other) note "the other tierkvd: $("$other/src/tierkvd" --version) of $other" ;;
-    nats) note "$("$nats_server" --version); it acknowledges a write before it has synced it" ;;
     esac
 }
 
@@ -218,7 +206,6 @@ part_steady() {
     store_defaults rounds=1 seconds=60 keys=1000000 value_bytes=256 values=random rate=2000 memory=0
     store_limit "$memory"
     if $have_etcd && wanted etcd; then sides+=(etcd); fi
-    if [[ -n $nats_server ]] && wanted nats; then sides+=(nats); fi
     note "steady: $rounds round(s) of $seconds s, one store at a time; values $values; ${flags[*]}${given_flags[*]:+ ${given_flags[*]}}; $limited_by"
     for ((round = 1; round <= rounds; round++)); do
         for side in "${sides[@]}"; do
@@ -231,7 +218,6 @@ part_steady() {
         done
     done
     $have_etcd || note "$no_etcd"
-    [[ -n $nats_server ]] || note "$no_nats"
 }
 
 part_growth() {

@@ -1,7 +1,7 @@
 /* Writes to a cluster without a pause, and reports how steadily the writes are acknowledged:
  * latencies, and the longest time without an acknowledgement. It can also stop a server by a
  * signal, when the measurement begins. bench/cluster is based on it, and the parts of bench/server
- * that write. It writes to etcd and NATS as well.
+ * that write. It writes to etcd as well.
  *
  * Happy path: each call puts a random key. With --rate, calls begin by a schedule, even if earlier
  * ones are late, and latencies count from the scheduled time. Without it, a call begins when
@@ -9,17 +9,17 @@
  * --fill it writes each key once, with etcd's API by transactions, and ends then.
  *
  * A call follows redirects. After a refusal (503) or a broken connection it goes to the next node
- * after a short pause, until it is acknowledged. So it does after an error of gRPC or NATS, once
+ * after a short pause, until it is acknowledged. So it does after an error of gRPC, once
  * any write has succeeded. The program exits with 1 after any other answer, or if a call is not
  * acknowledged at the end. Single-threaded.
  */
-#include "compare/connection.h"
 #include "compare/documents.h"
 #include "compare/tls_transport.h"
 #include "compare/writes.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/base/latency.h"
 #include "tierbench/base/options.h"
+#include "tierbench/replay/h2_client.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -41,16 +41,15 @@
 #define CONNECT_MS_MAX  1000
 #define END_NS_MAX      (30 * NS_PER_SECOND) /* For unfinished calls at the end */
 #define KEY_PREFIX      "/key/"
-#define NATS_PREFIX     "$KV.bench."             /* The bucket that compare/nats.sh makes */
 #define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1) /* The longer kind, with its NUL */
-#define KEY_PATH_BYTES  (sizeof(NATS_PREFIX) + KEY_BYTES)
+#define KEY_PATH_BYTES  (sizeof(KEY_PREFIX) + KEY_BYTES)
 #define BATCH_KEYS_MAX  100 /* In a transaction of --fill; etcd takes 128 */
 #define BATCH_BYTES_MAX (1 << 20)
 #define ANSWER_MAX      160
 
 #define WRITE_LOAD_OPTIONS(X)                                                                      \
     X(text, endpoints, "", 0, 0, "HOST:PORT,… of all nodes")                                       \
-    X(text, api, "tierkv", 0, 0, "tierkv, etcd or nats")                                           \
+    X(text, api, "tierkv", 0, 0, "tierkv or etcd")                                                 \
     X(count, in_flight, "64", 1, CALLS_MAX, "writes under way at most")                            \
     X(count, connections, "1", 1, CONNECTIONS_MAX,                                                 \
       "to each node that gets writes; libh2o takes 100 writes at a time from one")                 \
@@ -85,12 +84,12 @@ static const struct option_entry option_entries[] = {
 #undef X
 };
 
-enum api { API_TIERKV, API_ETCD, API_NATS };
+enum api { API_TIERKV, API_ETCD };
 enum values { VALUES_SAME, VALUES_RANDOM, VALUES_JSON };
 
 struct node {
     char address[H2_ADDRESS_BYTES];
-    struct connection connections[CONNECTIONS_MAX];
+    struct h2_client *connections[CONNECTIONS_MAX]; /* NULL: closed */
     uint64_t heard_ns[CONNECTIONS_MAX]; /* The last answer, or when a call found it idle */
     size_t n_under_way[CONNECTIONS_MAX];
     uint64_t rests_until_ns;
@@ -251,14 +250,20 @@ static void on_write_done(struct h2_request *request)
     call_wait(call);
 }
 
+static void connection_close(struct h2_client **connection)
+{
+    h2_client_close(*connection);
+    *connection = NULL;
+}
+
 static bool node_connect(const struct load *load, struct node *node, size_t i)
 {
-    struct connection *connection = &node->connections[i];
+    struct h2_client **connection = &node->connections[i];
 
-    if (connection_open(connection, node->address, load->api == API_NATS, CONNECT_MS_MAX) != 0) {
+    if (h2_client_open(node->address, CONNECT_MS_MAX, connection) != 0) {
         return false;
     }
-    if (load->options.tls != 0 && !tls_transport_add(connection->h2, CONNECT_MS_MAX)) {
+    if (load->options.tls != 0 && !tls_transport_add(*connection, CONNECT_MS_MAX)) {
         connection_close(connection);
         return false;
     }
@@ -275,8 +280,7 @@ static struct node *node_choose(struct load *load, size_t connection)
         if (node == NULL || node->rests_until_ns > now) {
             continue;
         }
-        if (connection_is_open(&node->connections[connection]) ||
-            node_connect(load, node, connection)) {
+        if (node->connections[connection] != NULL || node_connect(load, node, connection)) {
             return node;
         }
         node_rests(load, node);
@@ -294,8 +298,7 @@ static void send_waiting(struct load *load)
         struct call *next = call->next;
         struct node *node = node_choose(load, call->connection);
         call->node = node;
-        if (node != NULL &&
-            connection_submit(&node->connections[call->connection], &call->request)) {
+        if (node != NULL && h2_client_submit(node->connections[call->connection], &call->request)) {
             load->n_under_way++;
             if (node->n_under_way[call->connection]++ == 0) {
                 node->heard_ns[call->connection] = clock_now_ns();
@@ -365,7 +368,7 @@ static void put_write(struct load *load, struct call *call)
         call->request.if_match = call->if_match;
     }
     if (load->api != API_ETCD) {
-        stpcpy(stpcpy(call->path, load->api == API_NATS ? NATS_PREFIX : KEY_PREFIX), name);
+        stpcpy(stpcpy(call->path, KEY_PREFIX), name);
         call->request.path = call->path;
     } else if (revision != 0) {
         value_at = writes_etcd_txn(call->body, name, revision, value_bytes);
@@ -450,10 +453,9 @@ static bool is_silent(const struct load *load, const struct node *node, size_t i
  * nodes. */
 static void node_work(struct load *load, struct node *node, size_t i)
 {
-    struct connection *connection = &node->connections[i];
+    struct h2_client **connection = &node->connections[i];
 
-    if (connection_is_open(connection) &&
-        (!connection_work(connection) || is_silent(load, node, i))) {
+    if (*connection != NULL && (!h2_client_work(*connection) || is_silent(load, node, i))) {
         node_rests(load, node);
         connection_close(connection);
     }
@@ -471,7 +473,9 @@ static void exchange(struct load *load, uint64_t until_ns)
     for (size_t i = 0; i < n; i++) {
         struct node *node = &load->nodes[i / n_each];
         node_work(load, node, i % n_each);
-        polled[i] = connection_polled(&node->connections[i % n_each]);
+        const struct h2_client *open = node->connections[i % n_each];
+        polled[i] = open != NULL ? (struct pollfd){h2_client_fd(open), h2_client_events(open), 0}
+                                 : (struct pollfd){.fd = -1};
     }
     uint64_t now = clock_now_ns();
     if (load->waiting != NULL && until_ns > now + REST_NS / 10) {
@@ -623,7 +627,7 @@ int main(int argc, char **argv)
                  "acknowledged writes.\n",
         .entries = option_entries,
         .n = sizeof(option_entries) / sizeof(option_entries[0])};
-    static const char *const apis[] = {"tierkv", "etcd", "nats", NULL};
+    static const char *const apis[] = {"tierkv", "etcd", NULL};
     static const char *const values[] = {"same", "random", "json", NULL};
     static struct load load = {.batch_keys = 1};
     int rv = options_parse(&table, &load.options, argc, argv, NULL);
@@ -648,12 +652,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "write_load: a value of JSON has at least %d bytes\n", DOCUMENT_BYTES_MIN);
         return 2;
     }
-    if (load.options.cas != 0 && (load.options.fill != 0 || load.api == API_NATS)) {
-        fprintf(stderr, "write_load: --cas works neither with --fill nor with NATS\n");
-        return 2;
-    }
-    if (load.options.tls != 0 && load.api == API_NATS) {
-        fprintf(stderr, "write_load: --tls does not work with NATS\n");
+    if (load.options.cas != 0 && load.options.fill != 0) {
+        fprintf(stderr, "write_load: --cas does not work with --fill\n");
         return 2;
     }
     if ((load.options.fill != 0 && !fill_open(&load)) || !calls_open(&load)) {

@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 #define WRITES_KEY_FORMAT "fill-%010" PRIu64          /* The same keys as in baselines/fill.c */
-#define WRITES_KEY_BYTES  26                          /* For any number, with the NUL */
 #define WRITES_RANDOM     UINT64_C(88172645463325252) /* Seed, so that runs are alike */
 
 /* Returns the next number of the sequence whose state is `*random`. */

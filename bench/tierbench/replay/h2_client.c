@@ -152,7 +152,8 @@ static ssize_t read_body(nghttp2_session *session, int32_t stream, uint8_t *buff
     return (ssize_t)n;
 }
 
-int h2_socket_connect(const char *address, unsigned timeout_ms)
+/* Returns a connected socket that does not block, or a negative errno. */
+static int socket_connect(const char *address, unsigned timeout_ms)
 {
     char host[H2_ADDRESS_BYTES];
     const char *colon = strrchr(address, ':');
@@ -220,7 +221,7 @@ int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **
         return -ENOMEM;
     }
     snprintf(client->address, sizeof(client->address), "%s", address);
-    client->fd = h2_socket_connect(address, timeout_ms);
+    client->fd = socket_connect(address, timeout_ms);
     int error = client->fd < 0 ? client->fd : open_session(client);
     if (error != 0) {
         h2_client_close(client);

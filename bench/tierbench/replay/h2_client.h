@@ -40,9 +40,6 @@ struct h2_request {
  * text. */
 int h2_address_parse(const char *url, char ret_address[H2_ADDRESS_BYTES]);
 
-/* Returns a connected socket that does not block, or a negative errno. */
-int h2_socket_connect(const char *address, unsigned timeout_ms);
-
 /* Connects; blocks for at most `timeout_ms`. Returns 0 or a negative errno. */
 int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **ret_client);
 
