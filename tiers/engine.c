@@ -31,8 +31,6 @@
 #define EVENT_DETAIL_BYTES 512
 /* In an index without runs, each key of a flush may cost a page. */
 #define ROW_KEYS_MAX 16384
-/* Adding a note to a record may copy it. */
-#define NOTED_VALUE_BYTES_MAX (16u << 10)
 /* See engine_short_record. */
 #define SHORT_VALUE_BYTES_MAX 4096
 /* See generation_is_old. */
@@ -117,15 +115,16 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
     if (error) {
         return error;
     }
-    error = warm_get(tiers->apply_read, space, key, key_len, &tiers->apply_item);
+    struct record_former former;
+    error = warm_get_former(tiers->apply_read, space, key, key_len, &tiers->apply_item, &former);
     if (!tiers->apply_group) {
         warm_read_rest(tiers->apply_read);
     }
     if (error == 0) {
         *ret_current = engine_current_of(&tiers->apply_item);
         ret_current->item = &tiers->apply_item;
-        return 0;
     }
+    ret_current->former = former;
     if (error == TIERS_CORRUPT) {
         damage_index_note(tiers);
     }
@@ -244,9 +243,7 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     if (record == NULL) {
         return TIERS_NO_MEMORY;
     }
-    if (old->former != NULL && record->value_len <= NOTED_VALUE_BYTES_MAX) {
-        record = record_note_add(record, old->former, sizeof(*old->former));
-    }
+    record_former_set(record, old->former);
     if (old->exists && record->space == TIERS_SPACE_USER) {
         replaced_tell(tiers, hash, record, old);
     }

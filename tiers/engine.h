@@ -276,9 +276,9 @@ struct engine_current {
     uint32_t value_len;
     uint64_t digest;
     struct tiers_meta meta;
-    struct tiers_claims claims; /* Zeros: none */
-    /* Only from a preload, which owns them; else NULL. They spare others a second read of the index */
-    const struct warm_former *former;
+    struct tiers_claims claims;  /* Zeros: none */
+    struct record_former former; /* Only from the warm tier, also for an absent key */
+    /* Only from a preload, which owns it; else NULL. It spares others a second read of the index */
     const struct tiers_record *record;
     /* Only from the applier's own look-up, until its next one; else NULL */
     const struct warm_item *item;

@@ -39,9 +39,8 @@
 struct item {
     uint64_t hash;
     struct engine_current current; /* Valid once `is_known`. The item owns its record */
-    struct warm_former former;
-    uint32_t key_at;         /* In `keys`. The end of a range follows its first key */
-    uint32_t range_keys_max; /* 0: the item is a key */
+    uint32_t key_at;               /* In `keys`. The end of a range follows its first key */
+    uint32_t range_keys_max;       /* 0: the item is a key */
     uint16_t key_len, to_len;
     uint8_t space;
     bool is_stale;
@@ -167,7 +166,6 @@ bool engine_preloaded(const struct tiers *tiers, uint64_t hash, enum tiers_space
         const struct item *item = item_find(at, hash, space, key, key_len);
         if (item != NULL && !item->is_stale && atomic_load(&item->is_known)) {
             *ret_current = item->current;
-            ret_current->former = item->former.kind != WARM_FORMER_UNKNOWN ? &item->former : NULL;
             return true;
         }
     }
@@ -208,15 +206,17 @@ static void key_read(struct tiers_preload *preload, struct warm_read *snapshot, 
     const struct query query = {
         .space = item->space, .key = preload->keys + item->key_at, .key_len = item->key_len};
     struct warm_item found;
+    struct record_former former;
     const int error =
-        warm_get_former(snapshot, query.space, query.key, query.key_len, &found, &item->former);
+        warm_get_former(snapshot, query.space, query.key, query.key_len, &found, &former);
     if (error == 0) {
         item->current = engine_current_of(&found);
         /* A large value has pages of its own, for which the applier must not wait. */
-        item->current.record = item->former.kind == WARM_FORMER_INLINE
+        item->current.record = former.kind == RECORD_FORMER_INLINE
                                    ? record_keep(preload, snapshot, &query, &found)
                                    : NULL;
     }
+    item->current.former = former;
     atomic_store(&item->is_known, error == 0 || error == TIERS_NOT_FOUND);
 }
 

@@ -162,6 +162,7 @@ static int record_keep(struct dirty_generation *active, const struct tiers_recor
 static int record_replace(struct dirty *dirty, uint32_t number, const struct tiers_record *record)
 {
     const struct tiers_record *replaced = dirty->active->records[number];
+    record_former_set(record, record_former_get(replaced));
     if (!dirty_order_replaces(&dirty->order, number)) {
         active_shrank(dirty, replaced->charge);
         tiers_record_release(replaced);

@@ -366,6 +366,7 @@ static void shard_replace(struct hot_shard *shard, struct hot_entry *entry, stru
     by->was_read = entry->was_read;
     if (entry->state == HOT_CLEAN) {
         policy_leave(shard, entry, false);
+        record_former_inherit(hot_entry_record(by), hot_entry_record(entry));
     }
     hot_table_replace(&shard->table, entry, by);
     shard->bytes += by->node.size;
@@ -466,6 +467,7 @@ void hot_clean(struct hot *hot, uint64_t hash, const struct tiers_record *record
         shard_drop(shard, entry, &gone);
         shard->evictions++;
     } else {
+        entry->node.next = entry->node.previous = NULL; /* See record_former_get */
         shard_make_clean(shard, entry, &gone);
     }
     /* Entries that were dirty when the limit fell have kept their buckets. */

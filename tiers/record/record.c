@@ -1,7 +1,7 @@
 /* Records in memory. One allocation holds the part for the hot tier, the key, the value and the
  * metadata.
  *
- * A record is complete before another thread sees it, and never changes afterwards. So readers need
+ * A record is complete before another thread sees it, and its content never changes. So readers need
  * a reference, but no lock. The last release frees the record, on the thread that makes it.
  *
  * Fails only if out of memory. Any thread.
@@ -100,10 +100,12 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
 {
     assert(key_len > 0 && key_len <= TIERS_LONG_KEY_BYTES_MAX &&
            value_len <= TIERS_VALUE_BYTES_MAX);
-    struct hot_entry *entry =
-        malloc(sizeof(*entry) + sizeof(struct tiers_record) + key_len + value_len +
-               _Alignof(struct tiers_record_tail) - 1 + sizeof(struct tiers_record_tail) +
-               (has_claims ? sizeof(struct tiers_claims) : 0));
+    const size_t align = _Alignof(struct tiers_record_tail);
+    const size_t size = sizeof(struct hot_entry) + sizeof(struct tiers_record) + key_len +
+                        value_len + align - 1 + sizeof(struct tiers_record_tail) +
+                        (has_claims ? sizeof(struct tiers_claims) : 0);
+    /* Allocators round up at least this far. For seven lengths of eight, that alone makes room for the note. */
+    struct hot_entry *entry = malloc((size + align - 1) / align * align);
     if (entry == NULL) {
         return NULL;
     }
@@ -115,9 +117,14 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
     record->key_len = (uint16_t)key_len;
     record->space = (uint8_t)space;
     record->has_claims = has_claims;
-    record->charge = (uint32_t)(malloc_usable_size(entry) + RECORD_ALLOCATION_OVERHEAD_BYTES);
+    const size_t usable = malloc_usable_size(entry);
+    record->has_note_ = size / align * align + sizeof(struct record_note) <= usable;
+    record->charge = (uint32_t)(usable + RECORD_ALLOCATION_OVERHEAD_BYTES);
     memcpy(record->bytes, key, key_len);
     *mutable_tail(record) = (struct tiers_record_tail){0};
+    if (record->has_note_) {
+        *record_note(record) = (struct record_note){0};
+    }
     return record;
 }
 
@@ -175,20 +182,33 @@ struct tiers_record *record_hidden_new(const void *key, size_t key_len, uint64_t
     return record;
 }
 
-struct tiers_record *record_note_add(struct tiers_record *record, const void *note, size_t n)
+_Static_assert(sizeof(struct record_former) <= offsetof(struct policy_node, key_hash),
+               "the former item fits into the links");
+
+struct record_former record_former_get(const struct tiers_record *record)
 {
-    struct hot_entry *old = hot_entry_of(record);
-    const size_t at = (size_t)((const char *)(tiers_record_tail(record) + 1) - (const char *)old) +
-                      (record->has_claims ? sizeof(struct tiers_claims) : 0);
-    struct hot_entry *entry = realloc(old, at + n);
-    if (entry == NULL) {
-        return record;
+    struct record_former former;
+    assert(hot_entry_of(record)->node.list == 0);
+    memcpy(&former, &hot_entry_of(record)->node, sizeof(former));
+    return former;
+}
+
+void record_former_set(const struct tiers_record *record, struct record_former former)
+{
+    assert(hot_entry_of(record)->node.list == 0);
+    memcpy(&hot_entry_of(record)->node, &former, sizeof(former));
+}
+
+void record_former_inherit(const struct tiers_record *record, const struct tiers_record *clean)
+{
+    const struct record_note *note = record_note(clean);
+    if (note != NULL && note->item_len > 0) {
+        record_former_set(record, (struct record_former){.transaction = note->transaction,
+                                                         .kind = RECORD_FORMER_INLINE,
+                                                         .item_len = note->item_len,
+                                                         .value_len = clean->value_len,
+                                                         .stored_len = note->stored_len});
     }
-    memcpy((char *)entry + at, note, n);
-    record = mutable_record(hot_entry_record(entry));
-    record->has_note_ = true;
-    record->charge = (uint32_t)(malloc_usable_size(entry) + RECORD_ALLOCATION_OVERHEAD_BYTES);
-    return record;
 }
 
 const struct tiers_record *tiers_record_make(const void *key, size_t key_len, const void *value,

@@ -41,17 +41,44 @@ struct tiers_record *record_tombstone_new(enum tiers_space space, const void *ke
 /* The same for tiers_hide (tiers/repair.h). */
 struct tiers_record *record_hidden_new(const void *key, size_t key_len, uint64_t revision);
 
-/* Adds a few bytes behind a record that nobody else has seen yet. Returns its new place. If memory is short, the
- * record stays as it is. */
-struct tiers_record *record_note_add(struct tiers_record *record, const void *note, size_t n);
+/* What a flush must know of the item that a record replaces in the warm tier. It spares the flush a look-up. */
+struct record_former {
+    uint32_t transaction; /* The low bits of one that had the item */
+    enum {
+        RECORD_FORMER_UNKNOWN,
+        RECORD_FORMER_NONE,
+        RECORD_FORMER_DELETED,
+        RECORD_FORMER_INLINE,
+        RECORD_FORMER_COLD
+    } kind : 3;
+    uint32_t segment : 29;
+    uint64_t item_len : 14;
+    uint64_t value_len : 25;
+    uint64_t stored_len : 25; /* Of the value, or of the cold record */
+};
 
-/* Aligned as the tail. NULL: it has none. */
-static inline const void *record_note(const struct tiers_record *record)
+/* It lies in the links of the eviction policy, so it takes no memory, and lasts only until the record turns clean.
+ * The applier sets it before the generation closes. */
+struct record_former record_former_get(const struct tiers_record *record);
+void record_former_set(const struct tiers_record *record, struct record_former former);
+
+/* The inline item that a flush has made of the record itself. Zeros: unknown. */
+struct record_note {
+    uint32_t transaction;
+    uint16_t item_len, stored_len;
+};
+
+/* The mover writes it while the record is dirty. Others read it once the record is clean. NULL: the allocation has no
+ * room for it. */
+static inline struct record_note *record_note(const struct tiers_record *record)
 {
-    return record->has_note_ ? (const char *)(tiers_record_tail(record) + 1) +
-                                   (record->has_claims ? sizeof(struct tiers_claims) : 0)
-                             : NULL;
+    const uintptr_t end = (uintptr_t)(tiers_record_tail(record) + 1) +
+                          (record->has_claims ? sizeof(struct tiers_claims) : 0);
+    return record->has_note_ ? (struct record_note *)end : NULL;
 }
+
+/* `record` replaces a clean one. The note of that one, if any, describes the former item. */
+void record_former_inherit(const struct tiers_record *record, const struct tiers_record *clean);
 
 /* The part that a key with this value has in the state hash. It does not depend on the tier of the
  * value. `claims` may be NULL. */

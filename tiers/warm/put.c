@@ -3,7 +3,7 @@
  * Each change looks up the key's old item. So the numbers of keys, the sums and the live bytes of segments are
  * exact at once, although the old entry stays in its run. Only a row in the tree "values" goes at once.
  *
- * A flush may bring that item along (struct warm_former), so that an index beyond memory is read once for a write. It
+ * A flush may bring that item along (struct record_former), so that the index is read at most once for a write. It
  * holds unless another kind of work has changed the key since, which a table of hashes tells.
  *
  * The changes of a transaction become a new run. An index without runs changes its rows in place. */
@@ -22,6 +22,9 @@
 
 /* Of a row in the tree "values": its key and head, and LMDB's. */
 #define ROW_OVERHEAD_BYTES 32
+
+_Static_assert(WARM_WIDE_ITEM_BYTES_MAX < 1 << 14 && TIERS_VALUE_BYTES_MAX <= 1 << 24,
+               "struct record_former holds any lengths");
 
 /* Of a row in the tree "values". */
 static uint64_t row_bytes(const struct warm *warm, size_t key_len, size_t size)
@@ -115,20 +118,20 @@ static int move_note(struct warm_write *write, const MDB_val *key)
 
 /* The numbers may wrap around. A move that is ages old then passes for a new one, which costs a look-up. */
 static bool former_holds(const struct warm *warm, const MDB_val *key,
-                         const struct warm_former *former)
+                         const struct record_former *former)
 {
-    return former != NULL && former->kind != WARM_FORMER_UNKNOWN &&
+    return former->kind != RECORD_FORMER_UNKNOWN &&
            (warm->moves == NULL || former->transaction - *move_of(warm, key) < UINT32_MAX / 2);
 }
 
 /* As much of the old item as the counts need. */
-static void old_recall(const MDB_val *key, const struct warm_former *former, struct old *old)
+static void old_recall(const MDB_val *key, const struct record_former *former, struct old *old)
 {
     *old = (struct old){
-        .has_entry = former->kind != WARM_FORMER_NONE,
-        .has_item = former->kind >= WARM_FORMER_INLINE,
+        .has_entry = former->kind != RECORD_FORMER_NONE,
+        .has_item = former->kind >= RECORD_FORMER_INLINE,
         .entry = {.key = *key, .item.mv_size = former->item_len},
-        .item = {.cold = former->kind == WARM_FORMER_COLD,
+        .item = {.cold = former->kind == RECORD_FORMER_COLD,
                  .value_len = former->value_len,
                  .frame = former,
                  .frame_len = former->stored_len,
@@ -140,9 +143,9 @@ void warm_flush_fetch(struct warm_write *write, const struct tiers_record *recor
     struct warm_name name;
     warm_name_set(&name, record->space, tiers_record_key(record), record->key_len);
     const MDB_val key = warm_name_key(&name);
-    void *page = former_holds(write->view.warm, &key, record_note(record))
-                     ? NULL
-                     : warm_find_page(&write->view, &name);
+    const struct record_former former = record_former_get(record);
+    void *page =
+        former_holds(write->view.warm, &key, &former) ? NULL : warm_find_page(&write->view, &name);
     if (page != NULL) {
         page_cache_fetch(page, write->view.warm->page_bytes);
     }
@@ -218,9 +221,9 @@ static int old_leave(struct warm_write *write, const struct old *old)
     return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));
 }
 
-/* With `hides` the entry gets an item of one byte, which fails its check. */
+/* With `hides` the entry gets an item of one byte, which fails its check. `note` may be NULL. */
 static int entry_change(struct warm_write *write, const MDB_val *key, const struct old *old,
-                        const struct warm_item *item, bool hides)
+                        const struct warm_item *item, bool hides, struct record_note *note)
 {
     unsigned char room[WARM_WIDE_ITEM_BYTES_MAX];
     void *place = room;
@@ -235,6 +238,13 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
         const MDB_val plain = warm_key_plain(key);
         warm_item_encode(item, &plain, place);
         warm_live_count(write, &entry, item, 1);
+    }
+    if (note != NULL && item != NULL) {
+        *note = entry.is_elsewhere
+                    ? (struct record_note){0}
+                    : (struct record_note){.transaction = (uint32_t)mdb_txn_id(write->view.txn),
+                                           .item_len = (uint16_t)entry.item.mv_size,
+                                           .stored_len = (uint16_t)warm_stored_len(item)};
     }
     if (hides) {
         entry.item = warm_val("", 1);
@@ -263,11 +273,13 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     struct old old;
     const bool fills = write->appender.run != &write->run; /* A new index, in key order */
     const bool hides = flushed != NULL && tiers_record_is_hidden(flushed);
+    const struct record_former former =
+        flushed != NULL ? record_former_get(flushed) : (struct record_former){0};
     int error = flushed == NULL && !fills ? move_note(write, &key) : 0;
     if (fills) {
         old = (struct old){0};
-    } else if (flushed != NULL && former_holds(write->view.warm, &key, record_note(flushed))) {
-        old_recall(&key, record_note(flushed), &old);
+    } else if (former_holds(write->view.warm, &key, &former)) {
+        old_recall(&key, &former, &old);
     } else if (error == 0) {
         error = old_find(write, name, &old);
     }
@@ -284,7 +296,8 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     error = old.has_item ? item_count(write, &key, &old.item, -1) : 0;
     error = error || item == NULL ? error : item_count(write, &key, item, 1);
     if (error == 0) {
-        error = write->view.runs->n > 0 ? entry_change(write, &key, &old, item, hides)
+        struct record_note *note = flushed != NULL ? record_note(flushed) : NULL;
+        error = write->view.runs->n > 0 ? entry_change(write, &key, &old, item, hides, note)
                                         : row_change(write, &key, &old, item);
     }
     return error ? error : warm_spill_if_due(write);

@@ -160,28 +160,30 @@ bool warm_read_has_kept(const struct warm_read *read)
 }
 
 int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
-                    struct warm_item *ret_item, struct warm_former *ret_former)
+                    struct warm_item *ret_item, struct record_former *ret_former)
 {
     struct warm_view *view = warm_read_view(read);
-    struct warm_former former = {.transaction = (uint32_t)view->runs->transaction,
-                                 .kind = WARM_FORMER_NONE};
+    struct record_former former = {.transaction = (uint32_t)view->runs->transaction,
+                                   .kind = RECORD_FORMER_NONE};
     struct warm_name name;
     struct warm_entry entry;
     warm_name_set(&name, space, key, key_len);
     int error = warm_find_entry(view, &name, &entry);
     if (error == 0) {
-        former.kind = WARM_FORMER_DELETED;
+        former.kind = RECORD_FORMER_DELETED;
         error = item_take(read, &entry, ret_item);
     }
     if (error == 0) {
-        former.kind = ret_item->cold ? WARM_FORMER_COLD : WARM_FORMER_INLINE;
+        former.kind = ret_item->cold ? RECORD_FORMER_COLD : RECORD_FORMER_INLINE;
         former.item_len = (uint16_t)entry.item.mv_size;
         former.value_len = ret_item->value_len;
         former.stored_len = ret_item->cold ? ret_item->location.bytes : warm_stored_len(ret_item);
         former.segment = ret_item->location.segment;
     }
-    if (view->runs->n == 0 || (error == 0 && (entry.is_row || entry.is_elsewhere))) {
-        former.kind = WARM_FORMER_UNKNOWN;
+    if (view->runs->n == 0 || (error ? error != TIERS_NOT_FOUND
+                                     : entry.is_row || entry.is_elsewhere ||
+                                           former.segment != ret_item->location.segment)) {
+        former.kind = RECORD_FORMER_UNKNOWN;
     }
     *ret_former = former;
     return error;

@@ -26,7 +26,8 @@
 #define WARM_SPACE_KEPT ((enum tiers_space)2)
 
 struct warm;
-struct warm_read;  /* A reusable read transaction; one thread at a time */
+struct warm_read; /* A reusable read transaction; one thread at a time */
+struct record_former;
 struct warm_write; /* The write transaction */
 
 struct warm_item {
@@ -54,22 +55,6 @@ static inline uint32_t warm_stored_len(const struct warm_item *item)
 {
     return item->frame != NULL ? item->frame_len : item->value_len;
 }
-
-/* What a change must know of the item that it replaces. It spares a flush the look-up. */
-struct warm_former {
-    uint32_t transaction; /* The low bits of that of the snapshot */
-    enum {
-        WARM_FORMER_UNKNOWN,
-        WARM_FORMER_NONE,
-        WARM_FORMER_DELETED,
-        WARM_FORMER_INLINE,
-        WARM_FORMER_COLD
-    } kind : 8;
-    uint16_t item_len;
-    uint32_t value_len;
-    uint32_t stored_len; /* Of the value, or of the cold record */
-    uint64_t segment;
-};
 
 /* Of the values of user keys. */
 struct warm_sums {
@@ -175,7 +160,7 @@ int warm_get(struct warm_read *read, enum tiers_space space, const void *key, si
 bool warm_read_has_kept(const struct warm_read *read);
 /* As warm_get. Also sets *ret_former, if the result is 0 or TIERS_NOT_FOUND. */
 int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
-                    struct warm_item *ret_item, struct warm_former *ret_former);
+                    struct warm_item *ret_item, struct record_former *ret_former);
 /* Call it between begin and end. The page that a look-up of the key would wait for, most likely. NULL: none. */
 void *warm_page_missing(struct warm_read *read, enum tiers_space space, const void *key,
                         size_t key_len);
@@ -251,8 +236,8 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
 /* Puts an inline item with the content of the record, which is no tombstone. May compress a user's
  * value: see warm/sweep.h. */
 int warm_put_record(struct warm_write *write, const struct tiers_record *record);
-/* For a flush: puts the record, or deletes its key. Its note, if it has one, is the warm_former of a snapshot that had
- * the last flushed change of the key. */
+/* For a flush: puts the record, or deletes its key. Its record_former, if known, is from a transaction that had the
+ * last flushed change of the key. Sets its record_note. */
 int warm_flush_record(struct warm_write *write, const struct tiers_record *record);
 /* Starts to read the page that warm_flush_record will look at. */
 void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record);
