@@ -6,7 +6,7 @@
 #ifndef TIERS_WARM_FILTER_H
 #define TIERS_WARM_FILTER_H
 
-#include "warm/row.h"
+#include "warm/runs.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -17,6 +17,8 @@
 
 struct warm_filter {
     atomic_uint references;
+    struct warm_hand
+        since; /* The run has lost the keys that the major merge has passed from here on */
     size_t n_words;
     _Atomic uint64_t words[];
 };

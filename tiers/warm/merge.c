@@ -29,6 +29,16 @@ static int range_step(struct warm_write *write, struct warm_range *range)
         warm_write_abort(write);
         return error;
     }
+    /* Look-ups rely on the hand, so it moves with the commit. */
+    if (range->target == 0 && range->last == NULL) {
+        struct warm_hand *hand = &write->view.runs->hand;
+        hand->next = *range->hand;
+        if (range->is_done && range->pause != NULL) {
+            warm_name_key_set(&hand->next, range->pause);
+        } else {
+            hand->rounds += range->is_done;
+        }
+    }
     return warm_write_commit(write);
 }
 
@@ -155,7 +165,7 @@ int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last)
 int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
                        bool *ret_is_last)
 {
-    struct warm_name hand = warm->major_hand, name;
+    struct warm_name hand = warm->runs->hand.next, name;
     warm_name_set(&name, TIERS_SPACE_USER, key, key_len);
     const MDB_val first = warm_name_key(&hand), pause = warm_name_key(&name);
     struct warm_range range = {.bytes = bytes,
@@ -163,9 +173,7 @@ int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint6
                                .hand = &hand};
     const int error = major_step(warm, &range);
     if (error == 0) {
-        const bool stays = range.is_done && range.pause != NULL;
-        warm->major_hand = stays ? name : hand;
-        *ret_is_last = range.is_done && !stays;
+        *ret_is_last = range.is_done && range.pause == NULL;
     }
     return error;
 }

@@ -70,7 +70,6 @@ struct warm {
     uint32_t *moves;
     size_t n_frozen;              /* See warm_runs_freeze */
     uint8_t unreadable_run;       /* Where the last merge or filter has met damage; 0: unknown */
-    struct warm_name major_hand;  /* The next key of the major merge */
     struct warm_name filter_hand; /* The last key of a filter that is being filled */
     struct warm_name
         twins_hand; /* The last block of warm_twins_step. Without a length, only its run */

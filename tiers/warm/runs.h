@@ -14,12 +14,19 @@
 #ifndef TIERS_WARM_RUNS_H
 #define TIERS_WARM_RUNS_H
 
+#include "warm/block.h"
 #include "warm/row.h"
 
 #include <stdatomic.h>
 
 #define WARM_META_RUNS "runs"
 #define WARM_RUNS_MAX  48
+
+/* How far the major merge has come since the opening. Zeros: it has not begun. */
+struct warm_hand {
+    uint64_t rounds;
+    struct warm_name next; /* Its next key */
+};
 
 struct warm_run {
     uint8_t id;       /* 0: the base. The id of a run that is gone is used again */
@@ -48,6 +55,7 @@ struct warm_runs {
     struct warm_totals totals;
     size_t n;
     struct warm_run runs[WARM_RUNS_MAX]; /* The oldest first */
+    struct warm_hand hand;               /* Not stored */
 };
 
 /* A copy of `runs`, or an empty list for NULL. NULL: out of memory. */
@@ -62,7 +70,7 @@ static inline bool warm_runs_is_target(const struct warm_runs *runs, size_t plac
 
 /* An id that no run has. */
 uint8_t warm_runs_id_free(const struct warm_runs *runs);
-/* Inserts a run, which brings its reference to a filter. The list must have room. */
+/* Inserts a run, which brings the only reference to a filter. The list must have room. */
 void warm_runs_insert(struct warm_runs *runs, size_t at, const struct warm_run *run);
 /* Removes the runs that are empty and get no more entries, except the base. */
 void warm_runs_tidy(struct warm_runs *runs);

@@ -657,7 +657,6 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
         error_text_print(error_text, error_text_size, "out of memory");
         return TIERS_NO_MEMORY;
     }
-    warm_name_set(&warm->major_hand, TIERS_SPACE_USER, NULL, 0);
     warm->lock_fd = -1;
     warm->has_vital = warm_vital_exists(directory);
     warm->direct_fd = WARM_NOT_OPENED;
