@@ -4,6 +4,9 @@
  * share. With a fifth of garbage, each overwritten byte makes it write two. Less garbage costs more writes.
  * So the limit is low only while few writes come, or while the budget has no room.
  *
+ * During a flood of writes, garbage and runs may grow further, as far as memory, disk and budget have room to spare.
+ * Lists would pay for both, so they end that.
+ *
  * Moves leave their garbage in key order. So at rest the hand follows them, and meets all that a round of demotion frees.
  *
  * Failures: without space or memory the merges rest, and go on with smaller steps. If the engine endures damage, it
@@ -30,7 +33,17 @@
 /* A list reads a block of each run. */
 #define RUNS_CALM   3
 #define RUNS_BUSY   12
+#define RUNS_FLOOD  28
 #define RUNS_BEHIND 32
+
+/* A flood lasts this long after a flush of this size. */
+#define FLOOD_MS             10000
+#define FLOOD_BYTES          (4u << 20)
+#define FLOOD_BYTES_PER_LIST (1u << 20)
+#define FLOOD_STEP_BYTES     (16u << 20)
+/* Its garbage may take these parts of the spare memory and disk. */
+#define FLOOD_MEMORY_SHARE 4
+#define FLOOD_DISK_SHARE   8
 
 #define GARBAGE_BYTES_MIN (16u << 10)
 /* Filters may take this part of hot_bytes. */
@@ -87,6 +100,24 @@ bool mover_merge_goes_first(const struct mover *mover)
            (mover->merges.halvings < HALVINGS_MAX || mover->merges.retry_ms == 0);
 }
 
+/* The garbage that a flood may leave. 0: there is no flood, or no room for more than usual. */
+static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *usage)
+{
+    struct tiers *tiers = mover->tiers;
+    if (engine_now_ms(tiers) >= mover->merges.flood_until_ms) {
+        return 0;
+    }
+    const uint64_t live = usage->block_bytes - usage->garbage_bytes;
+    const uint64_t needed = usage->used_bytes - usage->garbage_bytes;
+    const uint64_t memory =
+        (most(tiers->residency.available_bytes, needed) - needed) / FLOOD_MEMORY_SHARE;
+    const uint64_t disk = warm_disk_free_bytes(tiers->warm) / FLOOD_DISK_SHARE;
+    const uint64_t budget = most(mover_warm_budget(mover), needed) - needed;
+    const uint64_t bytes =
+        number_least(number_least(live / 4 * 3, budget), number_least(memory, disk));
+    return bytes > live / 4 ? bytes : 0;
+}
+
 /* While it is busy, the tier may exceed its budget by an eighth. */
 static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
@@ -101,19 +132,29 @@ static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage,
 
 /* `eighths` of the limits: 8, or more. */
 static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bool calm,
-                         unsigned eighths)
+                         uint64_t flood_garbage, unsigned eighths)
 {
     const uint64_t base_bytes = usage->block_bytes - usage->newer_bytes;
     return garbage_is_in_the_way(mover, usage) ||
-           usage->garbage_bytes > garbage_max(mover, usage, calm) / 8 * eighths ||
+           usage->garbage_bytes >
+               most(garbage_max(mover, usage, calm), flood_garbage) / 8 * eighths ||
            usage->newer_bytes > most(base_bytes, GARBAGE_BYTES_MIN) / 8 * eighths ||
            usage->filter_bytes > mover->tiers->budgets.hot_bytes / FILTERS_SHARE / 8 * eighths;
+}
+
+/* A step rewrites a few blocks of each run. So it grows with a flood's runs. */
+static uint64_t step_bytes_max(const struct mover *mover, const struct warm_usage *usage)
+{
+    const bool grows =
+        usage->runs > RUNS_BUSY && engine_now_ms(mover->tiers) < mover->merges.flood_until_ms;
+    return most(WARM_MERGE_BYTES,
+                grows ? number_least(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES) : 0);
 }
 
 /* A step needs room for its pages beside the old ones. */
 static uint64_t step_bytes(const struct mover *mover, const struct warm_usage *usage)
 {
-    return number_least(WARM_MERGE_BYTES, (usage->map_bytes - usage->used_bytes) / 8) >>
+    return number_least(step_bytes_max(mover, usage), (usage->map_bytes - usage->used_bytes) / 8) >>
                mover->merges.halvings |
            1;
 }
@@ -211,16 +252,20 @@ static void migration_tell(struct mover *mover, const struct warm_usage *usage)
 static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     struct warm *warm = mover->tiers->warm;
-    const size_t runs_max = calm && !mover_promote_is_busy(mover) ? RUNS_CALM : RUNS_BUSY;
+    const uint64_t flood_garbage =
+        calm || mover->merges.has_lists ? 0 : flood_garbage_max(mover, usage);
+    const size_t runs_busy = flood_garbage > 0 ? RUNS_FLOOD : RUNS_BUSY;
+    const size_t runs_max = calm && !mover_promote_is_busy(mover) ? RUNS_CALM : runs_busy;
     if (warm_filters_due(warm)) {
         return minor_end(mover, warm_filters_step(warm, WARM_MERGE_BYTES));
     }
     const bool is_major_due = mover->merges.is_migrating || mover->merges.rounds_asked > 0 ||
-                              warm_runs_due(warm) || major_is_due(mover, usage, calm, 8);
+                              warm_runs_due(warm) ||
+                              major_is_due(mover, usage, calm, flood_garbage, 8);
     const bool is_minor_due = warm_minor_due(warm, runs_max);
     const bool is_litter_due = warm_litter_due(warm);
     if ((is_litter_due || is_major_due) && !majors_wait(mover) &&
-        !(is_minor_due && usage->runs > RUNS_BUSY + 1 && mover->merges.steps++ % 2 == 0)) {
+        !(is_minor_due && usage->runs > runs_busy + 1 && mover->merges.steps++ % 2 == 0)) {
         return is_litter_due ? step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)))
                              : major_step(mover, usage);
     }
@@ -288,14 +333,21 @@ bool mover_merge_step(struct mover *mover)
 void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
 {
     struct warm *warm = mover->tiers->warm;
+    struct warm_usage usage;
+    const uint64_t lists = warm_lists_take(warm);
+    if (flush_bytes >= FLOOD_BYTES) {
+        mover->merges.flood_until_ms = engine_now_ms(mover->tiers) + FLOOD_MS;
+        mover->merges.has_lists = lists > flush_bytes / FLOOD_BYTES_PER_LIST;
+    }
+    /* Lists do not lower the limit here: their arrival must not stall the writers. */
     for (uint64_t bytes = 0; bytes <= CATCH_UP_FACTOR * flush_bytes &&
                              engine_now_ms(mover->tiers) >= mover->merges.retry_ms;
-         bytes += WARM_MERGE_BYTES) {
-        struct warm_usage usage;
+         bytes += step_bytes_max(mover, &usage)) {
         warm_usage(warm, &usage);
         if (usage.runs > RUNS_BEHIND && warm_minor_due(warm, 0)) {
             (void)minor_end(mover, warm_minor_step(warm, 0, step_bytes(mover, &usage)));
-        } else if (major_is_due(mover, &usage, false, 10) && !majors_wait(mover)) {
+        } else if (major_is_due(mover, &usage, false, flood_garbage_max(mover, &usage), 10) &&
+                   !majors_wait(mover)) {
             (void)major_step(mover, &usage);
         } else {
             return;

@@ -17,9 +17,11 @@ struct mover_merges {
     unsigned halvings;      /* Of a step, since the disk has refused larger ones */
     uint64_t busy_until_ms; /* Flushes move it ahead */
     uint64_t flushed_seen;
-    bool is_calm;        /* Few writes came at the last step */
-    unsigned steps;      /* So that minor and major merges take turns */
-    bool has_met_damage; /* No major merge runs any more */
+    uint64_t flood_until_ms; /* Large flushes move it ahead */
+    bool has_lists;          /* Many came before the last large flush */
+    bool is_calm;            /* Few writes came at the last step */
+    unsigned steps;          /* So that minor and major merges take turns */
+    bool has_met_damage;     /* No major merge runs any more */
     bool is_migrating;
     bool is_punching;
     uint64_t holes_hand;

@@ -17,6 +17,7 @@ void residency_step(struct residency *residency, uint64_t file_bytes, uint64_t a
     bool fits = file_bytes <= available_bytes && room <= available_bytes - file_bytes;
     bool missed = atomic_exchange_explicit(&residency->missed, false, memory_order_relaxed);
     atomic_store_explicit(&residency->fits, fits, memory_order_relaxed);
+    residency->available_bytes = available_bytes;
     residency->calm_steps = missed || !fits ? 0 : residency->calm_steps + 1;
     atomic_store_explicit(&residency->assumed, residency->calm_steps >= RESIDENCY_CALM_STEPS,
                           memory_order_relaxed);

@@ -23,8 +23,9 @@ struct residency {
     atomic_bool assumed;
     atomic_bool missed; /* A page was missing since the last step */
     _Atomic uint16_t epoch;
-    atomic_bool fits;    /* The file fits into memory */
-    unsigned calm_steps; /* Only for the mover */
+    atomic_bool fits;         /* The file fits into memory */
+    unsigned calm_steps;      /* Only for the mover */
+    uint64_t available_bytes; /* The same. As of the last step */
 };
 
 /* A struct of zeros is the initial state. */

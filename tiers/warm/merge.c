@@ -247,6 +247,11 @@ int warm_litter_step(struct warm *warm, uint64_t bytes)
     return error;
 }
 
+uint64_t warm_lists_take(struct warm *warm)
+{
+    return atomic_exchange_explicit(&warm->lists, 0, memory_order_relaxed);
+}
+
 /* ---- Filters ---- */
 
 /* The place of the newest run without a filter; 0: none. */

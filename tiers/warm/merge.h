@@ -45,6 +45,9 @@ struct warm_name;
 struct MDB_val;
 void warm_litter_note(struct warm *warm, const struct warm_name *first, const struct MDB_val *last);
 
+/* The reads of bounded ranges of user keys since the last call. Each has paid for every run. */
+uint64_t warm_lists_take(struct warm *warm);
+
 /* Most filters are not stored (warm/filter_file.h). After the opening, look-ups read every run whose filter is still missing. */
 bool warm_filters_due(const struct warm *warm);
 int warm_filters_step(struct warm *warm, uint64_t bytes);

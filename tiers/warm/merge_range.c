@@ -15,6 +15,7 @@
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/source.h"
+#include "warm/spill.h"
 #include "warm/twins.h"
 
 #include <stdlib.h>
@@ -225,6 +226,10 @@ static int keys_move(struct merge *merge, struct warm_range *range)
         const bool replaces = !target->is_done && warm_val_compare(&target->entry.key, key) == 0;
         error = error ? error : key_move(merge, least | (uint64_t)replaces << TARGET);
         error = error || !replaces ? error : entry_leave(merge, TARGET);
+        /* Blocks are copies, but a row may lie in a page that a spill frees. */
+        if (error == 0 && range->bytes > 2 * WARM_SPILL_BYTES && merge->sources[ROWS].is_done) {
+            error = warm_spill_if_due(merge->write);
+        }
     }
     return error;
 }

@@ -84,6 +84,7 @@ struct warm {
     uint64_t next_segment;
     uint64_t format;
     struct warm_written written;
+    _Atomic uint64_t lists; /* See warm_lists_take. Needs no mutex */
     struct {
         bool is_noted;
         struct warm_span span;

@@ -19,6 +19,9 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
     const struct warm_runs *runs = view->runs;
     const size_t n_rows = runs->totals.rows > 0;
     const MDB_val after = warm_name_key(&walk->name);
+    if (walk->to.mv_size > 0 && warm_key_space(&after) == TIERS_SPACE_USER) {
+        atomic_fetch_add_explicit(&view->warm->lists, 1, memory_order_relaxed);
+    }
     walk->n = n_rows + runs->n;
     if (walk->n > walk->n_max) {
         free(walk->sources);
