@@ -46,29 +46,51 @@ struct descent {
     struct bound low, high;
 };
 
-/* The keys of the page must ascend within the bounds. Of a branch, it goes on to the child. */
-static int page_descend(struct warm_pages *pages, unsigned char *page, bool branch,
-                        struct descent *at)
+/* Reads a page into `page`, unless that has it already. Its keys must ascend. */
+static int page_load(struct warm_pages *pages, uint64_t number, bool branch, unsigned char *page)
 {
-    size_t n = 0, child = 0;
-    int error = warm_page_read(pages, at->page, branch ? PAGE_BRANCH : PAGE_LEAF, page);
-    error = error ? error : warm_page_check(pages, at->page, page, branch, &n);
-    MDB_val last = warm_val(at->low.bytes, at->low.len);
+    const unsigned kind = branch ? PAGE_BRANCH : PAGE_LEAF;
+    if (number_get(page, 0, 8) == number && number_get(page, PAGE_FLAGS_AT, 2) == kind) {
+        return 0;
+    }
+    size_t n = 0;
+    int error = warm_page_read(pages, number, kind, page);
+    error = error ? error : warm_page_check(pages, number, page, branch, &n);
+    MDB_val last = warm_val("", 0);
     for (size_t i = branch; i < n && error == 0; i++) {
         const struct warm_node node = warm_page_node(pages, page, i, branch);
-        if (node.key.mv_size == 0 || node.flags > NODE_ELSEWHERE ||
-            warm_val_compare(&node.key, &last) < (i > (size_t)branch)) {
-            return TIERS_CORRUPT;
-        }
+        error = node.flags > NODE_ELSEWHERE || warm_val_compare(&node.key, &last) <= 0
+                    ? TIERS_CORRUPT
+                    : 0;
         last = node.key;
-        child = branch && warm_val_compare(&last, &at->key) < !at->is_below ? i : child;
     }
-    const MDB_val high = warm_val(at->high.bytes, at->high.len);
-    if (error == 0 && high.mv_size > 0 && warm_val_compare(&last, &high) >= 0) {
+    if (error) {
+        memset(page, 0, PAGE_HEADER_BYTES);
+    }
+    return error;
+}
+
+/* The keys of the page must lie within the bounds. Of a branch, it goes on to the child. */
+static int page_descend(const struct warm_pages *pages, const unsigned char *page, bool branch,
+                        struct descent *at)
+{
+    const size_t n = (number_get(page, PAGE_LOWER_AT, 2) - PAGE_HEADER_BYTES) / 2;
+    const MDB_val low = warm_val(at->low.bytes, at->low.len),
+                  high = warm_val(at->high.bytes, at->high.len);
+    const MDB_val first = n > branch ? warm_page_node(pages, page, branch, branch).key : low;
+    const MDB_val last = n > branch ? warm_page_node(pages, page, n - 1, branch).key : low;
+    if (warm_val_compare(&first, &low) < 0 ||
+        (high.mv_size > 0 && warm_val_compare(&last, &high) >= 0)) {
         return TIERS_CORRUPT;
     }
-    if (error || !branch) {
-        return error;
+    if (!branch) {
+        return 0;
+    }
+    size_t child = 0;
+    for (size_t end = n; child + 1 < end;) {
+        const size_t middle = (child + end) / 2;
+        const MDB_val key = warm_page_node(pages, page, middle, true).key;
+        *(warm_val_compare(&key, &at->key) < !at->is_below ? &child : &end) = middle;
     }
     const struct warm_node chosen = warm_page_node(pages, page, child, true);
     at->page = chosen.page;
@@ -82,13 +104,21 @@ static int page_descend(struct warm_pages *pages, unsigned char *page, bool bran
     return 0;
 }
 
-static int path_check(struct warm_pages *pages, const struct tree *tree, unsigned char *page,
+/* Room for pages that have passed page_load, by their numbers. */
+struct copies {
+    unsigned char *bytes;
+    size_t n;
+};
+
+static int path_check(struct warm_pages *pages, const struct tree *tree, struct copies copies,
                       MDB_val key, bool is_below, struct descent *at)
 {
     int error = 0;
     *at = (struct descent){.key = key, .is_below = is_below, .page = tree->root};
     for (unsigned level = 1; level <= tree->depth && error == 0; level++) {
-        error = page_descend(pages, page, level < tree->depth, at);
+        unsigned char *page = copies.bytes + at->page % copies.n * pages->meta.page_bytes;
+        error = page_load(pages, at->page, level < tree->depth, page);
+        error = error ? error : page_descend(pages, page, level < tree->depth, at);
     }
     return error;
 }
@@ -108,16 +138,20 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
     }
     const struct tree tree = tree_get(row.mv_data);
     struct descent own, beside;
-    unsigned char *page = malloc(warm->page_bytes);
-    int error = page != NULL ? warm_pages_tree_check(&pages, &tree, false) : TIERS_NO_MEMORY;
-    error = error ? error : path_check(&pages, &tree, page, *key, false, &own);
+    unsigned char *page = view->checked_pages == NULL ? calloc(1, warm->page_bytes) : NULL;
+    const struct copies copies = page != NULL
+                                     ? (struct copies){page, 1}
+                                     : (struct copies){view->checked_pages, WARM_CHECKED_PAGES};
+    int error =
+        copies.bytes != NULL ? warm_pages_tree_check(&pages, &tree, false) : TIERS_NO_MEMORY;
+    error = error ? error : path_check(&pages, &tree, copies, *key, false, &own);
     if (error == 0 && own.low.len > 0) {
         error =
-            path_check(&pages, &tree, page, warm_val(own.low.bytes, own.low.len), true, &beside);
+            path_check(&pages, &tree, copies, warm_val(own.low.bytes, own.low.len), true, &beside);
     }
     if (error == 0 && own.high.len > 0) {
-        error =
-            path_check(&pages, &tree, page, warm_val(own.high.bytes, own.high.len), false, &beside);
+        error = path_check(&pages, &tree, copies, warm_val(own.high.bytes, own.high.len), false,
+                           &beside);
     }
     free(page);
     was_unread = error == TIERS_IO;

@@ -267,8 +267,11 @@ int warm_merge_range(struct warm_write *write, struct warm_range *range)
     write->view.warm->unreadable_run = 0;
     merge.sources = malloc(merge.n * sizeof(*merge.sources));
     merge.sides = malloc(merge.n * sizeof(*merge.sides));
+    write->view.checked_pages = calloc(WARM_CHECKED_PAGES, write->view.warm->page_bytes);
     const int error = merge.sources != NULL && merge.sides != NULL ? sources_merge(&merge, range)
                                                                    : TIERS_NO_MEMORY;
+    free(write->view.checked_pages);
+    write->view.checked_pages = NULL;
     free(merge.sources);
     free(merge.sides);
     return error;

@@ -13,6 +13,7 @@
 enum warm_tree { WARM_TREE_USER, WARM_TREE_SYSTEM, WARM_TREE_BLOCKS, WARM_TREE_VALUES, WARM_TREES };
 
 #define WARM_LEAVES_CHECKED 64
+#define WARM_CHECKED_PAGES  127
 
 struct warm_view {
     struct warm *warm;
@@ -26,6 +27,8 @@ struct warm_view {
     bool passes_damage;
     bool twins_differ; /* Some row that it has read is unlike its twin (warm/twins.h) */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED]; /* Hashes of two leaves and the transaction */
+    /* May be set for one transaction: WARM_CHECKED_PAGES zeroed pages, so that gaps.c checks none twice */
+    unsigned char *checked_pages;
 };
 
 struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum warm_tree tree);
