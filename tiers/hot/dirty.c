@@ -22,7 +22,7 @@
 #include <string.h>
 
 #define RECORDS_MIN       64
-#define PREFETCH_DISTANCE 8
+#define PREFETCH_DISTANCE 16
 
 struct dirty {
     struct dirty_generation *active; /* NULL until its first record */

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PREFETCH_DISTANCE 8
+#define PREFETCH_DISTANCE 16
 /* From this size on, a group is sorted by the bytes of its numbers. */
 #define RADIX_PLACES_MIN 64
 /* What is still undecided after these is compared. */

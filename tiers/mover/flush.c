@@ -9,6 +9,7 @@
  */
 #include "base/prefetch.h"
 #include "damage.h"
+#include "hot/entry.h"
 #include "mover/private.h"
 
 #define RETRY_MS 250
@@ -41,7 +42,8 @@ static void record_prefetch(const struct dirty_generation *generation, size_t i)
 static void record_prefetch_rest(const struct dirty_generation *generation, size_t i)
 {
     if (i < generation->n) {
-        prefetch_bytes(generation->records[i]->bytes, generation->records[i]->charge);
+        const struct tiers_record *record = generation->records[i];
+        prefetch_bytes(hot_entry_of(record), record->charge - RECORD_ALLOCATION_OVERHEAD_BYTES);
     }
 }
 

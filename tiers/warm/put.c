@@ -44,7 +44,7 @@ static bool goes_elsewhere(const struct warm *warm, size_t key_len, size_t size)
 /* A page takes whole items only. Without its unused rest, demotion would free up to twice what it has to. */
 static uint64_t entry_bytes(const struct warm_entry *entry)
 {
-    const uint64_t weight = warm_entry_weight(entry);
+    const uint32_t weight = (uint32_t)warm_entry_weight(entry); /* Divides faster */
     return entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX
                ? weight + weight / 8
                : WARM_BLOCK_BYTES_MAX / (WARM_BLOCK_BYTES_MAX / weight);
