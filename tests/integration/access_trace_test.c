@@ -119,13 +119,13 @@ static void each_api_leaves_one_line_for_each_access(void **state)
     ask("DELETE", "/key/hidden-a", NULL, 200);
     expect("A,6,w,0 A,6,r,0 A,6,r,0 B,,r,0 A,,d,0 ");
 
-    /* A put of Consul reads the key first. */
+    /* The look-up of a put of Consul is no access. */
     ask("PUT", "/v1/kv/hidden-b", "123", 200);
     ask("GET", "/v1/kv/hidden-b", NULL, 200);
     ask("GET", "/v1/kv/hidden-a", NULL, 404);
     ask("PUT", "/v1/agent/service/register", "{\"Name\":\"web\"}", 200);
     ask("DELETE", "/v1/kv/hidden-b", NULL, 200);
-    expect("B,,r,0 B,3,w,0 B,3,r,0 A,,r,0 B,,d,0 ");
+    expect("B,3,w,0 B,3,r,0 A,,r,0 B,,d,0 ");
 
     assert_int_equal(etcd_ask(grpc, NULL, RPC "KV/Put", "{'key#1':<hidden-a>,'value#2':<12>}").code,
                      0);

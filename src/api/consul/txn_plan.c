@@ -21,8 +21,9 @@ struct txn_key {
     enum txn_need need;
     bool
         is_hidden; /* The caller may not read it: it has no results, and no write of it is left out */
-    struct kv_read *read; /* NULL: it is not read */
-    struct kv_row now;    /* After the operations so far */
+    bool is_written, is_asked; /* See struct kv_read */
+    struct kv_read *read;      /* NULL: it is not read */
+    struct kv_row now;         /* After the operations so far */
 };
 
 static const struct {
@@ -267,9 +268,13 @@ static bool reads_need(struct kv_call *call)
         /* Without a history, a key that is shown has to be guarded. */
         const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_loose(call, key);
         key->read = NULL;
-        has_room =
-            (key->is_hidden && key->need == NEEDS_NOTHING) ||
-            need(call, (struct kv_read){.span = key->span, .is_shown = is_shown}, &key->read);
+        has_room = (key->is_hidden && key->need == NEEDS_NOTHING) ||
+                   need(call,
+                        (struct kv_read){.span = key->span,
+                                         .is_shown = is_shown,
+                                         .is_written = key->is_written,
+                                         .is_asked = key->is_asked},
+                        &key->read);
     }
     for (struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n && has_room;
          op++) {
@@ -435,6 +440,8 @@ static bool keys_list(struct arena *arena, struct txn_state *state, struct kv_tx
         struct txn_key *key = &state->keys[sorted[i]->at = state->n_keys - 1];
         key->need =
             verbs[sorted[i]->verb].need > key->need ? verbs[sorted[i]->verb].need : key->need;
+        key->is_written |= txn_verb_writes(sorted[i]->verb);
+        key->is_asked |= sorted[i]->verb == TXN_GET || sorted[i]->verb == TXN_GET_OR_EMPTY;
     }
     return true;
 }

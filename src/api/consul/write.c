@@ -82,6 +82,7 @@ static enum kv_error decide(struct kv_call *call)
         put->read = kv_txn_read(call, &(struct kv_read){.span = put->span,
                                                         .keep = 1,
                                                         .values = true,
+                                                        .is_written = true,
                                                         .tolerates_damage = !put->only_locks});
         if (put->read == NULL || (txn->is_undecided = !put->read->is_known)) {
             return put->read == NULL ? KV_NO_ROOM : KV_OK;

@@ -298,6 +298,7 @@ static void put_continue(struct runner *runner)
             put->present.is_owned = (row.claims.lease | row.claims.holder) != 0;
         }
         put->asked = put->asked == ASKED_LEASE ? ASKED_PRESENT : ASKED_PAST;
+        runner->call.peeks = true;
         if (put->asked == ASKED_PAST) {
             kv_get(&runner->call, put->op.key, put->change.query.from);
         } else {

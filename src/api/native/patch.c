@@ -108,7 +108,6 @@ void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change
                                               .write = change->write,
                                               .is_dry = change->query.dry_run,
                                               .edit = patch_edit};
-        patching->runner.call.peeks = change->query.dry_run;
         kv_update(&patching->runner.call, &patching->update);
         patching->turn = h2o_mem_alloc_shared(&req->pool, sizeof(*patching->turn), turn_disposed);
         key_turn_await(patching->turn, &patching->runner, key);

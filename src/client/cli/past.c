@@ -203,8 +203,8 @@ static int key_read(struct past *past)
     struct cli *cli = past->cli;
     const struct tierkv_row *after = &past->rows[past->n_reported];
     struct tierkv_row *before = NULL;
-    const int status = tierkv_get_row(cli->client, after->key, after->key_len, cli->level,
-                                      past->range->revision, &before);
+    const int status = call_peek_row(cli->client, after->key, after->key_len, cli->level,
+                                     past->range->revision, &before);
     if (status != 0 && is_withheld(cli)) {
         char mask[] = RULEBOOK_MASK;
         const struct tierkv_row masked = {

@@ -113,6 +113,10 @@ int call_txn(struct tierkv_client *client, const struct tierkv_condition *condit
              size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
              unsigned options, uint64_t *ret_revision);
 
+/* As tierkv_get_row(), but the read counts as no access. */
+int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
+                  enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row);
+
 /* Returns early if the client is cancelled. */
 void call_sleep(const struct tierkv_client *client, uint64_t ms);
 

@@ -15,8 +15,9 @@ void tierkv_row_free(struct tierkv_row *row)
     }
 }
 
-int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len,
-                   enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row)
+static int row_ask(struct tierkv_client *client, const void *key, size_t key_len,
+                   enum tierkv_level level, uint64_t revision, bool peeks,
+                   struct tierkv_row **ret_row)
 {
     struct tierkv_row *row = calloc(1, sizeof(*row));
     char query[80], *target = NULL;
@@ -27,7 +28,8 @@ int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len
         return call_fail(client, row == NULL ? TIERKV_NO_MEMORY : TIERKV_INVALID,
                          row == NULL ? "out of memory" : "no such level");
     }
-    int n = snprintf(query, sizeof(query), "?meta&level=%s", call_levels[level]);
+    int n = snprintf(query, sizeof(query), "?meta&level=%s%s", call_levels[level],
+                     peeks ? "&peek" : "");
     if (revision != 0) {
         snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, revision);
     }
@@ -50,6 +52,23 @@ int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len
         tierkv_row_free(row);
     }
     return status;
+}
+
+int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len,
+                   enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row)
+{
+    return row_ask(client, key, key_len, level, revision, false, ret_row);
+}
+
+int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
+                  enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row)
+{
+    const int status = row_ask(client, key, key_len, level, revision, true, ret_row);
+
+    /* Release 0.2 refuses the parameter. */
+    return status != 0 && strcmp(client->code, "invalid_query") == 0
+               ? tierkv_get_row(client, key, key_len, level, revision, ret_row)
+               : status;
 }
 
 void tierkv_rows_free(struct tierkv_rows *rows)

@@ -142,6 +142,12 @@ static bool compares_need(struct kv_call *call)
         }
         call->txn.is_undecided |= !compare->read->is_known;
     }
+    for (const struct branch_op *op = branching->ops; call->txn.is_undecided && op < branching->end;
+         op++) {
+        if (branch_op_writes(op)) {
+            kv_txn_mark_written(call, &op->span);
+        }
+    }
     return true;
 }
 
@@ -162,12 +168,12 @@ static bool follows_change(const struct branching *branching, const struct branc
 static bool op_need(struct kv_call *call, struct branch_op *op)
 {
     const struct kv_op *request = op->request;
-    struct kv_read need = {.span = op->span, .keep = SIZE_MAX};
+    struct kv_read need = {.span = op->span, .keep = SIZE_MAX, .is_written = branch_op_writes(op)};
     bool reads = false;
 
     switch (request->type) {
     case KV_RANGE:
-        reads = need.is_shown = true;
+        reads = need.is_shown = need.is_asked = true;
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
         need.may_be_folder = folder_is_asked(&request->range, &op->span);

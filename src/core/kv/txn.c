@@ -55,9 +55,8 @@ static bool is_same(const struct kv_read *a, const struct kv_read *b)
            bytes_compare(a->span.to, b->span.to) == 0;
 }
 
-struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need)
+static struct kv_read **place_of(const struct kv_txn *txn, const struct kv_read *need)
 {
-    struct kv_txn *txn = &call->txn;
     const uint64_t hash =
         XXH3_64bits_withSeed(need->span.from.at, need->span.from.n,
                              XXH3_64bits(need->span.to.at, need->span.to.n) + need->at);
@@ -66,7 +65,24 @@ struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need)
     while (*place != NULL && !is_same(*place, need)) {
         place = &(*place)->next;
     }
+    return place;
+}
+
+void kv_txn_mark_written(struct kv_call *call, const struct kv_span *span)
+{
+    struct kv_read *read = *place_of(&call->txn, &(struct kv_read){.span = *span});
+
+    if (read != NULL) {
+        read->is_written = true;
+    }
+}
+
+struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need)
+{
+    struct kv_txn *txn = &call->txn;
+    struct kv_read **place = place_of(txn, need);
     struct kv_read *read = *place;
+
     if (read == NULL) {
         assert(txn->n_reads < txn->options.reads_max);
         read = arena_copy(&call->work, need, sizeof(*need));
@@ -80,6 +96,7 @@ struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need)
     read->is_known = read->is_known && (read->values || !need->values) && read->keep >= need->keep;
     read->values = read->values || need->values;
     read->is_shown = read->is_shown || need->is_shown;
+    read->is_asked = read->is_asked || need->is_asked;
     read->may_be_folder = read->may_be_folder || need->may_be_folder;
     read->keep = read->keep > need->keep ? read->keep : need->keep;
     return read;
@@ -193,6 +210,7 @@ static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *the
                                               : shown < most                       ? most - shown
                                                                                    : 0,
                                  .counts = !read->skips_hidden,
+                                 .peeks = read->is_written && !read->is_asked,
                                  .wants_absence = txn->is_fresh,
                                  .avoids_value = !read->values && txn->n_reads > LOOKUPS_MAX,
                                  .tolerates_damage = read->tolerates_damage,

@@ -47,6 +47,8 @@ struct kv_read {
     bool tolerates_damage; /* See struct fetch */
     bool is_shown;         /* The answer has its keys */
     bool may_be_folder;    /* See folder_is_asked() */
+    bool is_written; /* The request may change the key. Then the look-up counts as no access, */
+    bool is_asked;   /* unless an operation of the request reads the key, too */
 
     bool is_known; /* The following are */
     struct kv_rows rows;
@@ -98,6 +100,8 @@ struct kv_txn {
 /* Equal spans share one read. It lasts for the attempt. NULL: there is no room, and the plan returns
  * KV_NO_ROOM. */
 struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need);
+/* Sets is_written in the read of this span, if there is one. */
+void kv_txn_mark_written(struct kv_call *call, const struct kv_span *span);
 /* The row of a single key. It has only the key if that is absent. */
 struct kv_row kv_read_row(const struct kv_read *read);
 

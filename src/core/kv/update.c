@@ -114,8 +114,11 @@ static enum kv_step update_attempt(struct kv_call *call)
     if (!kv_permit(call, RIGHT_WRITE, scope) || !kv_permit(call, RIGHT_READ, scope)) {
         return KV_STEP_DONE;
     }
-    call->fetch = (struct fetch){
-        .values = true, .keep = SIZE_MAX, .bytes_max = SIZE_MAX, .then = update_fetched};
+    call->fetch = (struct fetch){.values = true,
+                                 .peeks = true,
+                                 .keep = SIZE_MAX,
+                                 .bytes_max = SIZE_MAX,
+                                 .then = update_fetched};
     return span_make(&call->work, update->key, (struct kv_bytes){0}, &call->fetch.span)
                ? fetch_begin(call)
                : kv_fail_memory(call);

@@ -122,6 +122,44 @@ static void lists_without_values_count_for_nothing(void **state)
     expect_counted(f, "POST", "/v3/kv/range", "{\"key\":\"YXBwLzAwMDE=\",\"count_only\":true}", 0);
 }
 
+/* "app/0001" and "app/0002" */
+#define ONE "\"key\":\"YXBwLzAwMDE=\""
+#define TWO "\"key\":\"YXBwLzAwMDI=\""
+#define PUT_ONE_IF(key, result)                                                                    \
+    "{\"compare\":[{" key ",\"target\":\"MOD\",\"result\":\"" result "\",\"mod_revision\":0}],"    \
+    "\"success\":[{\"request_put\":{" ONE "}}],\"failure\":[{\"request_range\":{" ONE "}}]}"
+#define VERB(verb) "{\"KV\":{\"Verb\":\"" verb "\",\"Key\":\"app/0001\"}}"
+
+static void the_look_up_of_a_write_counts_for_nothing(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
+    struct http_answer rollback = run(f, HTTP_1_1, "PUT", "/key/app/0003?from=2", "");
+    assert_int_equal(rollback.status, 200);
+    http_free(&rollback);
+    assert_int_equal(hits_of(f), 0);
+    expect_counted(f, "PUT", "/v1/kv/app/0001", "{}", 0);
+    expect_counted(f, "PUT", "/v1/kv/app/0001?cas=1", "{}", 0);
+    expect_counted(f, "PATCH", "/key/app/0001", "{\"a\":1}", 0);
+    expect_counted(f, "PUT", "/v1/txn", "[" VERB("set") "]", 0);
+    expect_counted(f, "PUT", "/v1/txn", "[" VERB("check-session") "," VERB("set") "]", 0);
+    expect_counted(f, "POST", "/v3/kv/put", "{" ONE ",\"prev_kv\":true}", 0);
+    expect_counted(f, "POST", "/v3/kv/put", "{" ONE ",\"ignore_value\":true}", 0);
+    expect_counted(f, "POST", "/v3/kv/txn", PUT_ONE_IF(ONE, "GREATER"), 0);
+    expect_counted(f, "POST", "/v3/kv/deleterange", "{" TWO ",\"prev_kv\":true}", 0);
+    expect_counted(f, "PUT", "/v1/txn", "[" VERB("delete") "]", 0);
+}
+
+static void the_reads_beside_a_write_count(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
+    expect_counted(f, "POST", "/v3/kv/txn", PUT_ONE_IF(TWO, "GREATER"), 1);
+    expect_counted(f, "POST", "/v3/kv/txn", PUT_ONE_IF(ONE, "EQUAL"), 1);
+    expect_counted(f, "PUT", "/v1/txn", "[" VERB("check-session") "]", 1);
+    expect_counted(f, "PUT", "/v1/txn", "[" VERB("get") "," VERB("delete") "," VERB("set") "]", 1);
+}
+
 static void repeated_scans_show_in_the_hits_and_move_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -225,6 +263,8 @@ int main(void)
         COLD_TEST(repeated_scans_show_in_the_hits_and_move_nothing),
         COLD_TEST(a_folder_that_is_read_in_pages_leaves_the_cold_disk),
         COLD_TEST(lists_without_values_count_for_nothing),
+        COLD_TEST(the_look_up_of_a_write_counts_for_nothing),
+        COLD_TEST(the_reads_beside_a_write_count),
         COLD_TEST(head_and_peek_move_nothing),
         COLD_TEST(a_folder_counts_whole_if_its_bytes_need_several_answers),
         COLD_TEST(a_folder_leaves_the_cold_disk_by_shared_answers_alone),

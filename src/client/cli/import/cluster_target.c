@@ -78,8 +78,8 @@ static int cluster_presence_find(struct target *target, const struct tierkv_row 
     int status;
     do {
         struct tierkv_row *earlier = NULL;
-        status = tierkv_get_row(client, row->key, row->key_len, TIERKV_LEVEL_DEFAULT, revision,
-                                &earlier);
+        status =
+            call_peek_row(client, row->key, row->key_len, TIERKV_LEVEL_DEFAULT, revision, &earlier);
         tierkv_row_free(earlier);
     } while (retry_helps(status) && retry_wait(&target->retry, tierkv_client_error_text(client)));
     if (retry_helps(status)) {

@@ -103,8 +103,8 @@ static void batch_read(struct replica *replica, struct session_orphans_work *wor
         const struct tiers_record *record = NULL;
         orphan->read = (struct tiers_read){.done = key_read, .owner = replica};
         work->n_reading++;
-        int status = tiers_reader_get(work->reader, TIERS_SPACE_USER, orphan->key, orphan->key_len,
-                                      &orphan->read, &record);
+        int status = tiers_reader_peek(work->reader, TIERS_SPACE_USER, orphan->key, orphan->key_len,
+                                       &orphan->read, &record);
         if (status != TIERS_PENDING) {
             key_read(&orphan->read, status, record);
         }
