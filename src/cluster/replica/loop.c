@@ -19,6 +19,7 @@
 #include "state/command/codec.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* A turn that has taken this long begins no further entry, so that timers and messages get theirs. */
@@ -202,13 +203,15 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     state_replay_set(replica->state, replica->loop.replays);
     history_feed_begin(replica, index);
     quotas_applying(&replica->quotas, index);
-    int rv = type == RAFT_COMMAND ? batcher_apply(replica, index, term, payload, &effects)
+    void *plain = NULL;
+    int rv = type == RAFT_COMMAND ? batcher_apply(replica, index, term, &plain, &effects)
                                   : state_apply_empty(replica->state, index);
     if (rv != 0) {
         log_error("entry cannot be applied", LOG_U64("index", index),
                   LOG_TEXT("cause", tiers_strerror(rv)));
         replica->loop.met_damage =
             rv == TIERS_CORRUPT && (type != RAFT_COMMAND || entry_is_sound(payload));
+        free(plain);
         return rv;
     }
     replica->loop.has_applied = true;
@@ -247,6 +250,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         state_copies(replica->state)->n_changes != replica->status.copies.n_changes) {
         status_publish(replica);
     }
+    free(plain);
     return 0;
 }
 
@@ -272,10 +276,12 @@ static bool entry_is_preloaded(struct replica *replica)
     bool has_room = true;
     for (size_t bytes = 0;
          has_room && bytes < PRELOAD_BYTES && index <= raft_commit_index(&driver->raft); index++) {
-        const struct log_slot *slot = log_cache_at(&driver->log, index);
-        const void *entry = slot->type == RAFT_COMMAND ? slot->payload.base : NULL;
+        struct log_slot *slot = log_cache_at(&driver->log, index);
+        const struct raft_buffer entry = slot->type == RAFT_COMMAND
+                                             ? batcher_commands(&replica->batcher, slot)
+                                             : (struct raft_buffer){0};
         bytes += command_entry_bytes(slot->payload.base, slot->payload.len);
-        has_room = state_preload_entry(replica->state, index, entry, slot->payload.len);
+        has_room = state_preload_entry(replica->state, index, entry.base, entry.len);
     }
     return state_preload_run(replica->state);
 }

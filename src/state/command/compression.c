@@ -189,3 +189,14 @@ int command_entry_decompress(struct command_decompressor *decompressor, const vo
     *ret_bytes = made;
     return 0;
 }
+
+void *command_entry_expand(struct command_decompressor *decompressor, const void *entry,
+                           size_t bytes)
+{
+    struct command_decompressor fresh = {.context = decompressor->context};
+    if (command_entry_decompress(&fresh, entry, bytes, &entry, &bytes) != 0) {
+        free(fresh.bytes);
+        return NULL;
+    }
+    return fresh.bytes;
+}

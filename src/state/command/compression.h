@@ -47,5 +47,8 @@ size_t command_entry_bytes(const void *entry, size_t bytes);
  * TIERS_CORRUPT: the bytes are not exactly one compressed entry. TIERS_NO_MEMORY. */
 int command_entry_decompress(struct command_decompressor *decompressor, const void *entry,
                              size_t bytes, const void **ret_entry, size_t *ret_bytes);
+/* The same, into memory that the caller frees. NULL: it fails, or the entry is not compressed. */
+void *command_entry_expand(struct command_decompressor *decompressor, const void *entry,
+                           size_t bytes);
 
 #endif

@@ -66,7 +66,7 @@ struct state {
     struct state_hooks hooks;
     struct preload preload; /* For entries up to `preloaded` */
     uint64_t preloaded;
-    /* That entry, if it is still decoded; else NULL. So most entries are decompressed once */
+    /* That entry, if it is still decoded; else NULL. So most entries are decoded once */
     const void *decoded_entry;
     struct command_entry_view decoded;
     struct preload leases;      /* For state_leases_preload */

@@ -99,6 +99,7 @@ static void drop(struct log_cache *cache, raft_index index)
 {
     struct log_slot *slot = log_cache_at(cache, index);
     cache->bytes -= slot_bytes(slot);
+    free(slot->plain);
     log_batch_release(slot->batch);
 }
 

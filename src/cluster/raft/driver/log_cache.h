@@ -20,6 +20,8 @@ struct log_batch {
 struct log_slot {
     raft_term term;
     struct raft_buffer payload;
+    /* NULL, or the payload without compression. The driver's owner sets it; the slot frees it */
+    void *plain;
     struct log_batch *batch;
     uint64_t serial;
     enum raft_entry_type type;

@@ -23,6 +23,9 @@ int batcher_open(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
     batcher->batches_end = &batcher->batches;
+    if ((batcher->decompressor = command_decompressor_new()) == NULL) {
+        return -1;
+    }
     if (replica->options.log_compression) {
         batcher->compressor = command_compressor_new();
     }
@@ -32,6 +35,7 @@ int batcher_open(struct replica *replica)
 void batcher_close(struct replica *replica)
 {
     command_compressor_free(replica->batcher.compressor);
+    command_decompressor_free(replica->batcher.decompressor);
     free(replica->batcher.results);
 }
 
@@ -125,9 +129,9 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
     return batch;
 }
 
-/* Returns the compressed entry and frees the original, or returns the original. */
+/* Returns the compressed entry and moves the original to *ret_plain, or returns the original. */
 static struct raft_buffer entry_compress(struct command_compressor *compressor,
-                                         struct raft_buffer entry)
+                                         struct raft_buffer entry, void **ret_plain)
 {
     const void *compressed = NULL;
     struct raft_buffer smaller = {0};
@@ -141,8 +145,19 @@ static struct raft_buffer entry_compress(struct command_compressor *compressor,
         return entry;
     }
     memcpy(smaller.base, compressed, smaller.len);
-    raft_free(entry.base);
+    *ret_plain = entry.base;
     return smaller;
+}
+
+/* Spares the leader the decompression of its own entry. Raft allocates with malloc. */
+static void plain_keep(struct driver *driver, raft_index index, void *plain)
+{
+    if (index > driver->applied && log_cache_has(&driver->log, index) &&
+        log_cache_at(&driver->log, index)->plain == NULL) {
+        log_cache_at(&driver->log, index)->plain = plain;
+    } else {
+        free(plain);
+    }
 }
 
 static void batch_return(struct replica *replica, struct write_batch *batch, int status)
@@ -174,12 +189,14 @@ static bool batch_submit(struct replica *replica)
         raft_free(entry.base);
         return false;
     }
+    void *plain = NULL;
     if (!deletes) { /* Followers recognise deletes by their bytes */
-        entry = entry_compress(batcher->compressor, entry);
+        entry = entry_compress(batcher->compressor, entry, &plain);
     }
     struct driver *driver = &replica->driver;
     /* Set before the step, which may apply the entry at once. */
-    batch->index = raft_last_index(&driver->raft) + 1;
+    const raft_index index = raft_last_index(&driver->raft) + 1;
+    batch->index = index;
     batch->term = driver->raft.current_term;
     batch->submitted_ms = replica_now_ms(replica);
     batch->bytes = bytes;
@@ -190,6 +207,7 @@ static bool batch_submit(struct replica *replica)
     size_t log_bytes = entry.len;
     int rv = driver_submit(driver, RAFT_COMMAND, entry, NULL);
     if (rv == 0) {
+        plain_keep(driver, index, plain);
         brake_charge(&replica->throttle.proposals, bytes);
         throttle_update(replica);
         batcher->batches_appended++;
@@ -199,6 +217,7 @@ static bool batch_submit(struct replica *replica)
         return true;
     }
     raft_free(entry.base);
+    free(plain);
     assert(*end == batch && batch->next == NULL);
     *end = NULL;
     batcher->batches_end = end;
@@ -272,15 +291,31 @@ static struct write_batch *batch_take(struct replica *replica, raft_index index,
     return NULL;
 }
 
-int batcher_apply(struct replica *replica, raft_index index, raft_term term,
-                  const struct raft_buffer *payload, struct state_effects *ret_effects)
+struct raft_buffer batcher_commands(struct batcher *batcher, struct log_slot *slot)
 {
+    const struct raft_buffer payload = slot->payload;
+    if (slot->plain == NULL) {
+        slot->plain = command_entry_expand(batcher->decompressor, payload.base, payload.len);
+    }
+    return slot->plain != NULL
+               ? (struct raft_buffer){slot->plain, command_entry_bytes(payload.base, payload.len)}
+               : payload;
+}
+
+int batcher_apply(struct replica *replica, raft_index index, raft_term term, void **ret_plain,
+                  struct state_effects *ret_effects)
+{
+    struct log_slot *slot = log_cache_at(&replica->driver.log, index);
+    const struct raft_buffer commands = batcher_commands(&replica->batcher, slot);
+    const size_t log_bytes = slot->payload.len;
+    *ret_plain = slot->plain;
+    slot->plain = NULL;
     struct write_batch *batch = batch_take(replica, index, term);
     struct state_result *results =
         batch != NULL ? results_reserve(&replica->batcher, batch->n) : NULL;
     int rv = batch != NULL && results == NULL
                  ? TIERS_NO_MEMORY
-                 : state_apply_entry(replica->state, index, payload->base, payload->len, results,
+                 : state_apply_entry(replica->state, index, commands.base, commands.len, results,
                                      batch != NULL ? batch->n : 0, ret_effects);
     if (batch == NULL) {
         return rv;
@@ -289,8 +324,7 @@ int batcher_apply(struct replica *replica, raft_index index, raft_term term,
         batch_return(replica, batch, REPLICA_STOPPED);
         return rv;
     }
-    driver_note_commit(&replica->driver, replica_now_ms(replica) - batch->submitted_ms,
-                       payload->len);
+    driver_note_commit(&replica->driver, replica_now_ms(replica) - batch->submitted_ms, log_bytes);
     for (size_t i = 0; i < batch->n; i++) {
         queue_leave(&replica->queue, batch->operations[i], OPERATION_IN_LOG);
         write_applied(replica, batch->operations[i], index, &results[i]);

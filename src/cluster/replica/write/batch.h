@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct log_slot;
 struct state_effects;
 
 /* The writes of one log entry, until the entry is applied. */
@@ -36,6 +37,7 @@ struct batcher {
     struct lingering linger;
     uint64_t lingers_until_ms; /* Pending writes wait for more until then; 0: they do not */
     struct command_compressor *compressor; /* NULL: entries are not compressed */
+    struct command_decompressor *decompressor;
     /* Up to when, and in which term, this node has put the passing of time into the log */
     uint64_t elapsed_until_ms, elapsed_term;
     struct state_result *results;
@@ -56,9 +58,13 @@ uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void
 /* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
  * lingers_until_ms and at throttle_until_ms. */
 void batcher_pump(struct replica *replica);
-/* Applies the commands of a committed entry and returns its operations. 0 or a TIERS_ code. */
-int batcher_apply(struct replica *replica, raft_index index, raft_term term,
-                  const struct raft_buffer *payload, struct state_effects *ret_effects);
+/* The commands of an entry that is soon to be applied. Decompresses it into slot->plain, unless that is set. After a
+ * failure it returns the payload, so that applying reports the error. */
+struct raft_buffer batcher_commands(struct batcher *batcher, struct log_slot *slot);
+/* Applies the commands of a committed entry and returns its operations. 0 or a TIERS_ code. The effects may point into
+ * *ret_plain, which the caller frees in either case. */
+int batcher_apply(struct replica *replica, raft_index index, raft_term term, void **ret_plain,
+                  struct state_effects *ret_effects);
 /* Returns clients' writes that are not in an entry yet. Without deletes_too, deletes stay. */
 void batcher_refuse(struct replica *replica, bool deletes_too, int status);
 /* For a loss of leadership. Returns the writes that are not committed with an unknown outcome.

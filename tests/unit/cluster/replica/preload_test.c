@@ -14,6 +14,19 @@ static struct reader_job stuck[ENGINE_PRELOAD_THREADS];
 static sem_t disk_answers;
 static bool hangs;
 
+static atomic_uint n_decompressed;
+
+size_t decompress_really(void *context, void *to, size_t room, const void *frame,
+                         size_t bytes) __asm__("__real_ZSTD_decompressDCtx");
+size_t decompress_counted(void *context, void *to, size_t room, const void *frame,
+                          size_t bytes) __asm__("__wrap_ZSTD_decompressDCtx");
+
+size_t decompress_counted(void *context, void *to, size_t room, const void *frame, size_t bytes)
+{
+    n_decompressed++;
+    return decompress_really(context, to, room, frame, bytes);
+}
+
 static void stuck_run(struct reader_job *job, struct warm_read *snapshot)
 {
     while (sem_wait(&disk_answers) != 0) {
@@ -46,26 +59,26 @@ static struct replica_operation *write_new(char letter)
 }
 
 /* Evicts the index. No preload ends until disk_resume. */
-static void disk_hang(struct fixture *fixture, struct node *leader)
+static void disk_hang(struct fixture *fixture, struct node *node)
 {
     char path[TEMP_FOLDER_PATH_BYTES + 64];
     struct replica_operation *operation = write_new('a');
-    assert_int_equal(submit(leader, operation), 0);
+    assert_int_equal(submit(wait_for_leader(fixture), operation), 0);
     replica_operation_free(operation);
     wait_for_agreement(fixture);
-    assert_int_equal(tiers_flush(leader->tiers), 0);
+    assert_int_equal(tiers_flush(node->tiers), 0);
 
     /* The engine remembers the pages that were in memory until its next epoch. */
-    const uint16_t epoch = residency_epoch(&leader->tiers->residency);
-    WAIT_UNTIL(residency_epoch(&leader->tiers->residency) != epoch);
-    snprintf(path, sizeof(path), "%s/state0/warm/data.mdb", leader->directory);
+    const uint16_t epoch = residency_epoch(&node->tiers->residency);
+    WAIT_UNTIL(residency_epoch(&node->tiers->residency) != epoch);
+    snprintf(path, sizeof(path), "%s/state0/warm/data.mdb", node->directory);
     if (!evict_possible(path)) {
         skip();
     }
     hangs = true;
     for (size_t i = 0; i < ENGINE_PRELOAD_THREADS; i++) {
         stuck[i] = (struct reader_job){.run = stuck_run};
-        assert_true(reader_pool_submit(leader->tiers->preload_pool, &stuck[i]));
+        assert_true(reader_pool_submit(node->tiers->preload_pool, &stuck[i]));
     }
 }
 
@@ -103,6 +116,27 @@ static void a_committed_write_gets_its_result_after_a_handover(void **state)
     disk_resume();
     assert_int_equal(write_await(operation), 0);
     wait_for_agreement(*state);
+}
+
+/* One follower preloads several entries before it applies the first of them. */
+static void only_followers_decompress_an_entry_and_only_once(void **state)
+{
+    struct fixture *fixture = *state;
+    for (size_t i = 0; i < VOTERS; i++) {
+        fixture->nodes[i].election_timeout_ms = 30000;
+    }
+    struct node *leader = three_nodes(fixture), *slow = a_follower(fixture, leader);
+    disk_hang(fixture, slow);
+    n_decompressed = 0;
+    for (const char *letter = "bcde"; *letter != 0; letter++) {
+        struct replica_operation *operation = write_new(*letter);
+        assert_int_equal(submit(leader, operation), 0);
+        replica_operation_free(operation);
+    }
+    WAIT_UNTIL(status_of(slow).commit_index == status_of(leader).commit_index);
+    disk_resume();
+    wait_for_agreement(fixture);
+    assert_int_equal(n_decompressed, 4 * (VOTERS - 1));
 }
 
 static void a_leader_whose_reads_hang_hands_over(void **state)
@@ -165,6 +199,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_committed_write_gets_its_result_after_a_handover, setup,
+                                        resume_and_teardown),
+        cmocka_unit_test_setup_teardown(only_followers_decompress_an_entry_and_only_once, setup,
                                         resume_and_teardown),
         cmocka_unit_test_setup_teardown(a_leader_whose_reads_hang_hands_over, setup,
                                         resume_and_teardown),
