@@ -45,8 +45,9 @@ add_executable(write_load compare/write_load.c compare/writes.c compare/document
 target_link_libraries(write_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)
-add_executable(folder_load compare/folder_load.c compare/writes.c)
-target_link_libraries(folder_load PRIVATE benchlib)
+add_executable(folder_load compare/folder_load.c compare/folder_data.c compare/folder_watch.c compare/crowd.c
+                           compare/writes.c compare/documents.c compare/tls_transport.c)
+target_link_libraries(folder_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)
 add_executable(tiers_load ${tiers_load_sources} compare/documents.c)
 target_link_libraries(tiers_load PRIVATE benchlib)
@@ -122,7 +123,7 @@ set(checks ${PROJECT_SOURCE_DIR}/tests/system/bench)
 tierkv_test(bench/report bench 1 ${checks}/report)
 
 # The parts of bench/server that have most peers, small.
-foreach(part random folder steady growth reads cost hard-disk past)
+foreach(part random folder fleet steady growth reads cost hard-disk past)
   tierkv_test(bench/server_${part} bench 4 ${checks}/server_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
 # It waits most of the time.

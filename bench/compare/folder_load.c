@@ -1,43 +1,50 @@
-/* Clients that load one folder of 50 keys over HTTP/2, or wait for its next change. It loads etcd as well.
- * Reports the loads per second, or the time from a write to the last of the blocking queries that it wakes.
- * With --value-bytes the clients read one value of that size instead. bench/server is based on it.
+/* Clients that load folders of 50 keys over HTTP/2, watch them, or wait for a folder's next change. It loads etcd as
+ * well. Reports the rate and cost of the loads, or the time from a write to the last of the blocking queries that it
+ * wakes. With --value-bytes the clients read one value of that size instead. bench/server is based on it.
  *
- * Each value begins with the number of its write. An answer must have the folder's last key, and a first value that
- * is not older than its last acknowledged write. Every 64th answer must have all keys. Refusals are counted.
+ * An answer must have the folder's last key, and the folder's last write that was acknowledged before the request.
+ * Every 64th answer must have all keys, and each byte of their JSON values. Refusals are counted.
  *
  * The program exits with 1 after a wrong answer, or if one is missing for 30 s. Single-threaded.
  */
+#include "compare/crowd.h"
+#include "compare/documents.h"
+#include "compare/folder_watch.h"
 #include "compare/writes.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/base/options.h"
-#include "tierbench/replay/h2_client.h"
+#include "tierbench/run/process_usage.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
-#define KEYS            50
-#define VALUE_BYTES     100
-#define DIGITS          12 /* Of a write's number: a multiple of 3, for base64 */
-#define ANSWER_BYTES    32768
-#define STREAMS_MAX     100 /* On one connection */
-#define CONNECTIONS_MIN 8
-#define CONNECTIONS_MAX 100
-#define PATIENCE_MS     30000
-#define WAKES           5
-#define FIRST_KEY       "folder/00"
-#define LAST_KEY        "folder/49"
+#define VALUE_BYTES 100
+#define STREAMS_MAX 100 /* On one connection */
+#define FILLS_MAX   16  /* Transactions under way */
+#define WAKES       5
 
 #define FOLDER_LOAD_OPTIONS(X)                                                                     \
     X(text, endpoint, "", 0, 0, "HOST:PORT of the server")                                         \
     X(text, api, "native", 0, 0, "native, consul or etcd (gRPC)")                                  \
-    X(text, measure, "loads", 0, 0, "loads, or wake (blocking queries of consul)")                 \
+    X(text, measure, "loads", 0, 0, "loads, wake (blocking queries of consul), or fill (by etcd)") \
+    X(count, tls, "0", 0, 1, "1: connections have TLS")                                            \
+    X(text, token, "", 0, 0, "of all requests")                                                    \
+    X(count, folders, "1", 1, FOLDERS_MAX, "more than one need a fill first")                      \
+    X(count, json_bytes, "0", 0, FOLDER_VALUE_MAX,                                                 \
+      "values are JSON of this size; 0: 100 plain bytes")                                          \
+    X(count, consistent, "0", 0, 1, "1: native loads are linearizable, like those of etcd")        \
+    X(count, connections, "8", 1, 10000, "of the readers, at least")                               \
+    X(count, watches, "0", 0, FOLDER_WATCHES_MAX, "folders that each connection watches")          \
+    X(count, rate, "0", 0, 1e6, "loads per second; 0: as many as go")                              \
+    X(text, processes, "", 0, 0, "of the servers, with spaces between them")                       \
+    X(real, warmup, "0.5", 0, 1e6, "seconds before the measurement")                               \
     X(count, in_flight, "128", 1, 10000, "requests at a time")                                     \
-    X(count, value_bytes, "0", 0, ANSWER_BYTES, "reads one value of this size; 0: the folder")     \
-    X(count, writes_per_second, "0", 0, 1000, "changes of the folder during the loads")            \
-    X(count, seconds, "5", 1, 1e6, "length of the loads, after half a second of warm-up")
+    X(count, value_bytes, "0", 0, 32768, "reads one value of this size; 0: the folder")            \
+    X(count, writes_per_second, "0", 0, 1000, "changes during the loads")                          \
+    X(count, seconds, "5", 1, 1e6, "length of the loads")
 
 struct folder_load_options {
 #define X(type, name, text_default, least, most, help) OPTION_FIELD_##type(name)
@@ -54,187 +61,128 @@ static const struct option_entry option_entries[] = {
 };
 
 enum api { NATIVE, CONSUL, ETCD };
+enum measure { LOADS, WAKE, FILL };
 
 struct reader {
     struct h2_request request;
-    struct h2_client *connection;
-    uint64_t oldest; /* The first value may be of this write, or of a later one */
-    unsigned char answer[ANSWER_BYTES];
+    bool busy;
+    size_t folder, key;
+    uint64_t oldest;   /* That key's value has this stamp, or a later one */
+    uint64_t began_ns; /* Or should have begun */
+    char asked[128];   /* The path, or the gRPC message */
 };
 
-/* Of one key, which has one write under way at most. */
+/* Of the keys with one number, which have one write under way at most. */
 struct writer {
     struct h2_request request;
     bool busy;
-    uint64_t number, acknowledged;
-    char path[32], answer[64];
-    unsigned char body[ANSWER_BYTES + WRITES_ETCD_BYTES_MAX];
+    size_t folder;
+    uint64_t stamp;
+    char path[64], answer[64];
 };
 
 static struct {
     struct folder_load_options options;
     enum api api;
-    struct h2_client *connections[1 + CONNECTIONS_MAX]; /* The first is the writers' */
-    size_t n_connections;
-    struct reader *readers;
-    struct writer writers[KEYS];
-    char path[96];
-    bool repeats; /* A reader asks again after its answer */
-    uint64_t answered, refused, written, answer_bytes, last_answer_ns;
+    struct folder *folders;
+    struct reader *readers; /* They share the connections from 1 on */
+    struct writer writers[FOLDER_KEYS];
+    unsigned char *answers, *bodies; /* Each reader and each writer has `room` bytes */
+    size_t room, value_bytes, reading, writing;
+    char query[48]; /* The end of each read's path */
+    bool repeats;   /* A reader asks again after its answer */
+    uint64_t random, answered, refused, written, answer_bytes, last_answer_ns;
+    struct latency latency;
 } load;
-
-_Noreturn static void give_up(const char *what)
-{
-    fprintf(stderr, "folder_load: %s\n", what);
-    exit(1);
-}
-
-/* ---- Connections ---- */
-
-static void connections_open(const char *address)
-{
-    const size_t needed = (load.options.in_flight + STREAMS_MAX - 1) / STREAMS_MAX;
-    const size_t n = needed > CONNECTIONS_MIN ? needed : CONNECTIONS_MIN;
-
-    for (; load.n_connections < 1 + n; load.n_connections++) {
-        if (h2_client_open(address, PATIENCE_MS, &load.connections[load.n_connections]) != 0) {
-            give_up("no connection");
-        }
-    }
-    for (size_t i = 0; i < load.options.in_flight; i++) {
-        load.readers[i].connection = load.connections[1 + i % n];
-    }
-}
-
-static void submit(struct h2_client *connection, struct h2_request *request)
-{
-    if (!h2_client_submit(connection, request)) {
-        give_up("a connection ended");
-    }
-}
-
-/* Receives and sends, and then waits for more, a millisecond at most. */
-static void turn(void)
-{
-    struct pollfd ready[1 + CONNECTIONS_MAX];
-
-    for (size_t i = 0; i < load.n_connections; i++) {
-        if (!h2_client_work(load.connections[i])) {
-            give_up("a connection ended");
-        }
-        ready[i] = (struct pollfd){.fd = h2_client_fd(load.connections[i]),
-                                   .events = h2_client_events(load.connections[i])};
-    }
-    poll(ready, load.n_connections, 1);
-}
-
-static void patience_check(uint64_t began_ns)
-{
-    if (clock_now_ns() - began_ns > PATIENCE_MS * (NS_PER_SECOND / 1000)) {
-        give_up("an answer is missing");
-    }
-}
-
-/* Until the first `n` connections have no request under way. */
-static void settle(size_t n)
-{
-    const uint64_t began_ns = clock_now_ns();
-
-    for (size_t i = 0; i < n; i++) {
-        while (h2_client_under_way(load.connections[i]) > 0) {
-            patience_check(began_ns);
-            turn();
-        }
-    }
-}
 
 /* ---- Writes ---- */
 
 static void on_written(struct h2_request *request)
 {
     struct writer *writer = request->owner;
+    struct folder *folder = &load.folders[writer->folder];
 
     if (request->status != 200) {
-        give_up("a write was refused");
+        crowd_fail("a write was refused");
     }
-    writer->acknowledged = writer->number;
+    folder->last_key = (size_t)(writer - load.writers);
+    folder->last_stamp = writer->stamp;
+    folder->writes++;
+    folder->stamps_sum += writer->stamp;
     writer->busy = false;
+    load.writing--;
     load.written++;
 }
 
-/* Writes a key of the folder, or the one value. */
-static void write_begin(size_t key)
+/* Writes a key of the folder, or the one value. With `whole`, that key's writer puts all keys in a transaction. */
+static void write_begin(size_t folder, size_t key, bool whole)
 {
     struct writer *writer = &load.writers[key];
-    const bool alone = load.options.value_bytes > 0, grpc = load.api == ETCD;
-    const size_t n = alone ? load.options.value_bytes : VALUE_BYTES;
-    char digits[24];
+    const bool grpc = load.api == ETCD;
+    const char *call = whole ? WRITES_ETCD_TXN_PATH : WRITES_ETCD_PATH;
+    const char *name = writer->path + strlen("/key/");
+    unsigned char *body = load.bodies + key * load.room;
+    size_t n = 0;
 
-    snprintf(writer->path, sizeof(writer->path), "/key/%s/%02u", alone ? "alone" : "folder",
-             (unsigned)key);
-    const size_t at = grpc ? writes_etcd_put(writer->body, writer->path + strlen("/key/"), n) : 0;
-    snprintf(digits, sizeof(digits), "%0*" PRIu64, DIGITS, ++writer->number);
-    memset(writer->body + at, 'v', n);
-    memcpy(writer->body + at, digits, DIGITS);
-    memset(writer->answer, 0, sizeof(writer->answer));
-    writer->busy = true;
+    *writer = (struct writer){
+        .busy = true, .folder = folder, .stamp = clock_now_ns() / 1000, .path = "/key/alone/00"};
+    for (size_t i = whole ? 0 : key; i < (whole ? FOLDER_KEYS : key + 1); i++) {
+        if (load.options.value_bytes == 0) {
+            snprintf(writer->path, sizeof(writer->path), "/key/" FOLDER_KEY, folder, i);
+        }
+        if (grpc) {
+            n = whole ? writes_etcd_operation(body, n, name, load.value_bytes)
+                      : writes_etcd_put(body, name, load.value_bytes);
+        }
+        folder_value(i, writer->stamp, load.options.json_bytes > 0, (char *)body + n,
+                     load.value_bytes);
+        n += load.value_bytes;
+    }
     writer->request = (struct h2_request){.method = grpc ? "POST" : "PUT",
-                                          .path = grpc ? WRITES_ETCD_PATH : writer->path,
-                                          .body = writer->body,
-                                          .body_bytes = at + n,
+                                          .path = grpc ? call : writer->path,
+                                          .body = body,
+                                          .body_bytes = n,
                                           .answer = (unsigned char *)writer->answer,
                                           .answer_max = sizeof(writer->answer) - 1,
                                           .grpc = grpc,
                                           .done = on_written,
                                           .owner = writer};
-    submit(load.connections[0], &writer->request);
+    load.writing++;
+    crowd_submit(0, &writer->request);
 }
 
 /* The first key comes last, so that its revision is the folder's. */
-static void fill(void)
+static void fill_one(void)
 {
-    for (size_t key = 1; key < KEYS && load.options.value_bytes == 0; key++) {
-        write_begin(key);
+    for (size_t key = 1; key < FOLDER_KEYS && load.options.value_bytes == 0; key++) {
+        write_begin(0, key, false);
     }
-    settle(1);
-    write_begin(0);
-    settle(1);
+    crowd_await(&load.writing);
+    write_begin(0, 0, false);
+    crowd_await(&load.writing);
+    load.folders[0].writes = load.folders[0].stamps_sum = 0; /* No watch has seen them */
+}
+
+static void fill_all(void)
+{
+    for (size_t folder = 0; folder < load.options.folders; folder++) {
+        write_begin(folder, folder % FILLS_MAX, true);
+        if (load.writing == FILLS_MAX) {
+            crowd_await(&load.writing);
+        }
+    }
+    crowd_await(&load.writing);
 }
 
 /* ---- Reads ---- */
 
-/* Returns the place behind the text. */
-static const char *find(const char *from, const char *end, const char *text)
+/* Returns the place behind the key. */
+static const char *key_find(const char *from, const char *end, size_t folder, size_t key)
 {
-    const char *found = memmem(from, (size_t)(end - from), text, strlen(text));
+    char name[64];
 
-    if (found == NULL) {
-        give_up("an answer lacks a key or a value");
-    }
-    return found + strlen(text);
-}
-
-/* The number of the write that made the answer's first value. */
-static uint64_t number_read(const char *answer, const char *end)
-{
-    static const char base64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    char digits[DIGITS + 1] = "";
-
-    if (load.options.value_bytes > 0) {
-        memcpy(digits, answer, DIGITS);
-    } else if (load.api != CONSUL) {
-        const char *key = find(answer, end, FIRST_KEY);
-        memcpy(digits, find(key, end, "vvvv") - 4 - DIGITS, DIGITS);
-    } else {
-        const char *code = find(answer, end, "\"Value\":\"");
-        for (size_t i = 0, bits = 0; i < DIGITS / 3 * 4; i++) {
-            bits = bits << 6 | (size_t)(strchrnul(base64, code[i]) - base64);
-            if (i % 4 > 0) {
-                digits[i - i / 4 - 1] = (char)(bits >> (6 - 2 * (i % 4)));
-            }
-        }
-    }
-    return strtoull(digits, NULL, 10);
+    snprintf(name, sizeof(name), FOLDER_KEY, folder, key);
+    return folder_find(from, end, name);
 }
 
 static void answer_check(const struct reader *reader)
@@ -242,110 +190,181 @@ static void answer_check(const struct reader *reader)
     const size_t n = reader->request.answer_bytes;
     const bool alone = load.options.value_bytes > 0;
 
-    if (alone ? n != load.options.value_bytes
-              : n < (size_t)KEYS * VALUE_BYTES || n > ANSWER_BYTES) {
-        give_up("an answer has a wrong size");
+    if (alone ? n != load.value_bytes : n < FOLDER_KEYS * load.value_bytes || n > load.room) {
+        crowd_fail("an answer has a wrong size");
     }
-    const char *at = (const char *)reader->answer, *end = at + n;
-    if (number_read(at, end) < reader->oldest) {
-        give_up("an answer lacks an acknowledged write");
-    }
+    const char *at = (const char *)reader->request.answer, *end = at + n, *newest = at;
     if (!alone) {
-        find(end - 2 * n / KEYS, end, LAST_KEY);
+        newest = key_find(at + reader->key * load.value_bytes, end, reader->folder, reader->key);
+        key_find(end - 2 * n / FOLDER_KEYS, end, reader->folder, FOLDER_KEYS - 1);
     }
-    for (size_t key = 0; !alone && load.answered % 64 == 0 && key < KEYS; key++) {
-        at = find(at, end, load.writers[key].path + strlen("/key/"));
+    if (folder_stamp(newest, end, !alone && load.api == CONSUL) < reader->oldest) {
+        crowd_fail("an answer lacks an acknowledged write");
+    }
+    for (size_t key = 0; !alone && load.answered % 64 == 0 && key < FOLDER_KEYS; key++) {
+        at = key_find(at, end, reader->folder, key);
+        if (load.options.json_bytes > 0 &&
+            !folder_has_document(at, end, key, folder_stamp(at, end, false), load.value_bytes,
+                                 load.api == NATIVE)) {
+            crowd_fail("an answer has a wrong value");
+        }
     }
 }
 
-static void read_begin(struct reader *reader, uint64_t oldest);
+static void read_begin(size_t i, uint64_t began_ns);
 
 static void on_read(struct h2_request *request)
 {
     struct reader *reader = request->owner;
 
+    load.last_answer_ns = clock_now_ns();
     if (request->status == 200) {
         answer_check(reader);
+        latency_add(&load.latency, load.last_answer_ns - reader->began_ns);
         load.answer_bytes = request->answer_bytes;
         load.answered++;
     } else {
         load.refused++;
     }
+    reader->busy = false;
+    load.reading--;
     if (load.repeats) {
-        read_begin(reader, load.writers[0].acknowledged);
-    } else {
-        load.last_answer_ns = clock_now_ns();
+        read_begin((size_t)(reader - load.readers), load.last_answer_ns);
     }
 }
 
-static void read_begin(struct reader *reader, uint64_t oldest)
+/* Reader `i` loads a random folder, or the one value. */
+static void read_begin(size_t i, uint64_t began_ns)
 {
-    /* The head of a message, and a RangeRequest with key and range_end */
-    static const char range[] = "\0\0\0\0\x12"
-                                "\x0a\x07"
-                                "folder/"
-                                "\x12\x07"
-                                "folder0";
+    struct reader *reader = &load.readers[i];
+    const size_t folder = writes_random(&load.random) % load.options.folders;
     const bool grpc = load.api == ETCD;
 
-    reader->oldest = oldest;
-    reader->request = (struct h2_request){.method = grpc ? "POST" : "GET",
-                                          .path = load.path,
-                                          .body = grpc ? range : NULL,
-                                          .body_bytes = grpc ? sizeof(range) - 1 : 0,
-                                          .answer = reader->answer,
-                                          .answer_max = sizeof(reader->answer),
+    *reader = (struct reader){.request = {.method = grpc ? "POST" : "GET",
+                                          .path = grpc ? "/etcdserverpb.KV/Range" : reader->asked,
+                                          .body = reader->asked,
+                                          .answer = load.answers + i * load.room,
+                                          .answer_max = load.room,
                                           .grpc = grpc,
                                           .done = on_read,
-                                          .owner = reader};
-    submit(reader->connection, &reader->request);
+                                          .owner = reader},
+                              .busy = true,
+                              .folder = folder,
+                              .key = load.folders[folder].last_key,
+                              .oldest = load.folders[folder].last_stamp,
+                              .began_ns = began_ns};
+    if (grpc) {
+        reader->request.body_bytes = folder_range(folder, false, reader->asked);
+    } else if (load.options.value_bytes > 0) {
+        stpcpy(stpcpy(reader->asked, load.repeats ? "/key/alone/00?raw" : "/v1/kv/alone/00?raw"),
+               load.query);
+    } else {
+        snprintf(reader->asked, sizeof(reader->asked),
+                 load.api == NATIVE ? "/key?prefix=" FOLDER_PREFIX "%s"
+                                    : "/v1/kv/" FOLDER_PREFIX "?recurse%s",
+                 folder, load.query);
+    }
+    load.reading++;
+    crowd_submit(1 + i % load.options.connections, &reader->request);
 }
 
 /* ---- Measuring ---- */
 
-/* Returns how long it took, in seconds. A write that is due waits for the last one of its key. */
+/* Returns how long it took, in seconds. A request that is due waits for the last one of its writer or reader. */
 static double loads_run(uint64_t duration_ns)
 {
     const uint64_t began_ns = clock_now_ns();
-    uint64_t passed_ns, begun = 0;
+    uint64_t passed_ns, begun = 0, due_ns = load.options.rate > 0 ? 0 : UINT64_MAX;
+    size_t next = 0;
 
     while ((passed_ns = clock_now_ns() - began_ns) < duration_ns) {
         while (begun < passed_ns / 1000 * load.options.writes_per_second / 1000000 &&
-               !load.writers[begun % KEYS].busy) {
-            write_begin(begun++ % KEYS);
+               !load.writers[begun % FOLDER_KEYS].busy) {
+            write_begin(writes_random(&load.random) % load.options.folders, begun++ % FOLDER_KEYS,
+                        false);
         }
-        turn();
+        while (load.options.rate > 0 && due_ns <= passed_ns && !load.readers[next].busy) {
+            read_begin(next, began_ns + due_ns);
+            next = (next + 1) % load.options.in_flight;
+            due_ns += NS_PER_SECOND / load.options.rate;
+        }
+        const bool soon = due_ns > passed_ns && due_ns - passed_ns < CROWD_TURN_NS;
+        crowd_turn(soon ? due_ns - passed_ns : CROWD_TURN_NS);
     }
     return (double)passed_ns / (double)NS_PER_SECOND;
 }
 
+struct usage {
+    double servers_us, client_us;
+    uint64_t resident_kib, anonymous_kib; /* Of the servers */
+};
+
+static struct usage usage_read(void)
+{
+    struct usage usage = {.client_us = (double)clock() * 1e6 / CLOCKS_PER_SEC};
+    char *rest;
+
+    for (long pid = strtol(load.options.processes, &rest, 10); pid > 0;
+         pid = strtol(rest, &rest, 10)) {
+        char path[64], text[4096] = "";
+        clockid_t processor;
+        struct timespec used;
+        snprintf(path, sizeof(path), "/proc/%ld/status", pid);
+        FILE *file = fopen(path, "re");
+        if (file == NULL || fread(text, 1, sizeof(text) - 1, file) == 0 ||
+            clock_getcpuclockid((pid_t)pid, &processor) != 0 ||
+            clock_gettime(processor, &used) != 0) {
+            crowd_fail("a server has ended");
+        }
+        fclose(file);
+        usage.servers_us += (double)used.tv_sec * 1e6 + (double)used.tv_nsec / 1e3;
+        usage.resident_kib += process_usage_field(text, "VmRSS");
+        usage.anonymous_kib += process_usage_field(text, "RssAnon");
+    }
+    return usage;
+}
+
 static void loads_measure(void)
 {
-    static const char *const paths[] = {[NATIVE] = "/key?prefix=folder/",
-                                        [CONSUL] = "/v1/kv/folder/?recurse",
-                                        [ETCD] = "/etcdserverpb.KV/Range"};
-
-    snprintf(load.path, sizeof(load.path), "%s",
-             load.options.value_bytes > 0 ? "/key/alone/00?raw" : paths[load.api]);
-    load.repeats = true;
-    for (size_t i = 0; i < load.options.in_flight; i++) {
-        read_begin(&load.readers[i], load.writers[0].acknowledged);
+    if (load.options.watches > 0) {
+        folder_watch_open(load.options.connections, load.options.watches, load.options.folders,
+                          load.api == ETCD);
     }
-    loads_run(NS_PER_SECOND / 2);
+    snprintf(load.query, sizeof(load.query), "%s",
+             load.options.consistent ? "&level=consistent" : "");
+    load.repeats = load.options.rate == 0;
+    for (size_t i = 0; load.repeats && i < load.options.in_flight; i++) {
+        read_begin(i, clock_now_ns());
+    }
+    loads_run((uint64_t)(load.options.warmup * (double)NS_PER_SECOND));
     load.answered = load.written = 0;
+    load.latency = (struct latency){0};
+    folder_watch_measure();
+    const struct usage before = usage_read();
     const double seconds = loads_run(load.options.seconds * NS_PER_SECOND);
+    const struct usage after = usage_read();
+    const double loads = load.answered > 0 ? (double)load.answered : 1;
     printf("per_second %.0f\n", (double)load.answered / seconds);
     printf("writes_per_second %.0f\n", (double)load.written / seconds);
+    printf("servers_us %.1f\n", (after.servers_us - before.servers_us) / loads);
+    printf("client_us %.1f\n", (after.client_us - before.client_us) / loads);
+    printf("resident_mib %" PRIu64 "\n", after.resident_kib >> 10);
+    printf("anonymous_mib %" PRIu64 "\n", after.anonymous_kib >> 10);
     load.repeats = false;
-    settle(load.n_connections);
+    crowd_await(&load.reading);
+    crowd_await(&load.writing);
+    printf("p50_ms %.2f\n", latency_quantile_us(&load.latency, 0.5) / 1000);
+    printf("p99_ms %.2f\n", latency_quantile_us(&load.latency, 0.99) / 1000);
+    folder_watch_report(load.folders);
 }
 
 static void on_metrics(struct h2_request *request)
 {
     if (request->status != 200 || request->answer_bytes > request->answer_max) {
-        give_up("no metrics");
+        crowd_fail("no metrics");
     }
     request->answer[request->answer_bytes] = '\0';
+    load.writing--;
 }
 
 /* How many requests have begun to wait on the server. */
@@ -358,10 +377,11 @@ static uint64_t waits_begun(void)
                                         .answer_max = sizeof(text) - 1,
                                         .done = on_metrics};
 
-    submit(load.connections[0], &request);
-    settle(1);
-    return strtoull(find(text, text + request.answer_bytes, "\ntierkv_watch_requests_total "), NULL,
-                    10);
+    load.writing++; /* It takes the writers' connection */
+    crowd_submit(0, &request);
+    crowd_await(&load.writing);
+    return strtoull(
+        folder_find(text, text + request.answer_bytes, "\ntierkv_watch_requests_total "), NULL, 10);
 }
 
 /* Returns the nanoseconds from the start of a write to the last answer. */
@@ -369,24 +389,26 @@ static uint64_t wake(void)
 {
     const struct writer *writer = &load.writers[0];
     const char *revision =
-        find(writer->answer, writer->answer + sizeof(writer->answer), "\"revision\":");
+        folder_find(writer->answer, writer->answer + sizeof(writer->answer), "\"revision\":");
     const uint64_t waits = waits_begun() + load.options.in_flight, refused = load.refused;
     uint64_t began_ns = clock_now_ns();
 
-    snprintf(load.path, sizeof(load.path), "/v1/kv/%s&index=%llu&wait=5m",
-             load.options.value_bytes > 0 ? "alone/00?raw" : "folder/?recurse",
-             strtoull(revision, NULL, 10));
+    snprintf(load.query, sizeof(load.query), "&index=%llu&wait=5m", strtoull(revision, NULL, 10));
     for (size_t i = 0; i < load.options.in_flight; i++) {
-        read_begin(&load.readers[i], writer->number + 1);
+        read_begin(i, began_ns);
+        load.readers[i].oldest = writer->stamp + 1;
     }
     while (waits_begun() + (load.refused - refused) < waits) {
-        patience_check(began_ns);
+        if (!crowd_is_patient(began_ns)) {
+            crowd_fail("the queries do not wait");
+        }
     }
     /* A query that is counted may still read, to see whether its index is the present one. */
     loads_run(NS_PER_SECOND / 10);
     began_ns = clock_now_ns();
-    write_begin(0);
-    settle(load.n_connections);
+    write_begin(0, 0, false);
+    crowd_await(&load.reading);
+    crowd_await(&load.writing);
     return load.last_answer_ns > began_ns ? load.last_answer_ns - began_ns : 0;
 }
 
@@ -410,15 +432,48 @@ static void wakes_measure(void)
     printf("last_ms %.2f\n", (double)median_ns / 1e6);
 }
 
+static bool options_fit(const struct folder_load_options *options, enum measure measure)
+{
+    const bool alone = options->value_bytes > 0, json = options->json_bytes > 0;
+    const bool fleet = json || options->folders > 1 || options->watches > 0 || options->rate > 0 ||
+                       options->consistent;
+
+    if ((measure == WAKE && load.api != CONSUL) || (measure == FILL && load.api != ETCD) ||
+        ((alone || measure == WAKE) && options->writes_per_second > 0)) {
+        return false;
+    }
+    if (alone) {
+        return !fleet && load.api != ETCD && options->value_bytes >= FOLDER_STAMP_DIGITS;
+    }
+    return (!fleet || load.api != CONSUL) && (!json || options->json_bytes >= DOCUMENT_BYTES_MIN);
+}
+
+static void load_open(const char *address)
+{
+    struct folder_load_options *options = &load.options;
+    const size_t needed = (options->in_flight + STREAMS_MAX - 1) / STREAMS_MAX;
+    const size_t each = options->json_bytes > 0 ? options->json_bytes : VALUE_BYTES;
+
+    load.random = WRITES_RANDOM ^ clock_now_ns(); /* So that each round changes other folders */
+    load.value_bytes = options->value_bytes > 0 ? options->value_bytes : each;
+    load.room = FOLDER_KEYS * (2 * each + 256) + options->value_bytes;
+    load.folders = crowd_allocate(options->folders, sizeof(*load.folders));
+    load.readers = crowd_allocate(options->in_flight, sizeof(*load.readers));
+    load.answers = crowd_allocate(options->in_flight, load.room);
+    load.bodies = crowd_allocate(FOLDER_KEYS, load.room);
+    options->connections = needed > options->connections ? needed : options->connections;
+    crowd_open(address, 1 + options->connections, options->tls != 0, options->token);
+}
+
 int main(int argc, char **argv)
 {
     static const struct option_table table = {
         .usage = "usage: folder_load --endpoint HOST:PORT [OPTION]…\n"
-                 "Lets many clients load a folder, or wait for its next change.\n",
+                 "Lets many clients load folders, or wait for their changes.\n",
         .entries = option_entries,
         .n = sizeof(option_entries) / sizeof(option_entries[0])};
     static const char *const apis[] = {"native", "consul", "etcd", NULL};
-    static const char *const measures[] = {"loads", "wake", NULL};
+    static const char *const measures[] = {"loads", "wake", "fill", NULL};
     char address[H2_ADDRESS_BYTES];
     const int rv = options_parse(&table, &load.options, argc, argv, NULL);
 
@@ -427,7 +482,6 @@ int main(int argc, char **argv)
     }
     const int api = options_choose("api", load.options.api, apis);
     const int measure = options_choose("measure", load.options.measure, measures);
-    const bool alone = load.options.value_bytes > 0;
     if (api < 0 || measure < 0) {
         return 2;
     }
@@ -435,20 +489,20 @@ int main(int argc, char **argv)
         fprintf(stderr, "folder_load: --endpoint needs HOST:PORT\n");
         return 2;
     }
-    if ((measure == 1 && api != CONSUL) ||
-        (alone && (api == ETCD || load.options.value_bytes < DIGITS)) ||
-        ((alone || measure == 1) && load.options.writes_per_second > 0)) {
+    load.api = (enum api)api;
+    if (!options_fit(&load.options, (enum measure)measure)) {
         fprintf(stderr, "folder_load: these options do not go together\n");
         return 2;
     }
-    load.api = (enum api)api;
-    load.readers = calloc(load.options.in_flight, sizeof(*load.readers));
-    if (load.readers == NULL) {
-        give_up("out of memory");
+    load_open(address);
+    if (measure == FILL) {
+        fill_all();
+        return 0;
     }
-    connections_open(address);
-    fill();
-    (measure == 0 ? loads_measure : wakes_measure)();
+    if (load.options.folders == 1) {
+        fill_one();
+    }
+    (measure == LOADS ? loads_measure : wakes_measure)();
     printf("answered %" PRIu64 "\nrefused %" PRIu64 "\nanswer_bytes %" PRIu64 "\n", load.answered,
            load.refused, load.answer_bytes);
     return 0;

@@ -12,7 +12,7 @@ measures_choose() {
     local name
     chosen=()
     for name; do
-        if [[ ${#measures[@]} == 0 || " ${measures[*]} " == *" $name "* ]]; then chosen+=("$name"); fi
+        if measured "$name"; then chosen+=("$name"); fi
     done
 }
 

@@ -193,6 +193,7 @@ tierkv_grpc=() # By node; whoever sets an address gives the node this --etcd-lis
 side=tierkv # Begins the names of tierkvd's processes and folders
 scheme=http # https: node I of either store has TLS on all ports, with nodeI.pem of $work/certificates
 etcd_nodes=() etcd_client=() etcd_peer=()
+etcd_grpc=() # By member; whoever sets an address moves gRPC there, and leaves only HTTP at etcd_client
 
 # tierkv_lay_out I: gives node I its addresses
 tierkv_lay_out() {
@@ -263,12 +264,13 @@ tierkv_stop() {
 
 # etcd_run I: (re)starts member I as etcd_start has laid it out
 etcd_run() {
-    local tls=() folder=$work/certificates
+    local grpc=$scheme://${etcd_grpc[$1]:-${etcd_client[$1]}} tls=() folder=$work/certificates
     if [[ $scheme == https ]]; then
         tls=(--{,peer-}"cert-file=$folder/node$1.pem" --{,peer-}"key-file=$folder/node$1.key" "--peer-trusted-ca-file=$folder/ca.pem")
     fi
     start "etcd$1" env ETCD_UNSUPPORTED_ARCH="$(uname -m)" etcd --name "etcd$1" --data-dir "$work/etcd$1" \
-        --listen-client-urls "$scheme://${etcd_client[$1]}" --advertise-client-urls "$scheme://${etcd_client[$1]}" \
+        --listen-client-urls "$grpc" --advertise-client-urls "$grpc" \
+        ${etcd_grpc[$1]:+--listen-client-http-urls "$scheme://${etcd_client[$1]}"} \
         --listen-peer-urls "$scheme://${etcd_peer[$1]}" --initial-advertise-peer-urls "$scheme://${etcd_peer[$1]}" \
         --initial-cluster "$etcd_members" --logger zap --log-level error "${tls[@]}"
 }

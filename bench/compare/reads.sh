@@ -2,6 +2,7 @@
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh and steady.sh
 # The part `reads` of bench/server: GET of hot keys, GET of warm keys, and lists that no cache answers.
 
+reads_measures=(hot warm list busy-list)
 declare -A reads_endpoints=() # By side
 
 # reads_start: one filled node of $side. The restart gives it a small, empty hot tier.
@@ -18,19 +19,30 @@ reads_start() {
 }
 
 # reads_paths KIND: the requests of a load, in a random order, into a file of that name. h2load repeats them, so a
-# key or list returns only after all others. The keys are those of write_load.
+# key or list returns only after all others. The keys are those of write_load. Lists have 40 to 60 keys, so that
+# there are far more different ones than a cache holds.
 reads_paths() {
     awk -v kind="$1" -v keys="$keys" -v values="$values" '
         function key(k) {
             return values == "json" ? sprintf("config/services/zone-%06d/app-%04d", k / 1000, k % 1000) : sprintf("fill-%010d", k)
         }
         BEGIN {
-            if (kind == "list") {
-                for (k = 0; k + 50 <= keys; k += 100) print "/key?limit=50&prefix=" substr(key(k), 1, length(key(k)) - 2)
+            if (kind ~ /list/) {
+                for (k = 0; k + 60 <= keys; k += 100)
+                    for (n = 40; n <= 60; n++) print "/key?limit=" n "&prefix=" substr(key(k), 1, length(key(k)) - 2)
             } else {
                 for (k = 0; k < keys && (kind == "warm" || k < 100); k++) print "/key/" key(k) "?raw"
             }
         }' | shuf -n 1000000 >"$work/$1"
+}
+
+# reads_run FILE URL OPTION…: h2load sends the requests of that file; their rate in $result, their number in $answers
+reads_run() {
+    # One connection, since each would begin with the same requests.
+    timeout $((seconds + 120)) h2load -t 1 -c 1 -m 100 -i "$work/$1" -B "${@:2}" >"$work/load" 2>&1 ||
+        fail "h2load failed: $(tail -n 3 "$work/load")"
+    result=$(rate "$work/load") || fail "$1 reads of $side failed"
+    answers=$(awk '/^status codes:/ { print $3 }' "$work/load")
 }
 
 # reads_load KIND METRIC: one measurement at $side. METRIC counts the requests that were served as KIND says.
@@ -38,22 +50,32 @@ reads_load() {
     local address=${reads_endpoints[$side]} us counted answers
     metric "$address" "$2" && counted=$result
     processor_us "${side}1" && us=$result
-    # One connection, since each would begin with the same requests.
-    timeout $((seconds + 120)) h2load -t 1 -c 1 -m 100 -D "$seconds" -B "http://$address" -i "$work/$1" >"$work/load" 2>&1 ||
-        fail "h2load failed: $(tail -n 3 "$work/load")"
-    result=$(rate "$work/load") || fail "$1 reads of $side failed"
-    keep "$1"
-    answers=$(awk '/^status codes:/ { print $3 }' "$work/load")
+    reads_run "$1" "http://$address" -D "$seconds" && keep "$1"
     processor_us "${side}1" && result=$(share_of $((result - us)) "$answers") && keep "$1_us"
     metric "$address" "$2" && result=$(share_of $((result - counted)) "$answers") && keep "$1_share"
 }
 
-# reads_kind KIND TITLE TARGET METRIC MEANING: the order of the sides changes with each round
+# reads_load_busy KIND METRIC: the same under $rate puts a second. They begin $seconds earlier, so that the warm tier
+# has new runs.
+reads_load_busy() {
+    local writer tierkv_http=([1]="${reads_endpoints[$side]}")
+    store_write "$seconds" --rate "$rate"
+    store_load
+    rm -f "$work/puts.log"
+    start puts "${writer[@]}" --rate "$rate" --warmup 0 --seconds $((seconds + 120))
+    reads_load "$@"
+    stop puts
+    told per_second "$work/puts.log" || fail "writes to $side failed: $(tail -n 3 "$work/puts.log")"
+    keep puts
+}
+
+# reads_kind KIND TITLE TARGET METRIC MEANING [LOAD]: the order of the sides changes with each round
 reads_kind() {
     local round side turns=(tierkv ${other:+other})
-    reads_paths "$1"
+    measured "$1" || return 0
     for ((round = 0; round < rounds; round++)); do
-        for side in "${turns[@]}"; do reads_load "$1" "$4"; done
+        reads_paths "$1"
+        for side in "${turns[@]}"; do "${6:-reads_load}" "$1" "$4"; done
         turns=("${turns[@]:1}" "${turns[0]}")
     done
     if [[ -n $other ]]; then
@@ -65,18 +87,22 @@ reads_kind() {
     fi
     steady_row "    processor time of the server for each, us" "$1_us"
     steady_row "    share $5" "$1_share"
+    if [[ $1 == busy-list ]]; then steady_row "    puts, /s" puts; fi
 }
 
 part_reads() {
-    local keys value_bytes values data side flags=()
+    local keys value_bytes values rate data side chosen flags=() measures=("${measures[@]}")
+    measures_choose "${reads_measures[@]}"
+    measures=("${chosen[@]}") # None: all
     steady_figures=()
-    store_defaults keys=300000 value_bytes=256 values=random
+    store_defaults keys=300000 value_bytes=256 values=random rate=10000
     ((keys >= 100)) || fail "reads needs at least 100 keys"
     note "reads: one node, $keys keys, values $values of $value_bytes B, a hot tier of 4 MiB, 100 in flight"
     for side in tierkv ${other:+other}; do reads_start; done
     reads_kind hot "hot GET" 0.95 tierkv_tiers_hits_hot_total "from the hot tier"
     reads_kind warm "warm GET" 0.8 tierkv_tiers_hits_warm_total "from the warm tier"
     reads_kind list "uncached list of 50 keys" 0.5 tierkv_range_readings_total "that no cache answered"
+    reads_kind busy-list "uncached list under puts" 0.5 tierkv_range_readings_total "that no cache answered" reads_load_busy
     if [[ -n $other ]]; then note "the other tierkvd: $("$other/src/tierkvd" --version) of $other"; fi
     for side in tierkv ${other:+other}; do store_discard; done
 }

@@ -5,6 +5,7 @@
 
 tls_certificates() {
     local i make=("$build/src/tierkv" certificates --folder "$work/certificates")
+    [[ ! -d $work/certificates ]] || return 0
     "${make[@]}" init >/dev/null || fail "tierkv certificates init failed"
     for i in 1 2 3; do "${make[@]}" node "node$i" 127.0.0.1 >/dev/null || fail "tierkv certificates node failed"; done
     "${make[@]}" client root >/dev/null || fail "tierkv certificates client failed"

@@ -18,9 +18,19 @@ static ssize_t result_of(const SSL *tls, int n)
     return -1;
 }
 
+/* Takes all records that OpenSSL has read ahead, since poll() does not see them. */
 static ssize_t tls_receive(void *tls, void *bytes, size_t n)
 {
-    return result_of(tls, SSL_read(tls, bytes, (int)n));
+    size_t used = 0;
+
+    do {
+        const ssize_t part = result_of(tls, SSL_read(tls, (char *)bytes + used, (int)(n - used)));
+        if (part < 0) {
+            return used > 0 ? (ssize_t)used : part;
+        }
+        used += (size_t)part;
+    } while (used < n && SSL_has_pending(tls));
+    return (ssize_t)used;
 }
 
 static ssize_t tls_send(void *tls, const void *bytes, size_t n)
@@ -36,6 +46,7 @@ static void tls_close(void *tls)
 bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
 {
     static const struct h2_transport transport = {tls_receive, tls_send, tls_close};
+    static char groups[] = "X25519:P-256:P-384";
     static SSL_CTX *context;
     struct pollfd polled = {.fd = h2_client_fd(client)};
 
@@ -48,7 +59,9 @@ bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
     }
     h2_client_use(client, &transport, tls);
     SSL_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    if (SSL_set_fd(tls, polled.fd) != 1 ||
+    SSL_set_read_ahead(tls, 1);
+    /* A machine may prefer P-384, with which a thousand handshakes take many seconds. */
+    if (SSL_set1_groups_list(tls, groups) != 1 || SSL_set_fd(tls, polled.fd) != 1 ||
         SSL_set_alpn_protos(tls, (const unsigned char *)"\2h2", 3) != 0) {
         return false;
     }

@@ -115,6 +115,9 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, cons
         memcpy(request->answer + request->answer_bytes, data, n_bytes < room ? n_bytes : room);
     }
     request->answer_bytes += n_bytes;
+    if (request->received != NULL) {
+        request->received(request, data, n_bytes);
+    }
     return 0;
 }
 
@@ -148,6 +151,9 @@ static ssize_t read_body(nghttp2_session *session, int32_t stream, uint8_t *buff
     request->body_sent += n;
     if (n == left) {
         *data_flags |= NGHTTP2_DATA_FLAG_EOF;
+        if (request->received != NULL) {
+            *data_flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+        }
     }
     return (ssize_t)n;
 }
@@ -272,14 +278,20 @@ static nghttp2_nv field(const char *name, const char *value)
 
 bool h2_client_submit(struct h2_client *client, struct h2_request *request)
 {
-    nghttp2_nv fields[6] = {field(":method", request->method), field(":scheme", "http"),
+    nghttp2_nv fields[7] = {field(":method", request->method), field(":scheme", "http"),
                             field(":authority", client->address), field(":path", request->path)};
     size_t n_fields = 4;
     nghttp2_data_provider body = {.source.ptr = request, .read_callback = read_body};
 
+    if (request->authorization != NULL) {
+        fields[n_fields++] =
+            field(request->grpc ? "token" : "authorization", request->authorization);
+    }
     if (request->grpc) {
         fields[n_fields++] = field("content-type", "application/grpc");
         fields[n_fields++] = field("te", "trailers");
+    } else if (request->received != NULL) {
+        fields[n_fields++] = field("accept", "text/event-stream");
     } else if (request->if_match != NULL) {
         fields[n_fields] = field("if-match", request->if_match);
         fields[n_fields++].flags = NGHTTP2_NV_FLAG_NO_INDEX; /* No other request has this value */

@@ -21,8 +21,12 @@ struct h2_request {
     size_t body_bytes;
     unsigned char *answer; /* Receives the first answer_max bytes of the answer's body */
     size_t answer_max;
-    const char *if_match; /* Value of this header field; NULL: it is not sent */
+    const char *if_match;      /* Value of this header field; NULL: it is not sent */
+    const char *authorization; /* Likewise; gRPC calls this header `token` */
     bool grpc; /* Sends the header fields of a gRPC call, whose failure gets status 500 */
+    /* If set, it gets each part of the answer's body. The request then asks for server-sent events,
+     * or leaves its side of a gRPC stream open. */
+    void (*received)(struct h2_request *request, const void *bytes, size_t n);
     void (*done)(struct h2_request *request);
     void *owner;
 

@@ -1,0 +1,157 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh, steady.sh and tls.sh
+# The part `fleet` of bench/server: many clients load and watch many folders, with TLS and tokens.
+# docs/internals/benchmarks.md has the method.
+
+fleet_measures=(rush grpc paced gets)
+fleet_watches=4 # Of each client
+declare -A fleet_endpoints=() # Of the leader, by "SIDE API"
+declare -A fleet_tokens=()    # By side
+
+# fleet_run API OPTION…: folder_load at $side; what it told is for `told`
+fleet_run() {
+    timeout $((seconds + 600)) "$build/bench/folder_load" --endpoint "${fleet_endpoints[$side $1]}" --tls 1 \
+        --token "${fleet_tokens[$side]}" --folders "$folders" --json-bytes "$value_bytes" --api "$@" \
+        >"$work/writes" 2>"$work/load" || fail "the fleet of $side: $(tail -n 3 "$work/load")"
+}
+
+# Both functions start three nodes, and add a user who may use only the folders. The answer with the user's token
+# is in $result.
+fleet_start_tierkvd() {
+    local i tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_grpc=() tierkvd=$tierkvd
+    if [[ $side == other ]]; then tierkvd=$other/src/tierkvd; fi
+    for i in 1 2 3; do free_port && tierkv_grpc[i]=127.0.0.1:$port; done
+    # All connections come from one address.
+    tierkv_start 3 --handshakes-per-second-max 1000000 "${flags[@]}" "${given_flags[@]}"
+    fleet_endpoints[$side native]=$tierkv_leader fleet_endpoints[$side etcd]=${tierkv_grpc[tierkv_leader_node]}
+    as_root PUT /roles/fleet '{"grants":[{"prefix":"folder/","allow":["read","watch","write"]}]}'
+    as_root PUT /users/fleet '{"roles":["fleet"]}'
+    as_root POST /users/fleet/tokens '{}'
+}
+
+fleet_start_etcd() {
+    local i path body etcd_grpc=()
+    if [[ $(etcd --help 2>&1) == *--listen-client-http-urls* ]]; then
+        for i in 1 2 3; do free_port && etcd_grpc[i]=127.0.0.1:$port; done
+    else
+        note "this etcd cannot give gRPC a port of its own, which slows it with TLS"
+    fi
+    ETCD_AUTH_TOKEN_TTL=86400 etcd_start 3
+    fleet_endpoints[etcd etcd]=${etcd_grpc[etcd_leader_node]:-$etcd_leader}
+    while read -r path body; do
+        result=$(curl -sf -m 60 -d "$body" "https://$etcd_leader/v3/auth/$path") || fail "etcd refused $path"
+    done <<CALLS
+user/add {"name":"root","password":"root"}
+user/grant {"user":"root","role":"root"}
+role/add {"name":"fleet"}
+role/grant {"name":"fleet","perm":{"permType":"READWRITE","key":"$(printf folder/ | base64)","range_end":"$(printf folder0 | base64)"}}
+user/add {"name":"fleet","password":"fleet"}
+user/grant {"user":"fleet","role":"fleet"}
+enable {}
+authenticate {"name":"fleet","password":"fleet"}
+CALLS
+}
+
+fleet_start() {
+    if is_tierkvd; then fleet_start_tierkvd; else fleet_start_etcd; fi
+    [[ $result =~ \"token\":\ *\"([^\"]+)\" ]] || fail "no token came from $side"
+    fleet_tokens[$side]=${BASH_REMATCH[1]}
+    if (fleet_run etcd --measure fill --token '') 2>/dev/null; then fail "$side does not check rights"; fi
+    fleet_run etcd --measure fill
+}
+
+# fleet_loads rush|grpc|paced: one measurement at $side
+fleet_loads() {
+    local api=native figure pace=0
+    if [[ $1 == grpc || $side == etcd ]]; then api=etcd; fi
+    if [[ $1 == paced ]]; then pace=$rate; fi
+    fleet_run "$api" --connections "$clients" --in-flight "$clients" --watches "$fleet_watches" --consistent 1 \
+        --rate "$pace" --writes-per-second 100 --warmup $((seconds * 400))e-3 --seconds "$seconds" \
+        --processes "${pids[${side}1]} ${pids[${side}2]} ${pids[${side}3]}"
+    while read -r figure result; do
+        keep "$1 $figure"
+        if [[ $figure == missed || $figure == refused ]]; then
+            failures[$side $1 $figure]=$((${failures[$side $1 $figure]:-0} + result))
+        fi
+    done <"$work/writes"
+}
+
+# fleet_gets identity|gzip: one measurement at $side, after one that fills its cache
+fleet_gets() {
+    local us url=https://${fleet_endpoints[$side native]}
+    local headers=(-H "authorization: Bearer ${fleet_tokens[$side]}" -H "accept-encoding: $1")
+    [[ $1 != gzip || $(curl -sf "${headers[@]}" -o /dev/null -D - "$url$(head -n 1 "$work/gets")") == *'content-encoding: gzip'* ]] ||
+        fail "$side does not compress a folder"
+    reads_run gets "$url" "${headers[@]}" -n $((3 * folders))
+    nodes_processor_us && us=$result
+    reads_run gets "$url" "${headers[@]}" -D "$seconds" && keep "$1 per_second"
+    nodes_processor_us && result=$(share_of $((result - us)) "$answers") && keep "$1 servers_us"
+}
+
+# fleet_rows KIND TITLE: ours beside $side
+fleet_rows() {
+    local figure title baseline
+    declare -A names=([tierkv]="" [etcd]=", beside etcd" [other]=", other tierkvd")
+    steady_row "(fleet) $2, /s${names[$side]}" "$1 per_second"
+    while read -r figure title; do
+        if [[ -n ${failures[tierkv $1 $figure]:-} ]]; then # Sums, since a median would hide a bad round
+            baseline=${names[$side]:+${failures[$side $1 $figure]}}
+            verdict "${failures[tierkv $1 $figure]}" 0 at-most
+            row "    $title" "${failures[tierkv $1 $figure]}" "$baseline" "" "<= 0" "$result"
+        elif [[ -n $(kept tierkv "$1 $figure") ]]; then
+            steady_row "    $title" "$1 $figure"
+        fi
+    done <<'ROWS'
+p50_ms p50, ms
+p99_ms p99, ms
+servers_us processor time of the servers for each, us
+client_us processor time of the client for each, us
+writes_per_second changes, /s
+delay_p50_ms change to watcher: p50, ms
+delay_p99_ms change to watcher: p99, ms
+missed events missed
+refused loads refused
+resident_mib resident memory of the servers, MiB
+anonymous_mib the same without mapped files, MiB
+ROWS
+}
+
+# fleet_compare LOAD KIND TITLE BASELINE…: the order of the sides changes with each round
+fleet_compare() {
+    local round side turns=(tierkv "${@:4}") baselines=("${@:4}")
+    for ((round = 0; round < rounds; round++)); do
+        for side in "${turns[@]}"; do "$1" "$2"; done
+        turns=("${turns[@]:1}" "${turns[0]}")
+    done
+    for side in "${baselines[@]:-tierkv}"; do fleet_rows "$2" "$3"; done
+}
+
+part_fleet() {
+    local keys value_bytes values=json rate memory memory_mib data limited_by side folders clients answers chosen
+    local scheme=https flags=() peers=(${other:+other})
+    declare -A failures=()
+    measures_choose "${fleet_measures[@]}"
+    ((${#chosen[@]})) || return 0
+    steady_figures=()
+    store_defaults keys=100000 value_bytes=256 rate=500 memory=0
+    ((keys >= 200)) || fail "fleet needs at least 200 keys"
+    store_limit "$memory"
+    folders=$((keys / 50)) clients=$((keys / 100))
+    note "fleet: 3 nodes, TLS and tokens, $folders folders of 50 JSON values of $value_bytes B;" \
+        "$clients connections with $fleet_watches watches each; linearizable loads; $limited_by"
+    $have_etcd || note "$no_etcd"
+    if $have_etcd && wanted etcd && [[ ${chosen[*]} != gets ]]; then peers+=(etcd); fi
+    ulimit -n hard
+    tls_certificates
+    for side in tierkv "${peers[@]}"; do fleet_start; done
+    if measured rush; then fleet_compare fleet_loads rush "folder loads, all at once" "${peers[@]}"; fi
+    if measured grpc; then fleet_compare fleet_loads grpc "folder loads, all at once, gRPC" "${peers[@]}"; fi
+    if measured paced; then fleet_compare fleet_loads paced "folder loads, open loop of $rate" "${peers[@]}"; fi
+    if measured gets; then
+        shuf -r -n $((50 * folders)) <(seq -f '/key?prefix=folder/%05.0f/' 0 $((folders - 1))) >"$work/gets"
+        fleet_compare fleet_gets identity "GET among $folders folders" ${other:+other}
+        fleet_compare fleet_gets gzip "GET among $folders folders, gzip" ${other:+other}
+    fi
+    if [[ -n $other ]]; then note "the other tierkvd: $("$other/src/tierkvd" --version) of $other"; fi
+    for side in tierkv "${peers[@]}"; do store_discard; done
+}

@@ -1,0 +1,40 @@
+/* The keys and values of folder_load. Each value holds a stamp: the microsecond at which its write began, by the
+ * machine's monotonic clock. Key and stamp decide the rest of the value, so that any run can verify it. */
+#ifndef TIERKV_BENCH_COMPARE_FOLDER_DATA_H
+#define TIERKV_BENCH_COMPARE_FOLDER_DATA_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define FOLDER_KEYS         50
+#define FOLDERS_MAX         100000
+#define FOLDER_ROOT         "folder/"
+#define FOLDER_PREFIX       FOLDER_ROOT "%05zu/"
+#define FOLDER_KEY          FOLDER_PREFIX "%02zu"
+#define FOLDER_STAMP_DIGITS 15 /* A multiple of 3, for base64 */
+#define FOLDER_VALUE_MAX    16384
+#define FOLDER_RANGE_BYTES  40
+
+struct folder {
+    size_t last_key; /* Of this run's last acknowledged write */
+    uint64_t last_stamp;
+    uint64_t writes, stamps_sum; /* Of all of them */
+};
+
+/* Writes a value of `n` bytes, without a NUL: a JSON document, or the stamp and then one letter. */
+void folder_value(size_t key, uint64_t stamp, bool json, char *value, size_t n);
+
+/* Whether the text holds that whole document; with `escaped`, as a JSON string. */
+bool folder_has_document(const char *from, const char *end, size_t key, uint64_t stamp, size_t n,
+                         bool escaped);
+
+/* These end the program if the text lacks what they look for. The first returns the place behind `text`. The
+ * second returns the next stamp; with `consul`, that of the next field Value. */
+const char *folder_find(const char *from, const char *end, const char *text);
+uint64_t folder_stamp(const char *from, const char *end, bool consul);
+
+/* Writes the gRPC message that reads or watches a folder, and returns its size: below FOLDER_RANGE_BYTES. */
+size_t folder_range(size_t folder, bool watch, char *message);
+
+#endif

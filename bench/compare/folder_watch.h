@@ -1,0 +1,19 @@
+/* The watches of folder_load: a stream of server-sent events for each folder, or one gRPC stream for all folders
+ * of a connection, as etcd's client has it. The program ends with 1 if a stream ends or has a wrong event. */
+#ifndef TIERKV_BENCH_COMPARE_FOLDER_WATCH_H
+#define TIERKV_BENCH_COMPARE_FOLDER_WATCH_H
+
+#include "compare/folder_data.h"
+
+#define FOLDER_WATCHES_MAX 16 /* On one connection */
+
+/* The connections 1 to `connections` watch `each` folders each. Returns when the server has confirmed all. */
+void folder_watch_open(size_t connections, size_t each, size_t n_folders, bool grpc);
+
+/* The delay of the writes that begin from now on counts. */
+void folder_watch_measure(void);
+
+/* Waits for the events of all writes, which must be acknowledged. Prints their delay, and how many are missing. */
+void folder_watch_report(const struct folder *folders);
+
+#endif
