@@ -21,6 +21,7 @@
 #include "mover/trouble.h"
 #include "profiler/profiler.h"
 #include "tiers/backlog.h"
+#include "warm/batch.h"
 #include "warm/gaps.h"
 #include "warm/written.h"
 
@@ -105,6 +106,9 @@ enum tiers_finding tiers_finding(const struct tiers *tiers)
 
 /* ---- Applying ---- */
 
+/* The engine of this thread's open group. It tells the applier's tiers_prefetch from a reader's. */
+static _Thread_local const struct tiers *thread_applies;
+
 /* After a miss in hot, the last change of the key is durable. So the newest snapshot has it. The
  * look-ups of a group share the snapshot, and neighbouring keys their way down the tree. */
 static int current_from_warm(struct tiers *tiers, enum tiers_space space, const void *key,
@@ -131,8 +135,11 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
-                        size_t key_len, struct engine_current *ret_current)
+/* Returns the key's record or tombstone, with a reference. NULL: the hot tier lacks it. */
+static const struct tiers_record *current_from_hot(struct tiers *tiers, uint64_t hash,
+                                                   enum tiers_space space, const void *key,
+                                                   size_t key_len,
+                                                   struct engine_current *ret_current)
 {
     const struct tiers_record *record = NULL;
     switch (hot_peek(tiers->hot, hash, space, key, key_len, &record)) {
@@ -144,27 +151,48 @@ bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space spa
         if (record->has_claims) {
             ret_current->claims = *tiers_record_claims(record);
         }
-        tiers_record_release(record);
-        return true;
+        return record;
     case HOT_TOMBSTONE:
     case HOT_HIDDEN:
         *ret_current = (struct engine_current){.is_hidden = tiers_record_is_hidden(record)};
-        tiers_record_release(record);
-        return true;
+        return record;
     case HOT_MISS:
         break;
     }
-    return false;
+    return NULL;
 }
 
+static void held_release(const struct tiers_record *held)
+{
+    if (held != NULL) {
+        tiers_record_release(held);
+    }
+}
+
+bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
+                        size_t key_len, struct engine_current *ret_current)
+{
+    const struct tiers_record *held =
+        current_from_hot(tiers, hash, space, key, key_len, ret_current);
+    held_release(held);
+    return held != NULL;
+}
+
+/* The caller releases the record in *ret_current, also after an error. */
 static int current_get(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
                        size_t key_len, struct engine_current *ret_current)
 {
-    return engine_current_hot(tiers, hash, space, key, key_len, ret_current) ||
-                   (tiers->n_preloaded > 0 &&
-                    engine_preloaded(tiers, hash, space, key, key_len, ret_current))
-               ? (ret_current->is_hidden ? TIERS_CORRUPT : 0)
-               : current_from_warm(tiers, space, key, key_len, ret_current);
+    const struct tiers_record *held =
+        current_from_hot(tiers, hash, space, key, key_len, ret_current);
+    if (held != NULL) {
+        ret_current->record = held;
+    } else if (tiers->n_preloaded == 0 ||
+               !engine_preloaded(tiers, hash, space, key, key_len, ret_current)) {
+        return current_from_warm(tiers, space, key, key_len, ret_current);
+    } else if (ret_current->record != NULL) {
+        record_retain(ret_current->record);
+    }
+    return ret_current->is_hidden ? TIERS_CORRUPT : 0;
 }
 
 /* The error of an earlier failure that forbids further changes, or 0. */
@@ -205,16 +233,13 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
 }
 
 /* Tells the observers of tiers/replaced.h that `by` replaces the version of that revision. */
-static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by,
+static void replaced_tell(struct tiers *tiers, const struct tiers_record *by,
                           const struct engine_current *current)
 {
     const uint64_t revision = current->meta.mod_revision;
     const bool is_wanted = revision - 1 < tiers->replaced.revision_max;
     const struct tiers_record *old = NULL;
-    const bool is_held = (is_wanted || tiers->former != NULL) &&
-                         hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by),
-                                  by->key_len, &old) != HOT_MISS;
-    if (!is_held && current->item != NULL && (is_wanted || tiers->wants_formers)) {
+    if (current->item != NULL && (is_wanted || tiers->wants_formers)) {
         old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len,
                                   current->item);
     }
@@ -230,9 +255,7 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
     if (record != NULL && tiers->former != NULL) {
         tiers->former(tiers->former_context, record);
     }
-    if (old != NULL) {
-        tiers_record_release(old);
-    }
+    held_release(old);
 }
 
 /* Makes `record` the current version of its key and releases it. NULL: there was no memory for
@@ -245,7 +268,7 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     }
     record_former_set(record, old->former);
     if (old->exists && record->space == TIERS_SPACE_USER) {
-        replaced_tell(tiers, hash, record, old);
+        replaced_tell(tiers, record, old);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = dirty_active_opened_ms(tiers->dirty) == 0 ? engine_now_ms(tiers) : 0;
@@ -282,6 +305,7 @@ void tiers_apply_begin(struct tiers *tiers, uint64_t index)
     assert(index > tiers->applying.index);
     tiers->apply_group = true;
     tiers->applying.index = index;
+    thread_applies = tiers;
 }
 
 void tiers_amend_begin(struct tiers *tiers)
@@ -341,6 +365,7 @@ void tiers_apply_end(struct tiers *tiers)
 {
     assert(tiers->apply_group);
     tiers->apply_group = false;
+    thread_applies = NULL;
     warm_read_rest(tiers->apply_read);
     bool closed = false;
     if (tiers->apply_error == 0) {
@@ -420,6 +445,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     if (error == 0 && old.exists) {
         heat_touch_written(tiers->heat, hash);
     }
+    held_release(old.record);
     tiers->apply_error = error;
     return error;
 }
@@ -475,6 +501,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
         error =
             record_apply(tiers, hash, record_tombstone_new(space, key, key_len, revision), &old);
     }
+    held_release(old.record);
     tiers->apply_error = error;
     if (error == 0) {
         *ret_existed = may_exist;
@@ -485,7 +512,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
 int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision)
 {
     const uint64_t hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
-    struct engine_current old;
+    struct engine_current old = {0};
     int error = apply_refusal(tiers);
     error = error ? error : current_get(tiers, hash, TIERS_SPACE_USER, key, key_len, &old);
     if (error == 0) {
@@ -495,6 +522,7 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
     } else if (error == TIERS_CORRUPT) {
         error = 0; /* It is hidden already */
     }
+    held_release(old.record);
     tiers->apply_error = error;
     return error;
 }
@@ -549,6 +577,7 @@ int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size
     }
     struct engine_current now;
     int error = current_get(tiers, record_key_hash(space, key, key_len), space, key, key_len, &now);
+    held_release(now.record);
     if (error == 0) {
         *ret_value_len = now.exists ? now.value_len : TIERS_ABSENT;
     }
@@ -570,6 +599,7 @@ int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, s
     }
     struct engine_current now;
     int error = current_get(tiers, record_key_hash(space, key, key_len), space, key, key_len, &now);
+    held_release(now.record);
     if (error) {
         return error;
     }
@@ -581,16 +611,37 @@ int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, s
     return 0;
 }
 
+static void writes_prefetch(struct tiers *tiers, const uint64_t *hashes,
+                            const struct tiers_key *keys, size_t n)
+{
+    struct tiers_key missing[TIERS_PREFETCH_MAX];
+    for (size_t i = 0; i < n; i++) {
+        if (!engine_key_valid(tiers, TIERS_SPACE_USER, keys[i].bytes, keys[i].len)) {
+            return;
+        }
+        dirty_prefetch(tiers->dirty, hashes[i]);
+        tracker_prefetch(heat_tracker(tiers->heat), hashes[i]);
+    }
+    n = hot_prefetch_writes(tiers->hot, hashes, TIERS_SPACE_USER, keys, n, missing);
+    /* While pages are missing, a preload reads the keys. */
+    if (n > 1 && tiers->n_preloaded == 0 && residency_assumed(&tiers->residency) &&
+        warm_read_refresh(tiers->apply_read) == 0) {
+        warm_batch_run(tiers->apply_read, NULL, missing, n);
+    }
+}
+
 void tiers_prefetch(struct tiers *tiers, enum tiers_space space, const struct tiers_key *keys,
                     size_t n)
 {
     assert(n <= TIERS_PREFETCH_MAX);
-    uint64_t hashes[TIERS_PREFETCH_MAX];
+    uint64_t hashes[TIERS_PREFETCH_MAX] = {0};
     for (size_t i = 0; i < n; i++) {
         hashes[i] = record_key_hash(space, keys[i].bytes, keys[i].len);
     }
-    /* cppcheck-suppress uninitvar ; the loop has set the first n */
     hot_prefetch(tiers->hot, hashes, n);
+    if (thread_applies == tiers && space == TIERS_SPACE_USER) {
+        writes_prefetch(tiers, hashes, keys, n);
+    }
 }
 
 bool engine_ready(struct tiers *tiers)

@@ -278,7 +278,7 @@ struct engine_current {
     struct tiers_meta meta;
     struct tiers_claims claims;  /* Zeros: none */
     struct record_former former; /* Only from the warm tier, also for an absent key */
-    /* Only from a preload, which owns it; else NULL. It spares others a second read of the index */
+    /* If the hot tier or a preload has it; else NULL. It spares others a second look-up */
     const struct tiers_record *record;
     /* Only from the applier's own look-up, until its next one; else NULL */
     const struct warm_item *item;

@@ -1,10 +1,10 @@
 /* Reads the index for the applier on other threads: see tiers/preload.h.
  *
- * Each announcement becomes an item. The applier looks keys up at once while their pages are in
- * memory. From the first missing page on it leaves them to a pool of threads, and so it does with all
- * ranges. The pool is not the readers': neither their load nor the cold disk holds up writes.
+ * Each announcement becomes an item. At the start of a run, the applier looks up the keys whose pages are in
+ * memory. It leaves the others and all ranges to a pool of threads. If the index does not fit into memory, it stops at the
+ * first missing page. The pool is not the readers': neither their load nor the cold disk holds up writes.
  *
- * An item has the version that its key had when it was announced. A thread finds that version in any
+ * An item has the version that its key had when its run began. A thread finds that version in any
  * later snapshot, because the key missed the hot tier, so its last change was durable. A write of the
  * key makes the item stale. Flushes and moves change nothing of that version.
  *
@@ -16,8 +16,10 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "base/number.h"
 #include "reader/pool.h"
 #include "reader/private.h"
+#include "warm/batch.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -62,7 +64,7 @@ struct tiers_preload {
     size_t key_bytes, key_bytes_capacity;
     size_t n_unknown; /* Items since the last run that are left to the threads */
     size_t n_started; /* Items that earlier runs have dealt with */
-    bool has_missed;  /* A page was missing */
+    bool has_missed;  /* A page was missing, and the index does not fit into memory */
     bool has_ranges;
     unsigned sample_turn;
     struct warm_residency residency;
@@ -282,9 +284,12 @@ static void job_run(struct reader_job *job, struct warm_read *snapshot)
     size_t i;
     while (!atomic_load(&preload->is_closing) &&
            (i = atomic_fetch_add(&preload->taken, n)) < preload->n) {
-        if (warm_read_begin(snapshot) == 0) {
-            items_read(preload, snapshot, &preload->items[i],
-                       n < preload->n - i ? n : preload->n - i);
+        const size_t end = number_least(i + n, preload->n);
+        while (i < end && atomic_load(&preload->items[i].is_known)) {
+            i++;
+        }
+        if (i < end && warm_read_begin(snapshot) == 0) {
+            items_read(preload, snapshot, &preload->items[i], end - i);
             warm_read_end(snapshot);
         }
     }
@@ -300,27 +305,77 @@ static void job_run(struct reader_job *job, struct warm_read *snapshot)
 
 /* ---- The applier's functions ---- */
 
-/* Whether the key's pages are in memory. If so, and there is an item, it reads the key. */
-static bool key_is_resident(struct tiers_preload *preload, enum tiers_space space, const void *key,
-                            size_t key_len, struct item *item)
+static bool snapshot_refresh(struct tiers_preload *preload)
 {
-    struct tiers *tiers = preload->tiers;
-    if (warm_read_refresh(tiers->apply_read) != 0) {
-        return false;
-    }
-    preload->residency.epoch = residency_epoch(&tiers->residency);
-    preload->residency.whole_blocks = residency_fits(&tiers->residency);
-    const bool is_resident =
-        warm_resident(tiers->apply_read, &preload->residency, space, key, key_len);
-    if (!is_resident) {
-        residency_miss(&tiers->residency);
-    } else if (item != NULL) {
-        key_read(preload, tiers->apply_read, item);
-    }
+    preload->residency.epoch = residency_epoch(&preload->tiers->residency);
+    preload->residency.whole_blocks = residency_fits(&preload->tiers->residency);
+    return warm_read_refresh(preload->tiers->apply_read) == 0;
+}
+
+static void snapshot_rest(struct tiers *tiers)
+{
     if (!tiers->apply_group) {
         warm_read_rest(tiers->apply_read);
     }
+}
+
+static bool key_is_resident(struct tiers_preload *preload, enum tiers_space space, const void *key,
+                            size_t key_len)
+{
+    const bool is_resident =
+        warm_resident(preload->tiers->apply_read, &preload->residency, space, key, key_len);
+    if (!is_resident) {
+        residency_miss(&preload->tiers->residency);
+    }
     return is_resident;
+}
+
+static void key_sample(struct tiers_preload *preload, enum tiers_space space, const void *key,
+                       size_t key_len)
+{
+    (void)(snapshot_refresh(preload) && key_is_resident(preload, space, key, key_len));
+    snapshot_rest(preload->tiers);
+}
+
+/* Reads what needs no disk, and counts the rest. `n` is at most TIERS_PREFETCH_MAX. */
+static void items_try(struct tiers_preload *preload, struct item *items, size_t n)
+{
+    struct tiers *tiers = preload->tiers;
+    uint64_t hashes[TIERS_PREFETCH_MAX] = {0};
+    struct tiers_key missing[TIERS_PREFETCH_MAX];
+    size_t n_missing = 0;
+    for (size_t i = 0; i < n; i++) {
+        hashes[i] = items[i].hash;
+    }
+    hot_prefetch(tiers->hot, hashes, n);
+    for (struct item *item = items; item < items + n; item++) {
+        const struct tiers_key key = {preload->keys + item->key_at, item->key_len};
+        if (item->range_keys_max > 0) {
+            continue;
+        }
+        /* The hot tier may evict the key before the applier needs it. */
+        if (engine_current_hot(tiers, item->hash, item->space, key.bytes, key.len,
+                               &item->current)) {
+            atomic_init(&item->is_known, true);
+        } else if (item->space == TIERS_SPACE_USER) {
+            missing[n_missing++] = key;
+        }
+    }
+    if (n_missing > 1 && residency_fits(&tiers->residency) && snapshot_refresh(preload)) {
+        warm_batch_run(tiers->apply_read, &preload->residency, missing, n_missing);
+    }
+    for (struct item *item = items; item < items + n; item++) {
+        if (item->range_keys_max > 0 || atomic_load(&item->is_known)) {
+            continue;
+        }
+        if (!preload->has_missed && snapshot_refresh(preload) &&
+            key_is_resident(preload, item->space, preload->keys + item->key_at, item->key_len)) {
+            key_read(preload, tiers->apply_read, item);
+        } else {
+            preload->has_missed = !residency_fits(&tiers->residency);
+            preload->n_unknown++;
+        }
+    }
 }
 
 bool tiers_preload_is_needed(const struct tiers_preload *preload)
@@ -337,10 +392,11 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
         return false;
     }
     const uint64_t hash = record_key_hash(space, key, key_len);
-    struct engine_current current = {0};
-    const bool is_hot = engine_current_hot(preload->tiers, hash, space, key, key_len, &current);
     if (!is_needed) {
-        (void)(is_hot || key_is_resident(preload, space, key, key_len, NULL));
+        struct engine_current current;
+        if (!engine_current_hot(preload->tiers, hash, space, key, key_len, &current)) {
+            key_sample(preload, space, key, key_len);
+        }
         return false;
     }
     if (item_find(preload, hash, space, key, key_len) != NULL) {
@@ -354,13 +410,6 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
         preload->tiers->wants_formers ? UINT64_MAX : preload->tiers->replaced.revision_max;
     item->hash = hash;
     item_index(preload, preload->n - 1);
-    /* The hot tier may evict the key before the applier needs it. */
-    item->current = current;
-    atomic_init(&item->is_known, is_hot);
-    if (!is_hot && (preload->has_missed || !key_is_resident(preload, space, key, key_len, item))) {
-        preload->has_missed = true;
-        preload->n_unknown++;
-    }
     return true;
 }
 
@@ -373,7 +422,7 @@ bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, 
         return false;
     }
     if (!tiers_preload_is_needed(preload)) {
-        (void)key_is_resident(preload, space, from_len > 0 ? from : "", from_len, NULL);
+        key_sample(preload, space, from_len > 0 ? from : "", from_len);
         return false;
     }
     struct item *item = item_add(preload, space, from, from_len, to, to_len);
@@ -388,6 +437,12 @@ bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, 
 
 bool tiers_preload_run(struct tiers_preload *preload)
 {
+    for (size_t i = preload->n_started; i < preload->n; i += TIERS_PREFETCH_MAX) {
+        items_try(preload, &preload->items[i], number_least(preload->n - i, TIERS_PREFETCH_MAX));
+    }
+    if (preload->n > preload->n_started) {
+        snapshot_rest(preload->tiers);
+    }
     if (preload->n_unknown > 0) {
         atomic_store(&preload->taken, preload->n_started);
         atomic_store(&preload->range_keys, 0);

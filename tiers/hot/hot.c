@@ -338,6 +338,35 @@ void hot_prefetch(struct hot *hot, const uint64_t *hashes, size_t n)
     }
 }
 
+size_t hot_prefetch_writes(struct hot *hot, const uint64_t *hashes, enum tiers_space space,
+                           const struct tiers_key *keys, size_t n, struct tiers_key *ret_missing)
+{
+    const void *lines[4 * TIERS_PREFETCH_MAX];
+    size_t n_lines = 0, n_missing = 0;
+    for (size_t i = 0; i < n; i++) {
+        struct hot_shard *shard = hot_shard_of(hot, hashes[i]);
+        shard_lock(shard);
+        const struct hot_entry *entry =
+            hot_table_find(&shard->table, hashes[i], space, keys[i].bytes, keys[i].len);
+        if (entry == NULL) {
+            ret_missing[n_missing++] = keys[i];
+        } else {
+            lines[n_lines++] = tiers_record_tail(hot_entry_record(entry));
+            lines[n_lines++] = tiers_record_tail(hot_entry_record(entry)) + 1;
+            if (entry->state == HOT_CLEAN) {
+                lines[n_lines++] = entry->node.next;
+                lines[n_lines++] = entry->node.previous;
+            }
+        }
+        shard_unlock(shard);
+    }
+    /* Between two locks, each would wait for its own TLB miss. */
+    for (size_t i = 0; i < n_lines; i++) {
+        prefetch_line(lines[i]);
+    }
+    return n_missing;
+}
+
 enum hot_found hot_peek(struct hot *hot, uint64_t hash, enum tiers_space space, const void *key,
                         size_t key_len, const struct tiers_record **ret_record)
 {
@@ -347,9 +376,6 @@ enum hot_found hot_peek(struct hot *hot, uint64_t hash, enum tiers_space space, 
     shard_lock(shard);
     struct hot_entry *entry = hot_table_find(&shard->table, hash, space, key, key_len);
     if (entry != NULL) {
-        /* A write takes the entry out of its policy's list soon, and changes its neighbours. */
-        prefetch_line(entry->node.next);
-        prefetch_line(entry->node.previous);
         *ret_record = hot_entry_record(entry);
         record_retain(*ret_record);
         found = (*ret_record)->tombstone ? HOT_TOMBSTONE : HOT_HIT;

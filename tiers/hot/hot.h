@@ -67,6 +67,10 @@ enum hot_found hot_peek(struct hot *hot, uint64_t hash, enum tiers_space space, 
 /* Makes the processor fetch the memory that look-ups of these hashes will read. `n` is at most
  * TIERS_PREFETCH_MAX. Any thread. */
 void hot_prefetch(struct hot *hot, const uint64_t *hashes, size_t n);
+/* After hot_prefetch: the same for the metadata and the neighbours in the policy's list, which a write needs. Returns the
+ * number of keys that the tier lacks. */
+size_t hot_prefetch_writes(struct hot *hot, const uint64_t *hashes, enum tiers_space space,
+                           const struct tiers_key *keys, size_t n, struct tiers_key *ret_missing);
 
 /* Makes a new record the current one of its key. It is dirty and stays until hot_clean. Evicts
  * clean records if the limit requires it. Takes its own reference. Applier. */

@@ -2,6 +2,7 @@
 #include "warm/find.h"
 
 #include "base/bytes.h"
+#include "warm/batch.h"
 #include "warm/gaps.h"
 #include "warm/item.h"
 #include "warm/leaves.h"
@@ -94,7 +95,15 @@ int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_
 {
     const struct warm_runs *runs = view->runs;
     const MDB_val key = warm_name_key(name);
-    const uint64_t selected = warm_runs_select(runs, &key);
+    const struct warm_found *found =
+        view->batch != NULL ? warm_batch_find(view->batch, &key) : NULL;
+    if (found != NULL && found->entry.key.mv_size > 0) {
+        name->bytes[0] = runs->runs[63 - __builtin_clzll(found->selected)].id;
+        *ret_entry = found->entry;
+        ret_entry->key = key;
+        return 0;
+    }
+    const uint64_t selected = found != NULL ? found->selected : warm_runs_select(runs, &key);
     int error = TIERS_NOT_FOUND;
     for (size_t i = runs->n; i-- > 0 && error == TIERS_NOT_FOUND;) {
         if ((selected >> i & 1) != 0) {

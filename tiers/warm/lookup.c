@@ -6,18 +6,6 @@
 
 #include <string.h>
 
-/* Returns a node; NULL: it does not lie inside the page. */
-static const unsigned char *node_at(const struct lookup *lookup, const unsigned char *page,
-                                    size_t i)
-{
-    size_t at = number_get(page, PAGE_HEADER_BYTES + 2 * i, 2);
-    if (at > lookup->page_bytes - NODE_HEADER_BYTES ||
-        number_get(page + at, 6, 2) > lookup->page_bytes - NODE_HEADER_BYTES - at) {
-        return NULL;
-    }
-    return page + at;
-}
-
 static int lookup_node_compare(const struct lookup *lookup, const unsigned char *node)
 {
     return key_compare(lookup->key, lookup->key_len, node + NODE_HEADER_BYTES,
@@ -27,17 +15,12 @@ static int lookup_node_compare(const struct lookup *lookup, const unsigned char 
 /* The first node of a branch is below all keys. */
 uint64_t lookup_child_find(const struct lookup *lookup, const unsigned char *page)
 {
-    size_t lower = number_get(page, PAGE_LOWER_AT, 2);
-    if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_BRANCH || lower < PAGE_HEADER_BYTES ||
-        lower > lookup->page_bytes) {
-        return NO_PAGE;
-    }
     size_t low = 0;
-    size_t high = (lower - PAGE_HEADER_BYTES) / 2;
+    size_t high = lookup_nodes(lookup, page, PAGE_BRANCH);
     uint64_t found = NO_PAGE;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        const unsigned char *node = node_at(lookup, page, middle);
+        const unsigned char *node = lookup_node(lookup, page, middle);
         if (node == NULL) {
             return NO_PAGE;
         }

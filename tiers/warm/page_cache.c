@@ -1,23 +1,34 @@
 /* See warm/page_cache.h. */
 #include "warm/page_cache.h"
 
-#include <stdint.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #define PAGES_MAX 1024
 
-bool page_cache_has(const void *start, size_t bytes)
+uint64_t page_cache_parts(const void *start, size_t part_bytes, unsigned n)
 {
     unsigned char states[PAGES_MAX];
-    const size_t page_bytes = (size_t)getpagesize(), head = (uintptr_t)start % page_bytes;
-    const size_t n = (head + bytes + page_bytes - 1) / page_bytes;
-    bool has =
-        n <= PAGES_MAX && mincore((void *)((uintptr_t)start - head), head + bytes, states) == 0;
-    for (size_t i = 0; has && i < n; i++) {
-        has = (states[i] & 1) != 0;
+    const unsigned shift = (unsigned)__builtin_ctz((unsigned)getpagesize());
+    const size_t head = (uintptr_t)start & ((1u << shift) - 1), bytes = head + n * part_bytes;
+    uint64_t parts = 0;
+    if (bytes > (size_t)PAGES_MAX << shift ||
+        mincore((void *)((uintptr_t)start - head), bytes, states) != 0) {
+        return 0;
     }
-    return has;
+    for (size_t i = 0, at = head; i < n; i++, at += part_bytes) {
+        uint64_t has = 1;
+        for (size_t page = at >> shift; page << shift < at + part_bytes; page++) {
+            has &= states[page];
+        }
+        parts |= has << i;
+    }
+    return parts;
+}
+
+bool page_cache_has(const void *start, size_t bytes)
+{
+    return page_cache_parts(start, bytes, 1) != 0;
 }
 
 void page_cache_fetch(const void *start, size_t bytes)

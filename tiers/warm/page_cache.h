@@ -7,9 +7,12 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* False: a part is not in memory, the kernel cannot tell, or the range has over 1,024 of its pages. */
 bool page_cache_has(const void *start, size_t bytes);
+/* The same for up to 64 adjacent ranges, with a bit for each. */
+uint64_t page_cache_parts(const void *start, size_t part_bytes, unsigned n);
 /* Begins to read the range. Only advice: if it fails, each page is read at its use. */
 void page_cache_fetch(const void *start, size_t bytes);
 

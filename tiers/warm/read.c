@@ -106,6 +106,10 @@ void warm_read_end(struct warm_read *read)
     mdb_txn_reset(read->view.txn);
     warm_runs_release(read->view.runs);
     warm_buffer_trim(&read->decoder.value);
+    if (read->view.batch != NULL) {
+        free(read->view.batch);
+        read->view.batch = NULL;
+    }
     read->begun = false;
 }
 

@@ -3,12 +3,13 @@
  * LMDB cannot tell. So this walks the tree like LMDB, from the snapshot's root, and asks the kernel
  * about each page before touching it (mincore). It remembers for one epoch which pages were in
  * memory. So branches and popular leaves need no system call. If the file fits into memory, it
- * first asks about whole blocks of pages. The other pages of a complete block need no call either.
+ * first asks about whole blocks of pages. The other pages that it finds there need no call either.
  *
  * The answer is a guess: a page may leave memory before its use. Pages of unknown form count as
  * absent. The real look-up is always LMDB's.
  */
 #include "base/number.h"
+#include "warm/batch.h"
 #include "warm/find.h"
 #include "warm/gaps.h"
 #include "warm/layout.h"
@@ -45,25 +46,30 @@ static bool pages_are_there(const struct lookup *lookup, uint64_t page, size_t n
     return true;
 }
 
-/* Whether the whole block was in memory when this epoch first asked about it. */
+/* Whether the page was in memory when this epoch first asked about its block. */
 static bool block_resident(const struct lookup *lookup, uint64_t page)
 {
     uint64_t block = page / BLOCK_PAGES;
     uint64_t *slot = &lookup->residency->blocks[block % WARM_RESIDENCY_BLOCKS];
     uint64_t word = block << 17 | lookup->residency->epoch;
-    if ((*slot & ~BLOCK_WHOLE) != word) {
-        bool whole = pages_are_there(lookup, block * BLOCK_PAGES, BLOCK_PAGES);
-        *slot = word | (whole ? BLOCK_WHOLE : 0);
+    uint64_t *parts = &lookup->residency->parts[block % WARM_RESIDENCY_BLOCKS];
+    if (block >= lookup->map_pages / BLOCK_PAGES) {
+        return false;
     }
-    return (*slot & BLOCK_WHOLE) != 0;
+    if ((*slot & ~BLOCK_WHOLE) != word) {
+        *parts = page_cache_parts(lookup->map + block * BLOCK_PAGES * lookup->page_bytes,
+                                  lookup->page_bytes, BLOCK_PAGES);
+        *slot = word | (*parts == UINT64_MAX ? BLOCK_WHOLE : 0);
+    }
+    return (*slot & BLOCK_WHOLE) != 0 || (*parts >> page % BLOCK_PAGES & 1) != 0;
 }
 
-static bool page_resident(const struct lookup *lookup, uint64_t page)
+bool lookup_page_resident(const struct lookup *lookup, uint64_t page)
 {
     struct warm_residency *residency = lookup->residency;
     uint64_t *slot = &residency->pages[page % WARM_RESIDENCY_PAGES];
-    if (*slot == page_in_epoch(residency, page) ||
-        (residency->whole_blocks && block_resident(lookup, page))) {
+    if ((residency->whole_blocks && block_resident(lookup, page)) ||
+        *slot == page_in_epoch(residency, page)) {
         return true;
     }
     if (!pages_are_there(lookup, page, 1)) {
@@ -85,7 +91,7 @@ static bool leaf_resident(struct warm_view *view, struct lookup *lookup, const c
     }
     uint64_t page = tree.root;
     for (unsigned depth = 1; depth <= LOOKUP_DEPTH_MAX && page != NO_PAGE; depth++) {
-        if (!page_resident(lookup, page)) {
+        if (!lookup_page_resident(lookup, page)) {
             return false;
         }
         if (depth == tree.depth) {
@@ -123,7 +129,7 @@ static bool data_resident(const struct lookup *lookup, const MDB_val *data)
     const size_t at = (size_t)((unsigned char *)data->mv_data - lookup->map);
     const size_t n = (at % lookup->page_bytes + data->mv_size - 1) / lookup->page_bytes + 1;
     return n == 1 || lookup->residency->without_values
-               ? page_resident(lookup, at / lookup->page_bytes)
+               ? lookup_page_resident(lookup, at / lookup->page_bytes)
                : pages_are_there(lookup, at / lookup->page_bytes, n);
 }
 
@@ -182,8 +188,11 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
     struct warm_name name;
     warm_name_set(&name, space, key, key_len);
     const MDB_val spaced = warm_name_key(&name), plain = warm_val(key, key_len);
-    const uint64_t selected = warm_runs_select(view->runs, &spaced);
-    int error = TIERS_NOT_FOUND;
+    const struct warm_found *found =
+        view->batch != NULL ? warm_batch_find(view->batch, &spaced) : NULL;
+    const uint64_t selected =
+        found != NULL ? found->selected : warm_runs_select(view->runs, &spaced);
+    int error = found != NULL && found->is_resident ? 0 : TIERS_NOT_FOUND;
     residency->missing = NULL;
     residency->is_block_missing = false;
     for (size_t i = view->runs->n; i-- > 0 && error == TIERS_NOT_FOUND;) {

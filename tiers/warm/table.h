@@ -23,6 +23,7 @@ struct warm_view {
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
     struct warm_leaves *leaves;      /* NULL: none were read */
     struct warm_finger *finger;      /* See warm/find.h. NULL: none */
+    struct warm_batch *batch;        /* See warm/batch.h. NULL: none. Freed with the snapshot */
     /* See warm/gaps.h. For recover/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
     bool passes_damage;
     bool twins_differ; /* Some row that it has read is unlike its twin (warm/twins.h) */

@@ -176,6 +176,7 @@ struct warm_residency {
     bool is_block_missing; /* It is a block of a run */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
+    uint64_t parts[WARM_RESIDENCY_BLOCKS]; /* Of an incomplete block: a bit for each page */
 };
 /* Call it between begin and end. Whether warm_get of the key, and copying its value, would probably
  * find all pages in memory. Never waits for a disk. False: they are not, or it cannot tell. */

@@ -219,6 +219,25 @@ static void an_index_in_memory_needs_no_preload_until_a_page_is_missing(void **s
     tiers_preload_close(preload);
 }
 
+/* An index that fits into memory is read in batches, which must stop at a missing page. */
+static void a_run_leaves_missing_pages_to_the_threads(void **state)
+{
+    struct fixture *f = *state;
+    struct rusage before, after;
+    tiers_runs_begin(f->tiers);
+    model_put_range(f->tiers, f->model, 0, KEYS, VALUE_BYTES);
+    fixture_reopen(f, false);
+    residency_step(&f->tiers->residency, 1, UINT64_MAX);
+    struct tiers_preload *preload = keys_announce(f);
+    getrusage(RUSAGE_THREAD, &before);
+    REPEAT_UNTIL(tiers_preload_run(preload));
+    getrusage(RUSAGE_THREAD, &after);
+    assert_in_range(after.ru_majflt - before.ru_majflt, 0, 10);
+    keys_change(f, VALUE_BYTES);
+    tiers_preload_close(preload);
+    counts_expect(f);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
 
 int main(void)
@@ -227,6 +246,7 @@ int main(void)
         TEST(a_key_that_was_written_since_is_not_taken_from_the_preload),
         TEST(a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved),
         TEST(an_index_beyond_memory_is_read_once_for_a_write),
+        TEST(a_run_leaves_missing_pages_to_the_threads),
         TEST(the_applier_is_told_when_the_reads_have_ended),
         TEST(a_preload_may_be_closed_while_it_reads),
         TEST(an_index_in_memory_needs_no_preload_until_a_page_is_missing),

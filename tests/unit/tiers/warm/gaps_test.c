@@ -3,6 +3,7 @@
 
 #include "fixture.h"
 #include "lib/random.h"
+#include "tiers/warm/batch.h"
 #include "tiers/warm/holes.h"
 #include "tiers/warm/layout.h"
 #include "tiers/warm/merge.h"
@@ -70,7 +71,7 @@ static enum verdict worse(enum verdict so_far, int error, const struct warm_item
     return is_wrong || so_far == WRONG ? WRONG : error != 0 ? NOTICED : so_far;
 }
 
-/* Each key by a look-up, and by a walk that begins anew after an error. */
+/* Each key by a look-up, by a batch, and by a walk that begins anew after an error. */
 static enum verdict keys_read(struct fixture *f)
 {
     struct warm_read *read = NULL;
@@ -79,7 +80,11 @@ static enum verdict keys_read(struct fixture *f)
     if (warm_read_open(f->warm, &read) != 0 || warm_read_begin(read) != 0) {
         return NOTICED;
     }
-    for (size_t i = 0; i < n_keys; i++) {
+    for (size_t turn = 0; turn < 2 * n_keys; turn++) {
+        const size_t i = turn / 2;
+        if (turn % 2 == 1) {
+            warm_batch_run(read, NULL, &(struct tiers_key){key_of(i), key_bytes}, 1);
+        }
         const int error = warm_get(read, TIERS_SPACE_USER, key_of(i), key_bytes, &item);
         verdict = worse(verdict, error, &item, i);
     }

@@ -1,0 +1,200 @@
+/* See warm/batch.h. Each key has a lane, which searches the newest run that may have it. In each step, all lanes read
+ * what they have prefetched in the step before.
+ *
+ * LMDB's search cannot pause, so this reads its pages. Only a block that passes its check under the name of that run gives
+ * a result. In any other case the lane gives up, and the ordinary look-up deals with the gap or the damage. */
+#include "warm/batch.h"
+
+#include "base/key.h"
+#include "base/prefetch.h"
+#include "warm/filter.h"
+#include "warm/find.h"
+#include "warm/lookup.h"
+#include "warm/private.h"
+
+/* About the offsets of a page's nodes, or the directory of a block. */
+#define HEAD_BYTES 256
+
+struct lane {
+    const unsigned char *page; /* NULL: it has given up */
+    size_t low, high, n;       /* Of the binary search among the page's nodes */
+    MDB_val block_name;
+    size_t block_bytes;
+    struct warm_found found;
+    struct warm_name name;
+};
+
+struct warm_batch {
+    struct lane *end, *last_found;
+    struct lookup lookup;
+    struct lane lanes[TIERS_PREFETCH_MAX];
+};
+
+static void page_enter(const struct lookup *lookup, struct lane *lane, uint64_t page)
+{
+    if (page < lookup->map_pages &&
+        (lookup->residency == NULL || lookup_page_resident(lookup, page))) {
+        lane->page = lookup->map + page * lookup->page_bytes;
+        prefetch_bytes(lane->page, HEAD_BYTES);
+    }
+}
+
+static void middle_prefetch(const struct lane *lane)
+{
+    const size_t middle = (lane->low + lane->high) / 2;
+    if (middle < lane->n) {
+        const unsigned char *node =
+            lane->page + number_get(lane->page, PAGE_HEADER_BYTES + 2 * middle, 2);
+        prefetch_line(node);
+        prefetch_line(node + NODE_HEADER_BYTES + lane->name.len);
+    }
+}
+
+/* Moves `low` to the first node above the name, or in a leaf to the first one that is not below it. */
+static void pages_search(struct warm_batch *batch, bool is_branch)
+{
+    for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
+        lane->low = is_branch;
+        lane->high = lane->n =
+            lane->page != NULL
+                ? lookup_nodes(&batch->lookup, lane->page, is_branch ? PAGE_BRANCH : PAGE_LEAF)
+                : 0;
+        middle_prefetch(lane);
+    }
+    for (bool goes_on = true; goes_on;) {
+        goes_on = false;
+        for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
+            if (lane->low >= lane->high) {
+                continue;
+            }
+            const size_t middle = (lane->low + lane->high) / 2;
+            const unsigned char *node = lookup_node(&batch->lookup, lane->page, middle);
+            if (node == NULL) {
+                lane->high = lane->n = 0;
+                continue;
+            }
+            /* A mask, since the processor could not predict a branch. */
+            const size_t passes =
+                -(size_t)(key_compare(node + NODE_HEADER_BYTES, number_get(node, 6, 2),
+                                      lane->name.bytes, lane->name.len) < is_branch);
+            lane->low += (middle + 1 - lane->low) & passes;
+            lane->high = middle + ((lane->high - middle) & passes);
+            middle_prefetch(lane);
+            goes_on = true;
+        }
+    }
+}
+
+/* Follows the node that the search has found, to a child or to a block with pages of its own. */
+static void node_follow(const struct lookup *lookup, struct lane *lane, bool is_branch)
+{
+    const size_t i = lane->low - is_branch;
+    const unsigned char *page = lane->page;
+    const unsigned char *node = i < lane->n ? lookup_node(lookup, page, i) : NULL;
+    lane->page = NULL;
+    if (node != NULL && is_branch) {
+        page_enter(lookup, lane, number_get(node, 0, 6));
+    } else if (node != NULL && number_get(node, 4, 2) == NODE_ELSEWHERE) {
+        const size_t name_len = number_get(node, 6, 2);
+        const size_t at = (size_t)(node - page) + NODE_HEADER_BYTES + name_len;
+        if (at + 8 <= lookup->page_bytes && name_len > 1 &&
+            memcmp(node + NODE_HEADER_BYTES, lane->name.bytes, 2) == 0) {
+            lane->block_name = warm_val(node + NODE_HEADER_BYTES, name_len);
+            lane->block_bytes = number_get(node, 0, 4);
+            page_enter(lookup, lane, number_get(page, at, 8));
+        }
+    }
+}
+
+static unsigned newest_of(uint64_t selected)
+{
+    return 63 - (unsigned)__builtin_clzll(selected);
+}
+
+static void block_search(struct lane *lane)
+{
+    const MDB_val block = warm_val(lane->page + PAGE_HEADER_BYTES, lane->block_bytes);
+    struct warm_entry entry;
+    bool is_in_gap;
+    const int error =
+        warm_find_in_block(&lane->name, &lane->block_name, &block, &entry, &is_in_gap);
+    if (error == 0) {
+        lane->found.entry = entry;
+        lane->found.is_resident = !entry.is_elsewhere && block.mv_size <= WARM_BLOCK_BYTES_MAX;
+        prefetch_bytes(entry.item.mv_data, entry.item.mv_size + PREFETCH_LINE_BYTES - 1);
+    } else if (error == TIERS_NOT_FOUND && !is_in_gap) {
+        lane->found.selected ^= UINT64_C(1) << newest_of(lane->found.selected);
+    }
+}
+
+static void lanes_begin(struct warm_batch *batch, const struct warm_runs *runs, uint64_t root,
+                        const struct tiers_key *keys)
+{
+    for (struct lane *lane = batch->lanes; lane < batch->end; lane++, keys++) {
+        warm_name_set(&lane->name, TIERS_SPACE_USER, keys->bytes, keys->len);
+    }
+    for (const struct lane *lane = batch->lanes; lane < batch->end; lane++) {
+        const MDB_val key = warm_name_key(&lane->name);
+        const uint64_t hash = warm_filter_hash(&key);
+        for (const struct warm_run *run = runs->runs; run < runs->runs + runs->n; run++) {
+            if (run->is_filtered) {
+                prefetch_line(&run->filter->words[warm_filter_place(run->filter, hash)]);
+            }
+        }
+    }
+    for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
+        const MDB_val key = warm_name_key(&lane->name);
+        lane->found = (struct warm_found){.selected = warm_runs_select(runs, &key)};
+        lane->page = NULL;
+        if (lane->found.selected != 0 && !warm_key_is_long(lane->name.len)) {
+            lane->name.bytes[0] = runs->runs[newest_of(lane->found.selected)].id;
+            page_enter(&batch->lookup, lane, root);
+        }
+    }
+}
+
+void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
+                    const struct tiers_key *keys, size_t n)
+{
+    struct warm_view *view = warm_read_view(read);
+    struct lookup lookup = {.residency = residency};
+    struct tree tree;
+    MDB_envinfo info;
+    if (view->runs->n == 0 || !lookup_tree_find(view, WARM_BLOCKS_TREE, &lookup, &tree) ||
+        tree.depth == 0 || tree.depth > LOOKUP_DEPTH_MAX ||
+        mdb_env_info(view->warm->env, &info) != 0 ||
+        (view->batch == NULL && (view->batch = malloc(sizeof(*view->batch))) == NULL)) {
+        return;
+    }
+    struct warm_batch *batch = view->batch;
+    lookup.map_pages = info.me_last_pgno + 1; /* A read beyond the file would raise SIGBUS */
+    batch->lookup = lookup;
+    batch->last_found = batch->lanes;
+    batch->end = batch->lanes + n;
+    lanes_begin(batch, view->runs, tree.root, keys);
+    for (unsigned level = 1; level <= tree.depth; level++) {
+        pages_search(batch, level < tree.depth);
+        for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
+            node_follow(&lookup, lane, level < tree.depth);
+        }
+    }
+    for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
+        if (lane->page != NULL) {
+            block_search(lane);
+        }
+    }
+}
+
+const struct warm_found *warm_batch_find(struct warm_batch *batch, const MDB_val *key)
+{
+    struct lane *lane = batch->last_found; /* Keys mostly come in their order */
+    do {
+        if (lane->name.len == 1 + key->mv_size &&
+            memcmp(lane->name.bytes + 1, key->mv_data, key->mv_size) == 0) {
+            batch->last_found = lane;
+            return &lane->found;
+        }
+        lane = lane + 1 < batch->end ? lane + 1 : batch->lanes;
+    } while (lane != batch->last_found);
+    return NULL;
+}
