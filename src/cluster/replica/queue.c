@@ -1,6 +1,7 @@
 /* See queue.h. */
 #include "cluster/replica/queue.h"
 
+#include "base/prefetch.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 
@@ -43,6 +44,9 @@ void queue_inbox_take(struct inbox *inbox,
         inbox != NULL ? (struct replica_operation *)inbox_take(inbox) : NULL;
     while (operation != NULL) {
         struct replica_operation *next = queue_next(operation);
+        if (next != NULL && next->type == REPLICA_WRITE) { /* Another core has written it */
+            prefetch_bytes(next->command, next->command_bytes);
+        }
         visit(context, operation);
         operation = next;
     }

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "base/number.h"
 #include "base/prefetch.h"
 #include "cluster/history/changes.h"
 #include "tiers/replaced.h"
@@ -16,8 +17,8 @@
 #define LARGE_BYTES (16u << 10)
 /* A watcher's answer ends after so many notes. Many watchers may ask, and writes must get their turns. */
 #define WATCHER_NOTES_MAX 4096
-/* Old records have left the processor's cache. */
-#define DROP_AHEAD 8
+/* Old records have left the processor's cache. This many are prefetched together, so that their TLB misses overlap. */
+#define DROP_AHEAD 16
 
 struct note {
     uint64_t revision;
@@ -41,8 +42,9 @@ struct share {
 
 struct recent_changes {
     struct tiers *tiers;
-    uint64_t begin;      /* It has the notes of all changes after this revision */
-    uint64_t first, end; /* Numbers of the notes */
+    uint64_t begin;                   /* It has the notes of all changes after this revision */
+    uint64_t first, end;              /* Numbers of the notes */
+    uint64_t notes_lap, versions_lap; /* The latest number at the start of each ring, up to `end` */
     struct note *notes;
     struct versions *versions;
     unsigned char *keys;
@@ -51,14 +53,21 @@ struct recent_changes {
     const struct tiers_record *former; /* Of the next change */
 };
 
+/* `number % n`. A number within `n` of the lap needs no slow division. */
+static size_t ring_place(uint64_t number, uint64_t lap, size_t n)
+{
+    const size_t place = number - lap + (number < lap ? n : 0);
+    return place < n ? place : number % n;
+}
+
 static struct note *note_at(const struct recent_changes *recent, uint64_t number)
 {
-    return &recent->notes[number % recent->notes_max];
+    return &recent->notes[ring_place(number, recent->notes_lap, recent->notes_max)];
 }
 
 static struct versions *versions_at(const struct recent_changes *recent, uint64_t number)
 {
-    return &recent->versions[number % recent->versions_max];
+    return &recent->versions[ring_place(number, recent->versions_lap, recent->versions_max)];
 }
 
 /* ---- Keeping ---- */
@@ -115,6 +124,18 @@ static void versions_drop(struct recent_changes *recent, struct versions *versio
     versions->record = NULL;
 }
 
+static void drops_prefetch(const struct recent_changes *recent, uint64_t first)
+{
+    for (uint64_t number = first; number < first + DROP_AHEAD; number++) {
+        const struct versions *soon = versions_at(recent, number);
+        prefetch_bytes(versions_at(recent, number + DROP_AHEAD), sizeof(*soon));
+        if (soon->record != NULL) { /* A prefetch of NULL misses the TLB each time */
+            prefetch_line(soon->record);
+            prefetch_line(soon->former != NULL ? soon->former : soon->record);
+        }
+    }
+}
+
 static void share_trim(struct recent_changes *recent, bool is_large, size_t bytes_max)
 {
     struct share *share = &recent->shares[is_large];
@@ -124,9 +145,9 @@ static void share_trim(struct recent_changes *recent, bool is_large, size_t byte
     while (share->bytes > bytes_max) {
         assert(share->first < recent->end);
         struct versions *versions = versions_at(recent, share->first++);
-        const struct versions *soon = versions_at(recent, share->first + DROP_AHEAD);
-        prefetch_line(soon->record);
-        prefetch_line(soon->former);
+        if (share->first % DROP_AHEAD == 0) {
+            drops_prefetch(recent, share->first);
+        }
         if (versions->record != NULL && versions->is_large == is_large) {
             versions_drop(recent, versions);
         }
@@ -184,6 +205,16 @@ void recent_changes_add(struct recent_changes *recent, const struct tiers_record
     memcpy(recent->keys + key_at, tiers_record_key(record), record->key_len);
     *note_at(recent, recent->end++) = (struct note){
         tiers_record_meta(record)->mod_revision, (uint32_t)key_at, record->key_len, is_unordered};
+    if (recent->end - recent->notes_lap == recent->notes_max) {
+        recent->notes_lap = recent->end;
+    }
+    if (recent->end - recent->versions_lap == recent->versions_max) {
+        recent->versions_lap = recent->end;
+    }
+    prefetch_bytes(versions_at(recent, recent->end + 2), sizeof(*versions));
+    prefetch_line(note_at(recent, recent->end + DROP_AHEAD));
+    prefetch_line(recent->keys +
+                  number_least(recent->keys_end + PREFETCH_LINE_BYTES, recent->keys_bytes));
 
     if (versions->record != NULL) {
         versions_drop(recent, versions);
