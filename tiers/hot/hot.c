@@ -135,6 +135,7 @@ static void entry_gone(struct hot_shard *shard, struct hot_entry *entry, struct 
     assert(shard->bytes >= entry->node.size);
     shard->bytes -= entry->node.size;
     shard->user_keys -= is_user_key(entry);
+    shard->policy.n_read -= entry->was_read;
     entry->state = HOT_GONE;
     entry->chain = *gone;
     *gone = entry;
@@ -389,11 +390,12 @@ static void shard_replace(struct hot_shard *shard, struct hot_entry *entry, stru
                           struct hot_entry **gone)
 {
     by->was_clean = entry->was_clean || entry->state == HOT_CLEAN;
-    by->was_read = entry->was_read;
     if (entry->state == HOT_CLEAN) {
         policy_leave(shard, entry, false);
         record_former_inherit(hot_entry_record(by), hot_entry_record(entry));
     }
+    by->was_read = entry->was_read;
+    shard->policy.n_read += by->was_read;
     hot_table_replace(&shard->table, entry, by);
     shard->bytes += by->node.size;
     shard->user_keys += is_user_key(by);
@@ -442,12 +444,14 @@ static bool shard_admits(const struct hot_shard *shard, uint32_t size, bool is_s
 }
 
 /* Whether a dirty entry may stay when it turns clean. The bytes of the shard include its own. */
-static bool shard_keeps(const struct hot_shard *shard, const struct hot_entry *entry,
-                        bool is_seldom)
+static bool shard_keeps(const struct hot_shard *shard, struct hot_entry *entry, bool is_seldom)
 {
     uint32_t size = entry->node.size;
-    uint64_t used = is_seldom && !entry->was_clean ? used_for_seldom(shard, shard->bytes - size)
-                                                   : shard_fixed_bytes(shard) - size;
+    const bool may_evict = !is_seldom || entry->was_clean ||
+                           (shard->policy.n_read + shard->policy.n_hits == 0 &&
+                            tiers_record_meta(hot_entry_record(entry))->version > 1);
+    uint64_t used =
+        !may_evict ? used_for_seldom(shard, shard->bytes - size) : shard_fixed_bytes(shard) - size;
 
     return shard_has_room(shard, used, size);
 }
@@ -468,6 +472,7 @@ bool hot_admit(struct hot *hot, uint64_t hash, const struct tiers_record *record
     if (admitted) {
         struct hot_entry *entry = entry_begin(hash, record);
         entry->was_read = true;
+        shard->policy.n_read++;
         shard_insert(shard, entry);
         shard_make_clean(shard, entry, &gone);
     }

@@ -92,9 +92,9 @@ bool hot_admit(struct hot *hot, uint64_t hash, const struct tiers_record *record
 /* Tells that `record` is durable in the warm tier. If it is still the current one of its key, it
  * turns clean; a tombstone is removed. Otherwise nothing happens.
  *
- * The record is removed too if hot_admit would refuse it for want of room. There is one exception:
- * with `is_seldom` it may stay if the key was in the hot tier, and clean, before it was written. So
- * a load of many new keys pushes out no others. Mover. */
+ * The record is removed too if hot_admit would refuse it for want of room. So a load of many new keys
+ * pushes out no others. In spite of `is_seldom` it may stay if the key was in the hot tier, and clean,
+ * before it was written. So may an overwrite while no record of its shard has been read. Mover. */
 void hot_clean(struct hot *hot, uint64_t hash, const struct tiers_record *record, bool is_seldom);
 
 /* Hands the clean records of each shard to a new policy, a few at a time. Those that would be

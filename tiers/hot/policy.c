@@ -20,9 +20,10 @@ static struct hot_policy_instance *instance_of(struct hot_policy *policy,
     return entry->generation == policy->generation ? &policy->now : &policy->before;
 }
 
-void hot_policy_first_hit(const struct hot_policy *policy, struct hot_entry *entry)
+void hot_policy_first_hit(struct hot_policy *policy, struct hot_entry *entry)
 {
     entry->was_read = true;
+    policy->n_read++;
     if (policy->heat != NULL) {
         heat_read_confirm(policy->heat, entry->node.key_hash);
     }

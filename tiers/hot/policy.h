@@ -26,6 +26,7 @@ struct hot_policy {
     size_t n;           /* Entries in both instances */
     struct hot_entry *hits[HOT_POLICY_HITS_MAX];
     struct heat *heat; /* See hot_options */
+    size_t n_read;     /* Entries of the shard with `was_read`, also dirty ones */
 };
 
 /* Returns 0 or TIERS_NO_MEMORY. */
@@ -56,7 +57,7 @@ void hot_policy_revert(struct hot_policy *policy);
 bool hot_policy_move(struct hot_policy *policy, size_t n_max);
 
 /* For a hit on an entry without `was_read`. */
-void hot_policy_first_hit(const struct hot_policy *policy, struct hot_entry *entry);
+void hot_policy_first_hit(struct hot_policy *policy, struct hot_entry *entry);
 
 /* Only for hot_policy_hit. */
 void hot_policy_tell_hits(struct hot_policy *policy);

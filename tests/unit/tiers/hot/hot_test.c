@@ -334,6 +334,32 @@ static void new_keys_that_are_seldom_read_stay_while_there_is_room(void **state)
     assert_in_range(stats_of(*state).bytes, SMALL_BYTES / 4 * 3, SMALL_BYTES / 8 * 7);
 }
 
+static void overwrite_many(struct hot *hot, unsigned first)
+{
+    for (unsigned i = first; i < first + 1000; i++) {
+        const struct numbered_key key = numbered_key(i);
+        struct tiers_record *record = record_new(TIERS_SPACE_USER, key.bytes, key.len, "", 0,
+                                                 &(struct tiers_meta){.version = 2}, NULL);
+        assert_non_null(record);
+        write_record(hot, i, record);
+        hot_clean(hot, key.hash, record, true);
+        tiers_record_release(record);
+    }
+}
+
+static void overwrites_fill_the_tier_but_push_out_no_key_that_is_read(void **state)
+{
+    uint64_t version = 0;
+    uint64_t ticket = 0;
+
+    overwrite_many(*state, 0);
+    assert_in_range(stats_of(*state).bytes, SMALL_BYTES - SMALL_BYTES / 64, SMALL_BYTES);
+    assert_int_equal(get(*state, 999, &version, &ticket), HOT_HIT);
+    write_seldom(*state, 999, 3);
+    overwrite_many(*state, 1000);
+    assert_int_equal(peek(*state, 999), HOT_HIT);
+}
+
 static void room_for_a_large_record_takes_many_small_ones(void **state)
 {
     for (unsigned i = 0; i < 1000; i++) {
@@ -571,6 +597,7 @@ int main(void)
         WITH_HOT(an_oversized_record_is_served_while_dirty_but_not_kept),
         WITH_HOT(new_keys_that_are_seldom_read_push_out_no_others),
         WITH_HOT(new_keys_that_are_seldom_read_stay_while_there_is_room),
+        WITH_HOT(overwrites_fill_the_tier_but_push_out_no_key_that_is_read),
         WITH_HOT(room_for_a_large_record_takes_many_small_ones),
         WITH_HOT(bytes_return_to_where_they_began),
         cmocka_unit_test(a_growing_table_keeps_every_entry),
