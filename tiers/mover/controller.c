@@ -45,6 +45,7 @@
 #define ADMIT_EXTRA_HEAT_MAX 6
 #define PROMOTE_HEAT_MIN     2
 #define EXTRA_HEAT_MAX       3
+#define CUT_PATIENCE_MAX     3
 #define CALM_WINDOWS_MIN     3
 #define FADING               (2.0 / 3)
 
@@ -187,15 +188,24 @@ const char *controller_admission_text(enum controller_admission admission)
     return texts[admission];
 }
 
-/* Demotion does not run in every window. Its last cut holds, and falls by one degree at a time. */
+/* Demotion does not run in every window. Its last cut holds, and falls by one degree at a time.
+ * Exact ranks need not fall with age, and a cut below them swaps values for worse ones. So the cut
+ * falls later each time that demotion finds it too low. */
 static void cut_follow(struct controller_state *state, const struct controller_window *window)
 {
     if (window->demoted) {
+        if (window->demote_heat_max < state->cut_heat) {
+            state->cut_patience = 0;
+        } else if (window->exact && window->demote_heat_max > state->cut_heat) {
+            state->cut_patience += state->cut_patience < CUT_PATIENCE_MAX;
+        }
+        state->cut_waited = 0;
         unsigned aged = placement_cut_aged(state->cut_heat);
         state->cut_heat = window->demote_heat_max > aged ? window->demote_heat_max : aged;
     } else if (window->warm_has_room) {
         state->cut_heat = 0;
-    } else if (window->aged) {
+    } else if (window->aged && ++state->cut_waited > state->cut_patience) {
+        state->cut_waited = 0;
         state->cut_heat = placement_cut_aged(state->cut_heat);
     }
 }

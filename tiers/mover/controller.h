@@ -133,7 +133,9 @@ struct controller_state {
     unsigned calm_windows;
     unsigned admit_extra_heat; /* A full hot tier asks for this much above 2 */
     unsigned quiet_windows;
-    unsigned cut_heat; /* Highest rank that demotion took recently */
+    unsigned cut_heat;     /* Highest rank that demotion took recently */
+    unsigned cut_patience; /* Agings that the cut outlasts before it falls */
+    unsigned cut_waited;
 };
 
 struct controller_window {

@@ -65,6 +65,28 @@ static struct controller_thresholds step(struct controller_state *state, uint64_
     return thresholds;
 }
 
+/* After a demotion up to that rank. */
+static unsigned agings_until_the_cut_falls(struct controller_state *control, unsigned rank)
+{
+    struct controller_window window = {.exact = true, .demoted = true, .demote_heat_max = rank};
+    struct controller_thresholds first, now;
+    unsigned n = 0;
+    controller_step(control, &window, &first);
+    for (now = first; now.promote_heat_min == first.promote_heat_min && n < 100; n++) {
+        controller_step(control, &(struct controller_window){.exact = true, .aged = true}, &now);
+    }
+    return n;
+}
+
+static void a_cut_that_has_fallen_in_vain_falls_later(void **state)
+{
+    struct controller_state control = {.cut_heat = 9};
+    for (unsigned i = 1; i < 8; i++) {
+        assert_int_equal(agings_until_the_cut_falls(&control, 9), i < 4 ? i : 4);
+    }
+    assert_int_equal(agings_until_the_cut_falls(&control, 5), 1);
+}
+
 static struct controller_window window_random(struct random *random)
 {
     uint64_t reads =
@@ -244,6 +266,7 @@ int main(void)
         cmocka_unit_test(saving_merges_costs_no_value_of_a_far_higher_rank),
         cmocka_unit_test(thresholds_stay_in_their_bounds_whatever_comes),
         cmocka_unit_test(more_cold_reads_never_make_promotion_less_eager),
+        cmocka_unit_test(a_cut_that_has_fallen_in_vain_falls_later),
         cmocka_unit_test(steady_input_settles_and_stays),
         cmocka_unit_test(promotion_is_eager_at_once_and_reluctant_after_a_while),
         cmocka_unit_test(a_large_value_must_be_read_more_often),
