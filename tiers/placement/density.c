@@ -12,6 +12,8 @@
 
 /* A guessed rate weighs as much as this many reads. */
 #define GUESS_READS 4
+/* An assumed rate may be a hundred times too low, and would then outweigh hundreds of reads. So this many halve its weight. */
+#define GUESS_HALF_READS 8
 
 /* A value stays about this long in any case, until demotion comes by. */
 #define STAY_TICKS_MIN 2
@@ -76,12 +78,13 @@ static void rates_guess(const struct density *density, double ret_rates[][DENSIT
         for (size_t age = 0; age < DENSITY_AGES; age++) {
             const double guess =
                 fmax(rate_assumed(level, age), level > 1 ? ret_rates[level - 1][age] : 0);
-            double reads = GUESS_READS, key_ticks = GUESS_READS / guess;
+            double reads = 0, key_ticks = 0;
             for (size_t gap = 0; gap < DENSITY_GAPS; gap++) {
                 reads += density->of[state_of(gap, level, age)].reads;
                 key_ticks += density->of[state_of(gap, level, age)].key_ticks;
             }
-            ret_rates[level][age] = reads / key_ticks;
+            const double weight = GUESS_READS / (1 + reads / GUESS_HALF_READS);
+            ret_rates[level][age] = (reads + weight) / (key_ticks + weight / guess);
         }
     }
 }

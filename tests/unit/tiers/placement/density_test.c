@@ -67,6 +67,20 @@ static void in_a_loop_the_keys_that_come_next_rank_highest(void **state)
     heat_free(store.heat);
 }
 
+static void a_few_keys_that_are_polled_soon_rank_above_the_unread_ones(void **state)
+{
+    struct store store = store_new(1000, 1u << 16);
+    for (unsigned i = 0; i < 400; i++) {
+        heat_touch(store.heat, numbered_key(i % 200).hash);
+        if (i % 100 == 99) {
+            heat_learn(store.heat, store.keys, 1);
+            tracker_age(heat_tracker(store.heat), (struct use_aging){.ticks = 1});
+        }
+    }
+    assert_true(density_from(&store, 100) > density_from(&store, 500) + 1);
+    heat_free(store.heat);
+}
+
 /* Each key is read twice, four ticks apart. */
 static void a_key_whose_time_is_over_ranks_below_one_with_fewer_reads(void **state)
 {
@@ -113,6 +127,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(at_first_a_key_ranks_by_its_count),
+        cmocka_unit_test(a_few_keys_that_are_polled_soon_rank_above_the_unread_ones),
         cmocka_unit_test(in_a_loop_the_keys_that_come_next_rank_highest),
         cmocka_unit_test(a_key_whose_time_is_over_ranks_below_one_with_fewer_reads),
         cmocka_unit_test(in_a_scan_the_unread_keys_rank_highest_in_a_table_of_any_size),
