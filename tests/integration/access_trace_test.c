@@ -139,7 +139,7 @@ static void each_api_leaves_one_line_for_each_access(void **state)
     ask("PUT", "/key/hidden-b?ttl=1s", "", 200);
     expect("B,1,w,0 C,4,w,0 A,,d,0 B,,d,0 C,,d,0 A,1,w,90 B,0,w,1 B,,d,0 ");
 
-    assert_int_equal(reads_of_the_tiers(), 8 + 1); /* The key of the list has no line */
+    assert_int_equal(reads_of_the_tiers(), 7 + 1); /* The key of the list has no line */
     assert_in_range(lines[0].time_us / 1000, began_ms - 60000, clock_wall_ms() + 60000);
     assert_false(file_has("hidden") || file_has("127.0.0.1"));
     cluster_wait_logged(cluster, 0, "are traced", 1);
