@@ -354,17 +354,21 @@ int archive_finish(struct archive *archive)
     return newest_finish(archive, 0);
 }
 
-static int entry_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
-                     const struct log_entry *plain, const void *outcome, size_t outcome_bytes)
+int archive_add_outlined(struct archive *archive, uint64_t index, const struct log_entry *entry,
+                         const struct outline *outline, const void *outcome, size_t outcome_bytes)
 {
-    int error = writer_add(&archive->writer, index, entry, plain, outcome, outcome_bytes);
+    int error = writer_add(&archive->writer, index, entry, outline, outcome, outcome_bytes);
     return error == 0 && writer_is_full(&archive->writer) ? archive_finish(archive) : error;
 }
 
 int archive_add_puts(struct archive *archive, const struct log_entry *entry,
                      const struct log_entry *plain)
 {
-    return entry_add(archive, archive->writer.place.index + 1, entry, plain, NULL, 0);
+    const struct outline *outline = NULL;
+    const int error = writer_outline(&archive->writer, plain, &outline);
+    return error == 0 ? archive_add_outlined(archive, archive->writer.place.index + 1, entry,
+                                             outline, NULL, 0)
+                      : error;
 }
 
 int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
@@ -378,7 +382,7 @@ int archive_add(struct archive *archive, uint64_t index, const struct log_entry 
         outcome = archive->derived.bytes;
         outcome_bytes = archive->derived.n;
     }
-    return entry_add(archive, index, entry, entry, outcome, outcome_bytes);
+    return archive_add_outlined(archive, index, entry, NULL, outcome, outcome_bytes);
 }
 
 int archive_sync(struct archive *archive)

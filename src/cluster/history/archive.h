@@ -55,7 +55,10 @@ int archive_restart(struct archive *archive, const struct history_place *place);
 /* `outcome` NULL: it was lost. -ENODATA: the entry needs one. */
 int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
                 const void *outcome, size_t outcome_bytes);
-/* Adds the next entry, which has puts alone, without an outcome. `plain`: see writer_add. */
+/* The same, but derives no lost outcome. See writer_add. */
+int archive_add_outlined(struct archive *archive, uint64_t index, const struct log_entry *entry,
+                         const struct outline *outline, const void *outcome, size_t outcome_bytes);
+/* Adds the next entry, which has puts alone, without an outcome. `plain` is the entry again, or what it decompresses to. */
 int archive_add_puts(struct archive *archive, const struct log_entry *entry,
                      const struct log_entry *plain);
 int archive_sync(struct archive *archive);

@@ -12,6 +12,8 @@
 #define EXPECT_MS 20000
 /* After a start the scrubber waits for so long, or for its interval. */
 #define SCRUB_FIRST_MS 60000
+/* Of the outlines that wait. Further entries are decoded again. */
+#define OUTLINES_BYTES_MAX (2u << 20)
 
 struct history *history_start(const struct history_options *options)
 {
@@ -31,6 +33,7 @@ struct history *history_start(const struct history_options *options)
                                      number_least(options->scrub_interval_ms, SCRUB_FIRST_MS)};
     atomic_init(&history->horizon, UINT64_MAX); /* Until the files are open */
     outcome_queue_init(&history->outcomes);
+    outcome_queue_init(&history->outlines);
     outcome_queue_init(&history->taken);
     if (history->options.directory == NULL || history->options.log_directory == NULL ||
         thread_start(&history->thread, "history", history_run, history) != 0) {
@@ -64,6 +67,7 @@ void history_free(struct history *history)
 {
     assert(history->stopped);
     outcome_queue_clear(&history->outcomes);
+    outcome_queue_clear(&history->outlines);
     outcome_queue_clear(&history->taken);
     replaced_clear(&history->replaced);
     erasures_drop(&history->erasures, UINT64_MAX);
@@ -153,6 +157,18 @@ void history_outcome(struct history *history, uint64_t index, const void *outcom
         outcome_queue_clear(&history->outcomes);
         history->outcomes_lost = true;
         thread_notify(&history->thread);
+    }
+    thread_unlock(&history->thread);
+    free(told);
+}
+
+void history_outline(struct history *history, uint64_t index, const struct outline *outline)
+{
+    struct told_outcome *told = told_outcome_new(index, outline, outline->bytes);
+    thread_lock(&history->thread);
+    if (told != NULL && history->outlines.bytes + told->bytes <= OUTLINES_BYTES_MAX &&
+        outcome_queue_add(&history->outlines, told, false)) {
+        told = NULL;
     }
     thread_unlock(&history->thread);
     free(told);

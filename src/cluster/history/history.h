@@ -21,6 +21,7 @@
 struct archive_change;
 struct entry_change;
 struct history;
+struct outline;
 struct past;
 
 struct history_options {
@@ -79,6 +80,8 @@ uint64_t history_progress(const struct history *history);
  * NULL: there was no memory for it. If it is needed, the history then has a gap. */
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed);
+/* Likewise its outline (command/outline.h). The history copies it, unless it is far behind. */
+void history_outline(struct history *history, uint64_t index, const struct outline *outline);
 /* The first entry whose outcome is not durable here. If a crash leaves a state beyond it, the outcome
  * is lost. UINT64_MAX: there is none, or the history has given up for now. */
 uint64_t history_needs(struct history *history);

@@ -56,8 +56,9 @@ struct history {
     struct news told;
     struct restart restart;
     struct outcome_queue outcomes;
-    struct outcome_queue taken; /* Added, but not yet durable. Only the thread uses it */
-    bool outcomes_lost;         /* There were too many: the history has a gap */
+    struct outcome_queue outlines; /* Of some of their entries */
+    struct outcome_queue taken;    /* Added, but not yet durable. Only the thread uses it */
+    bool outcomes_lost;            /* There were too many: the history has a gap */
     struct replaced_list replaced;
     struct erasures erasures;
     uint64_t copy_ended;       /* See history_copy_end */

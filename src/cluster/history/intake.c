@@ -56,6 +56,7 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
 {
     thread_lock(&history->thread);
     struct told_outcome *told = outcome_queue_take(&history->outcomes, index);
+    struct told_outcome *outline = outcome_queue_take(&history->outlines, index);
     if (told != NULL && history->unsynced == 0) {
         history->unsynced = index;
         history->unsynced_ms = clock_now_ms();
@@ -64,8 +65,12 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     }
     thread_unlock(&history->thread);
     history->unsynced_bytes += entry->bytes;
-    int error = archive_add(&history->past.archive, index, entry,
-                            told != NULL ? told->outcome : NULL, told != NULL ? told->bytes : 0);
+    struct archive *archive = &history->past.archive;
+    const void *known = outline != NULL ? outline->outcome : NULL;
+    const int error = told != NULL ? archive_add_outlined(archive, index, entry, known,
+                                                          told->outcome, told->bytes)
+                                   : archive_add(archive, index, entry, NULL, 0);
+    free(outline);
     if (told != NULL && !outcome_queue_add(&history->taken, told, false)) {
         free(told);
     }

@@ -2,7 +2,7 @@
  * are still needed. See past.h.
  *
  * Successors are found in the directories alone, which all are in the order of their keys. Only the versions that stay
- * are read, in the order of the file. A volume that has more than puts is also read once as a whole, since its
+ * are read, in the order of the file. A volume with deletes, authors or notes is also read once as a whole, since its
  * directory tells neither of authors, nor of a delete whose command has made the key again. */
 #include "cluster/history/past.h"
 

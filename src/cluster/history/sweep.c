@@ -154,16 +154,16 @@ static int draft_begin(struct sweep *sweep, const struct past *present,
 static int draft_add(struct sweep *sweep, uint64_t index, const unsigned char *copy)
 {
     const struct entry_reader *reader = &sweep->reader;
-    struct log_entry entry = reader->stored, plain = reader->stored;
-    plain.payload = copy != NULL ? copy : reader->plain;
-    plain.bytes = reader->plain_bytes;
+    struct log_entry entry = reader->stored;
     if (copy != NULL) {
+        const struct log_entry plain = {entry.term, entry.type, copy, reader->plain_bytes};
         command_compressor_resume(sweep->compressor);
         entry.bytes = command_entry_compress(sweep->compressor, copy, plain.bytes, &entry.payload);
         entry = entry.bytes > 0 ? entry : plain;
     }
     sweep->draft.place.index = index - 1;
-    return writer_add(&sweep->draft, index, &entry, &plain, reader->stored_outcome.payload,
+    const struct outline *outline = outline_make(&sweep->draft.outline, reader->entry);
+    return writer_add(&sweep->draft, index, &entry, outline, reader->stored_outcome.payload,
                       reader->stored_outcome.bytes);
 }
 

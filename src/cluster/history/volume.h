@@ -38,7 +38,7 @@ struct volume {
     uint64_t last_revision;      /* The one before is tree.revision */
     uint64_t first_ms, last_ms;  /* Times of the first and the last command */
     uint64_t entries_end, bytes; /* Of the entries and of the file */
-    bool is_plain;               /* It is known to have only entries of puts alone. Not stored */
+    bool is_plain;               /* It is known to have no delete, author or note. Not stored */
     struct tree tree;
     uint64_t filter, filter_blocks;
     const unsigned char *unsaved; /* The entries from here on are still in memory */

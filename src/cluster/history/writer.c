@@ -4,7 +4,7 @@
 #include "cluster/history/writer.h"
 
 #include "base/file.h"
-#include "base/key.h"
+#include "base/number.h"
 #include "cluster/history/filter.h"
 #include "cluster/log/format.h"
 #include "state/command/compression.h"
@@ -56,6 +56,7 @@ void writer_close(struct writer *writer)
     volume_forget(writer);
     free(writer->buffer);
     rows_free(&writer->rows);
+    free(writer->outline.bytes);
     command_decompressor_free(writer->decompressor);
 }
 
@@ -104,44 +105,29 @@ static int save(struct writer *writer, bool all)
 /* ---- Entries ---- */
 
 /* Follows the cluster's id, by which a history is recognised. */
-static void cluster_follow(struct history_place *place, struct command_view command)
+static void cluster_follow(struct history_place *place, const struct outline_item *item)
 {
-    struct command_op op;
-    command_view_next(&command, &op);
-    uint64_t id = command_id_decode(op.key);
-    if (command.type == COMMAND_CLUSTER_INIT && place->cluster_id == 0) {
+    uint64_t id = item->type != COMMAND_WRITE ? command_id_decode(item->key) : 0;
+    if (item->type == COMMAND_CLUSTER_INIT && place->cluster_id == 0) {
         place->cluster_id = id;
-    } else if (command.type == COMMAND_CLUSTER_RESET && place->cluster_id != id) {
+    } else if (item->type == COMMAND_CLUSTER_RESET && place->cluster_id != id) {
         place->cluster_id_before = place->cluster_id;
         place->cluster_id = id;
     }
 }
 
-static void time_note(struct volume *volume, uint64_t time_ms)
-{
-    if (time_ms != 0) {
-        volume->first_ms = volume->first_ms == 0 ? time_ms : volume->first_ms;
-        volume->last_ms = time_ms > volume->last_ms ? time_ms : volume->last_ms;
-    }
-}
-
 /* Puts alone: each command takes a revision. */
-static int puts_follow(struct rows *rows, struct command_view *command, uint64_t revision,
-                       uint64_t position, size_t i)
+static int puts_follow(struct rows *rows, const struct outline *outline, uint64_t before,
+                       uint64_t position)
 {
-    struct command_op op = {0};
     int error = 0;
-    for (size_t k = 0; k < command->n_ops && error == 0; k++) {
-        const struct command_op before = op;
-        command_view_next(command, &op);
-        if (k > 0 && key_compare(op.key, op.key_len, before.key, before.key_len) == 0) {
-            continue; /* As each version on a shelf. One row is enough */
-        }
-        struct tree_row row = {.key = op.key,
-                               .key_len = op.key_len,
-                               .revision = revision,
+    for (const struct outline_item *item = NULL;
+         error == 0 && (item = outline_next(outline, item)) != NULL;) {
+        struct tree_row row = {.key = item->key,
+                               .key_len = item->key_len,
+                               .revision = before + item->command + 1,
                                .position = position,
-                               .command = 2 * i};
+                               .command = 2 * (uint64_t)item->command};
         error = rows_add(rows, &row);
     }
     return error;
@@ -169,49 +155,63 @@ static int error_of(int error)
 
 int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows)
 {
-    struct command_entry_view view = reader->entry;
-    if (outcome_is_needed(view)) {
+    if (outcome_is_needed(reader->entry)) {
         return reader->is_puts ? -EBADMSG
                                : error_of(outcome_follow(rows, reader->outcome, reader->position));
     }
-    int error = 0;
-    for (size_t i = 0; error == 0 && i < view.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&view, &command);
-        error = puts_follow(rows, &command, before + i + 1, reader->position, i);
-    }
+    struct outline_buffer buffer = {0};
+    const struct outline *outline = outline_make(&buffer, reader->entry);
+    const int error =
+        outline != NULL ? puts_follow(rows, outline, before, reader->position) : -ENOMEM;
+    free(buffer.bytes);
     return error;
 }
 
-/* Notes what the entry has changed. `outcome` may be NULL. `position` is where both lie. */
-static int entry_follow(struct writer *writer, const struct log_entry *entry, const void *outcome,
-                        size_t outcome_bytes, uint64_t position)
+int writer_outline(struct writer *writer, const struct log_entry *entry,
+                   const struct outline **ret_outline)
 {
     const void *plain;
     size_t bytes;
     struct command_entry_view view;
     int error = command_entry_decompress(writer->decompressor, entry->payload, entry->bytes, &plain,
                                          &bytes);
-    error = error == 0 ? command_entry_decode(plain, bytes, &view) : error;
-    bool needed = error == 0 && outcome_is_needed(view);
-    if (needed && outcome == NULL) {
-        return -ENODATA;
+    if (error != 0 || (error = command_entry_decode(plain, bytes, &view)) != 0) {
+        return error_of(error);
     }
-    writer->volume.is_plain = writer->volume.is_plain && !needed;
-    for (size_t i = 0; error == 0 && i < view.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&view, &command);
-        time_note(&writer->volume, command.time_ms);
-        if (!needed) {
-            error = puts_follow(&writer->rows, &command, ++writer->place.revision, position, i);
-        } else if (command.type == COMMAND_CLUSTER_INIT || command.type == COMMAND_CLUSTER_RESET) {
-            cluster_follow(&writer->place, command);
-        }
+    *ret_outline = outline_make(&writer->outline, view);
+    return *ret_outline != NULL ? 0 : -ENOMEM;
+}
+
+/* Notes what the entry has changed. `outline` and `outcome` may be NULL. `position` is where the entry lies. */
+static int entry_follow(struct writer *writer, const struct log_entry *entry,
+                        const struct outline *outline, const void *outcome, size_t outcome_bytes,
+                        uint64_t position)
+{
+    struct volume *volume = &writer->volume;
+    struct rows *rows = &writer->rows;
+    int error = outline != NULL ? 0 : writer_outline(writer, entry, &outline);
+    if (error != 0 || (outline->needs_outcome && outcome == NULL)) {
+        return error != 0 ? error : -ENODATA;
+    }
+    volume->first_ms = volume->first_ms != 0 ? volume->first_ms : outline->first_ms;
+    volume->last_ms = number_most(volume->last_ms, outline->last_ms);
+    if (!outline->needs_outcome) {
+        error = puts_follow(rows, outline, writer->place.revision, position);
+        writer->place.revision += outline->n_commands;
+        return error;
+    }
+    for (const struct outline_item *item = NULL; (item = outline_next(outline, item)) != NULL;) {
+        cluster_follow(&writer->place, item);
     }
     struct outcome_reader changes;
-    if (error == 0 && needed && (error = outcome_open(outcome, outcome_bytes, &changes)) == 0 &&
-        (error = outcome_follow(&writer->rows, changes, position)) == 0) {
+    const size_t first = rows->n;
+    if ((error = outcome_open(outcome, outcome_bytes, &changes)) == 0 &&
+        (error = outcome_follow(rows, changes, position)) == 0) {
         writer->place.revision = changes.revision;
+    }
+    volume->is_plain &= !outline->has_names;
+    for (size_t i = first; i < rows->n && volume->is_plain; i++) {
+        volume->is_plain = rows->rows[i].command % 2 == 0;
     }
     return error_of(error);
 }
@@ -247,14 +247,15 @@ static int group_add(struct writer *writer, uint64_t index, const struct log_ent
 }
 
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
-               const struct log_entry *plain, const void *outcome, size_t outcome_bytes)
+               const struct outline *outline, const void *outcome, size_t outcome_bytes)
 {
     assert(writer->volume.fd >= 0 && index == writer->place.index + 1);
     struct volume *volume = &writer->volume;
     if (entry->type == writer->command_type) {
         const struct log_entry before = {
             .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
-        int error = entry_follow(writer, plain, outcome, outcome_bytes, volume->entries_end);
+        int error =
+            entry_follow(writer, entry, outline, outcome, outcome_bytes, volume->entries_end);
         error = error == 0 && outcome != NULL ? group_add(writer, index, &before) : error;
         error = error == 0 ? group_add(writer, index, entry) : error;
         if (error != 0) {
@@ -276,6 +277,7 @@ int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t re
         row.position = writer->volume.entries_end;
         error = rows_add(&writer->rows, &row);
     }
+    writer->volume.is_plain = false;
     writer->volume.entries_end += sizeof(zeros);
     writer->place.revision = writer->volume.last_revision = revision;
     return error == 0 ? bytes_add(writer, zeros, sizeof(zeros)) : error;
@@ -379,7 +381,7 @@ static int entries_resume(struct writer *writer, const unsigned char *bytes, siz
             outcome_bytes = group.entry.bytes;
             continue;
         }
-        error = entry_follow(writer, &group.entry, outcome, outcome_bytes,
+        error = entry_follow(writer, &group.entry, NULL, outcome, outcome_bytes,
                              writer->volume.entries_end + *at);
         outcome = NULL;
         writer->place.index = group.index;

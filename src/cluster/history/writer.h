@@ -13,6 +13,7 @@
 #include "cluster/history/rows.h"
 #include "cluster/history/volume.h"
 #include "cluster/log/log.h"
+#include "state/command/outline.h"
 
 #define WRITER_ROWS_MAX (128u << 10)
 
@@ -34,6 +35,7 @@ struct writer {
 
     struct rows rows;
     struct command_decompressor *decompressor;
+    struct outline_buffer outline;
 };
 
 /* `folder` is a descriptor that the owner keeps open. */
@@ -50,10 +52,13 @@ int writer_resume(struct writer *writer, uint64_t number);
 /* The same, but changes no file. Nothing may be added afterwards. */
 int writer_read(struct writer *writer, uint64_t number);
 
+/* Decodes an entry with commands, which may be compressed. The result is valid until the next call. -EBADMSG: it is damaged. */
+int writer_outline(struct writer *writer, const struct log_entry *entry,
+                   const struct outline **ret_outline);
 /* Adds the entry `index`, which follows the last one. -EBADMSG: it is damaged. -ENODATA: it needs an
- * outcome (command/outcome.h), and `outcome` is NULL. `plain` is the entry again, or what it decompresses to. */
+ * outcome (command/outcome.h), and `outcome` is NULL. `outline` may be NULL. */
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
-               const struct log_entry *plain, const void *outcome, size_t outcome_bytes);
+               const struct outline *outline, const void *outcome, size_t outcome_bytes);
 /* Adds rows whose entries are lost, in the order of their revisions, up to that one. Reading them meets damage. Only for
  * a volume that is finished before it is opened again. */
 int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t revision);

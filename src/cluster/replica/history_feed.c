@@ -235,6 +235,9 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     if (effects->import_changed && !state_import(replica->state)->is_running) {
         history_restart(feed->history, index, effects->revision);
     }
+    if (effects->outline != NULL) {
+        history_outline(feed->history, index, effects->outline);
+    }
     if (!effects->is_unknown) { /* Else the history has it from before the crash, or gets a gap */
         history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
                         feed->needed == index);

@@ -103,6 +103,7 @@ void effects_free(struct effects *effects)
     }
     changes_release(effects);
     free(effects->changes);
+    free(effects->outline_buffer.bytes);
     free(effects->outcome.bytes);
 }
 
@@ -118,8 +119,11 @@ void effects_release(struct effects *effects)
 void effects_begin(struct effects *effects, struct command_entry_view entry)
 {
     effects_release(effects);
-    effects->needed = effects->wanted.outcomes && outcome_is_needed(entry);
+    effects->needed = false;
     if (effects->wanted.outcomes) {
+        effects->outline = outline_make(&effects->outline_buffer, entry);
+        effects->needed =
+            effects->outline != NULL ? effects->outline->needs_outcome : outcome_is_needed(entry);
         outcome_begin(&effects->outcome);
     }
     bool observe =
@@ -155,6 +159,7 @@ void effects_end(struct effects *effects, uint64_t revision, struct state_effect
                                           .formers = effects->formers,
                                           .n_formers = effects->n_formers};
     if (effects->wanted.outcomes) {
+        ret_effects->outline = effects->outline;
         ret_effects->outcome_needed = effects->needed;
         ret_effects->outcome =
             outcome_end(&effects->outcome, revision) ? effects->outcome.bytes : NULL;

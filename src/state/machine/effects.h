@@ -4,6 +4,7 @@
 #define TIERKV_STATE_MACHINE_EFFECTS_H
 
 #include "state/command/outcome.h"
+#include "state/command/outline.h"
 #include "state/machine/state.h"
 
 #define EFFECTS_FORMERS_MAX 256
@@ -20,6 +21,8 @@ struct effects {
     uint64_t time_ms;  /* Of that command */
     bool is_unordered; /* See state_hooks.key_changed */
     struct outcome outcome;
+    struct outline_buffer outline_buffer;
+    const struct outline *outline;
     const struct tiers_record **changes;
     size_t n_changes, capacity;
     size_t n_before; /* Changes of earlier commands */

@@ -150,7 +150,8 @@ struct state_effects {
     /* If wanted: see command/outcome.h. NULL: there was no memory */
     const void *outcome;
     size_t outcome_bytes;
-    bool outcome_needed; /* The history cannot go on without it */
+    bool outcome_needed;           /* The history cannot go on without it */
+    const struct outline *outline; /* With outcomes: see command/outline.h. May be NULL */
     /* If wanted: the new versions of user keys in the order of the changes, with tombstones */
     const struct tiers_record *const *changes;
     size_t n_changes;

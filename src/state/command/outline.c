@@ -1,0 +1,60 @@
+/* See outline.h. */
+#include "state/command/outline.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "base/number.h"
+
+#include <stdlib.h>
+
+/* One large entry must not hold memory for ever. */
+#define KEPT_BYTES_MAX (256u << 10)
+
+static bool command_add(struct outline_buffer *buffer, struct outline *outline,
+                        struct command_view *command, uint32_t number)
+{
+    const bool has_id =
+        command->type == COMMAND_CLUSTER_INIT || command->type == COMMAND_CLUSTER_RESET;
+    struct command_op op = {0};
+    for (size_t i = 0; i < command->n_ops; i++) {
+        const void *before = op.key;
+        const size_t before_len = op.key_len;
+        command_view_next(command, &op);
+        outline->needs_outcome |= command->type != COMMAND_WRITE || op.type != COMMAND_OP_PUT;
+        outline->has_names |= op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE;
+        /* Each version on a shelf puts its key twice. One item is enough. */
+        if ((outline->needs_outcome && !has_id) ||
+            key_compare(op.key, op.key_len, before, before_len) == 0) {
+            continue;
+        }
+        const size_t end = outline->bytes + outline_item_bytes(op.key_len);
+        if (!array_reserve(&buffer->bytes, &buffer->capacity, end)) {
+            return false;
+        }
+        struct outline_item *item = (void *)(buffer->bytes + outline->bytes);
+        *item = (struct outline_item){number, (uint16_t)command->type, (uint16_t)op.key_len};
+        memcpy(item->key, op.key, op.key_len);
+        outline->bytes = end;
+    }
+    return true;
+}
+
+const struct outline *outline_make(struct outline_buffer *buffer, struct command_entry_view entry)
+{
+    struct outline outline = {.bytes = sizeof(outline), .n_commands = entry.count};
+    const unsigned char *first = entry.next;
+    if (buffer->capacity > KEPT_BYTES_MAX) {
+        free(buffer->bytes);
+        *buffer = (struct outline_buffer){0};
+    }
+    bool fits = array_reserve(&buffer->bytes, &buffer->capacity, outline.bytes);
+    for (uint32_t i = 0; i < entry.count && fits; i++) {
+        struct command_view command;
+        command_entry_view_next(&entry, &command);
+        outline.first_ms = outline.first_ms != 0 ? outline.first_ms : command.time_ms;
+        outline.last_ms = number_most(outline.last_ms, command.time_ms);
+        fits = command_add(buffer, &outline, &command, i);
+    }
+    outline.entry_bytes = (size_t)(entry.next - first);
+    return fits ? memcpy(buffer->bytes, &outline, sizeof(outline)) : NULL;
+}
