@@ -118,18 +118,21 @@ bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint
 void history_files_open(struct history *history);
 
 /* intake.c */
-void history_begin_anew(struct history *history);
-void history_piece_read(struct history *history);
+uint64_t history_intake_due_ms(struct history *history);
+void history_intake_step(struct history *history);
 
 /* jobs.c */
-int history_piece_import(struct history *history, const struct history_copy *copy);
-int history_piece_export(struct history *history, struct history_copy *copy);
-void history_erase_step(struct history *history);
-void history_import_end(struct history *history, uint64_t wanted);
-void history_aside_end(struct history *history);
-bool history_aside_is_due(const struct history *history);
-void history_scrub_turn(struct history *history);
-uint64_t history_scrub_at_ms(const struct history *history);
+#define JOB_NOW      0
+#define JOB_NEVER    UINT64_MAX
+#define HISTORY_JOBS 9
+struct history_job {
+    /* When it has work, by clock_now_ms. Called with the lock, and changes nothing. */
+    uint64_t (*due_ms)(struct history *history);
+    /* Does a part of that work. Called without the lock. */
+    void (*step)(struct history *history);
+    bool runs_in_trouble; /* Also while the files are closed */
+};
+extern const struct history_job history_jobs[HISTORY_JOBS];
 void history_healing_follow(struct history *history);
 
 /* turns.c */

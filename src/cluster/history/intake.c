@@ -17,7 +17,7 @@
 #define PIECE_ENTRIES 512
 
 /* A history that is ahead of the state has seen another log. */
-void history_begin_anew(struct history *history)
+static void begin_anew(struct history *history)
 {
     assert(history->trouble == 0 && history->news.begin);
     struct news *news = &history->news;
@@ -133,7 +133,7 @@ static int restart_follow(struct history *history, struct restart restart)
     return error == 0 ? history_horizon_follow(history) : error;
 }
 
-void history_piece_read(struct history *history)
+static void piece_read(struct history *history)
 {
     struct news *news = &history->news;
     uint64_t next = history->past.archive.writer.place.index + 1;
@@ -156,4 +156,20 @@ void history_piece_read(struct history *history)
     uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
     history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;
     history_settle(history, error);
+}
+
+uint64_t history_intake_due_ms(struct history *history)
+{
+    return history->news.begin || history->news.upto > history->past.archive.writer.place.index
+               ? JOB_NOW
+               : JOB_NEVER;
+}
+
+void history_intake_step(struct history *history)
+{
+    if (history->news.begin) {
+        begin_anew(history);
+    } else {
+        piece_read(history);
+    }
 }

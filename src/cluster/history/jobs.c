@@ -1,20 +1,26 @@
-/* One step of each background job: copies, erasures and the scrubber. turns.c decides when. The history's thread. */
+/* The jobs of the history's thread: when each is due, and one step of it. The table is at the end; turns.c runs it. */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/eras.h"
 #include "cluster/history/history_private.h"
 #include "cluster/history/notes.h"
 #include "runtime/log.h"
+#include "tiers/replaced.h"
 
+#include <assert.h>
 #include <errno.h>
 
 /* An erasure works for so long, and then rests as long as it has worked. */
 #define ERASE_STEP_MS 20
+/* An entry with an outcome becomes durable here within this time, or after so many bytes of entries. The engine
+ * waits for that. */
+#define SYNC_MS    1000
+#define SYNC_BYTES (2u << 20)
 
-/* ---- Copies and erasures ---- */
+/* ---- Queries ---- */
 
 /* The pass that covers a later erasure must be yet to begin. */
-int history_piece_import(struct history *history, const struct history_copy *copy)
+static int piece_import(struct history *history, const struct history_copy *copy)
 {
     struct erasing *erasing = &history->erasing;
     struct past *past = &history->past;
@@ -39,7 +45,7 @@ int history_piece_import(struct history *history, const struct history_copy *cop
 }
 
 /* An erasure of all keys is this node's own. A copy takes only what the files have. */
-int history_piece_export(struct history *history, struct history_copy *copy)
+static int piece_export(struct history *history, struct history_copy *copy)
 {
     const uint64_t upto = number_least(copy->upto, past_end(&history->past));
     return history->erasing.waiting.all_serial != 0 ||
@@ -49,7 +55,131 @@ int history_piece_export(struct history *history, struct history_copy *copy)
                : history_export(&history->past, history->source, copy);
 }
 
-void history_erase_step(struct history *history)
+/* See history_versions.present. */
+static uint64_t present_find(struct history *history, const struct history_query *query)
+{
+    struct tiers_meta meta;
+    const bool is_found = (history->values != NULL ||
+                           tiers_reader_open(history->options.tiers, &history->values) == 0) &&
+                          tiers_reader_peek_meta(history->values, TIERS_SPACE_USER, query->key,
+                                                 query->key_len, &meta) == 0;
+    return is_found ? meta.mod_revision : 0;
+}
+
+static void answer(struct history *history, struct history_query *query)
+{
+    struct past *past = &history->past;
+    int error = history->trouble;
+    assert(error != 0 || query->index <= past->archive.writer.place.index); /* See query_find */
+    if (error == 0 && query->copy != NULL) {
+        error = query->copy->is_import ? piece_import(history, query->copy)
+                                       : piece_export(history, query->copy);
+    } else if (error == 0 && query->changes != NULL) {
+        error = query->changes->back != NULL
+                    ? history_revisions_find(past, query->changes, query->before)
+                    : history_changes_find(past, query->changes, query->before);
+    } else if (error == 0) {
+        error = history_versions_find(past, query);
+        query->versions.present = query->asks_engine ? present_find(history, query) : 0;
+    }
+    if (error != 0) {
+        history_versions_free(&query->versions);
+    }
+    query->done(query, error);
+    if (history->trouble == 0) { /* It may have met damage */
+        history_settle(history, 0);
+    }
+}
+
+/* The link to the first query that can be answered: the history has all that it must include. */
+static struct history_query **query_find(struct history *history)
+{
+    struct history_query **at = &history->first;
+    while (*at != NULL && history->trouble == 0 &&
+           (*at)->index > history->past.archive.writer.place.index) {
+        at = &(*at)->next;
+    }
+    return at;
+}
+
+static uint64_t query_due_ms(struct history *history)
+{
+    return *query_find(history) != NULL ? JOB_NOW : JOB_NEVER;
+}
+
+static void query_step(struct history *history)
+{
+    thread_lock(&history->thread);
+    struct history_query **at = query_find(history), *query = *at;
+    assert(query != NULL);
+    *at = query->next;
+    history->end = history->end == &query->next ? at : history->end;
+    thread_unlock(&history->thread);
+    answer(history, query);
+}
+
+/* ---- Files ---- */
+
+/* A request for a sync stays until its entries have come. Flushes must not wait while a trim retires volumes. */
+static uint64_t sync_due_ms(struct history *history)
+{
+    const struct writer *writer = &history->past.archive.writer;
+    if (writer->synced >= writer->place.index && history_intake_due_ms(history) == JOB_NEVER) {
+        return JOB_NEVER;
+    }
+    if (history->sync_soon || history_raise_is_agreed(history)) {
+        return JOB_NOW;
+    }
+    return history->unsynced == 0                  ? JOB_NEVER
+           : history->unsynced_bytes >= SYNC_BYTES ? JOB_NOW
+                                                   : history->unsynced_ms + SYNC_MS;
+}
+
+static void sync_step(struct history *history)
+{
+    thread_lock(&history->thread);
+    history->sync_soon = false;
+    thread_unlock(&history->thread);
+    history_settle(history, archive_sync(&history->past.archive));
+}
+
+static uint64_t fetch_due_ms(struct history *history)
+{
+    return history->fetch.due_ms;
+}
+
+static void fetch_step(struct history *history)
+{
+    history_settle(history, kept_fetch_step(&history->fetch, &history->past));
+}
+
+static uint64_t upkeep_due_ms(struct history *history)
+{
+    return history->trouble != 0              ? history->open_at_ms
+           : history_raise_is_agreed(history) ? JOB_NOW
+                                              : history->trim_at_ms;
+}
+
+static void upkeep_step(struct history *history)
+{
+    if (history->trouble == 0) {
+        history_settle(history, history_trim(history));
+    } else if (clock_now_ms() >= history->open_at_ms) { /* The failure may be of this turn */
+        history_files_open(history);
+    }
+}
+
+/* ---- Erasures and copies ---- */
+
+/* The end of a hold only wakes the thread: history_healing_follow lifts the hold before this is asked again. */
+static uint64_t erase_due_ms(struct history *history)
+{
+    return erasing_is_due(&history->erasing, &history->past) ? history->erase_at_ms
+           : history->erasing.is_held                        ? history->expects_until_ms
+                                                             : JOB_NEVER;
+}
+
+static void erase_step(struct history *history)
 {
     const uint64_t began_ms = clock_now_ms();
     const struct erasures *waiting = &history->erasing.waiting;
@@ -85,8 +215,17 @@ void history_erase_step(struct history *history)
     history->options.ask(history->options.context); /* It waits for the end */
 }
 
-void history_import_end(struct history *history, uint64_t wanted)
+static uint64_t copy_end_due_ms(struct history *history)
 {
+    return history->copy_ended != 0 ? JOB_NOW : JOB_NEVER;
+}
+
+static void copy_end_step(struct history *history)
+{
+    thread_lock(&history->thread);
+    const uint64_t wanted = history->copy_ended;
+    history->copy_ended = 0;
+    thread_unlock(&history->thread);
     int error = 0;
     if (wanted == atomic_load(&history->wanted)) {
         if (history->has_adopted && !history->healing.wants_copy) {
@@ -107,7 +246,7 @@ static void aside_begin(struct history *history)
     history->aside_at = atomic_load(&history->applying) + 1;
 }
 
-void history_aside_end(struct history *history)
+static void aside_step(struct history *history)
 {
     const struct history_place place = history->past.archive.writer.place;
     history->healing.wants_copy = history->has_adopted = false;
@@ -121,13 +260,15 @@ void history_aside_end(struct history *history)
     history_settle(history, error == 0 ? history_trim(history) : error);
 }
 
-bool history_aside_is_due(const struct history *history)
+static uint64_t aside_due_ms(struct history *history)
 {
     return history->aside_at != 0 &&
-           history->past.archive.writer.place.index + 1 >= history->aside_at;
+                   history->past.archive.writer.place.index + 1 >= history->aside_at
+               ? JOB_NOW
+               : JOB_NEVER;
 }
 
-void history_scrub_turn(struct history *history)
+static void check_step(struct history *history)
 {
     struct healing *healing = &history->healing;
     const char *directory = history->options.directory;
@@ -145,12 +286,11 @@ void history_scrub_turn(struct history *history)
     history_settle(history, error);
 }
 
-/* When history_scrub_turn has work. */
-uint64_t history_scrub_at_ms(const struct history *history)
+static uint64_t check_due_ms(struct history *history)
 {
     const struct healing *healing = &history->healing;
     return number_least(scrub_due_ms(&history->scrub, healing->has_doubt),
-                        healing->retry_at_ms != 0 ? healing->retry_at_ms : UINT64_MAX);
+                        healing->retry_at_ms != 0 ? healing->retry_at_ms : JOB_NEVER);
 }
 
 /* Takes what other threads have said of copies and patches. The lock is held. */
@@ -166,3 +306,16 @@ void history_healing_follow(struct history *history)
     }
     history->copies_again = false;
 }
+
+/* In the order of a turn. */
+const struct history_job history_jobs[HISTORY_JOBS] = {
+    {query_due_ms, query_step, true},                    /* Answers one query */
+    {history_intake_due_ms, history_intake_step, false}, /* Adds entries */
+    {sync_due_ms, sync_step, false},                     /* Makes them durable */
+    {erase_due_ms, erase_step, false},                   /* Removes erased values and damage */
+    {fetch_due_ms, fetch_step, false},                   /* Fetches the engine's kept versions */
+    {copy_end_due_ms, copy_end_step, false},             /* Ends a copy from another member */
+    {check_due_ms, check_step, false},                   /* Scrubs the files */
+    {aside_due_ms, aside_step, false},                   /* Begins anew, for another copy */
+    {upkeep_due_ms, upkeep_step, true},                  /* Trims the files, or opens them again */
+};
