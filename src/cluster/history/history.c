@@ -79,7 +79,7 @@ void history_free(struct history *history)
 
 uint64_t history_asks(const struct history *history)
 {
-    return atomic_load_explicit(&history->asks, memory_order_relaxed);
+    return atomic_load_explicit(&history->asks, memory_order_acquire);
 }
 
 bool history_hurries(const struct history *history)
@@ -96,11 +96,17 @@ static void tell(struct history *history, const struct news *news)
     thread_unlock(&history->thread);
 }
 
-void history_tell(struct history *history, const struct log_place *place, uint64_t upto,
+void history_tell(struct history *history, const struct log_place *place,
+                  const struct log_entry *entries, size_t n_entries, uint64_t upto,
                   uint64_t applied, uint64_t revision)
 {
-    const struct news news = {
-        .is_new = true, .place = *place, .upto = upto, .applied = applied, .revision = revision};
+    const struct news news = {.is_new = true,
+                              .place = *place,
+                              .entries = entries,
+                              .n_entries = n_entries,
+                              .upto = upto,
+                              .applied = applied,
+                              .revision = revision};
     tell(history, &news);
 }
 

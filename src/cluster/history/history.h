@@ -1,8 +1,8 @@
 /* The history of all keys: the log's entries, kept after Raft no longer needs them, and found by key
  * and revision.
  *
- * A thread of its own reads entries from the log's files once they are applied and stored. Only the log's owner
- * knows where they lie, so the thread asks it: history_asks. If the log has given up what is asked
+ * A thread of its own takes entries once they are applied and stored. It asks the log's owner for them: history_asks.
+ * The owner lends those that it has in memory, and tells where the others lie. If the log has given up what is asked
  * for, the history has a gap (eras.h).
  *
  * It also has every version that one of these entries has replaced, and the last ones of quiet keys: see past.h.
@@ -59,8 +59,10 @@ uint64_t history_asks(const struct history *history);
  * more. */
 bool history_hurries(const struct history *history);
 /* Tells where the entry lies that history_asks named. All up to `upto` are applied, and `revision` is
- * the store's after the entry `applied`, the last one. */
-void history_tell(struct history *history, const struct log_place *place, uint64_t upto,
+ * the store's after the entry `applied`, the last one. `entries` may have all from the named one up to `upto`, and stays
+ * valid until the history asks again, or history_stop returns. NULL: the history reads the log's files. */
+void history_tell(struct history *history, const struct log_place *place,
+                  const struct log_entry *entries, size_t n_entries, uint64_t upto,
                   uint64_t applied, uint64_t revision);
 /* The log does not have that entry, or outcomes are lost: the history goes on after a gap, behind the last
  * applied entry. */

@@ -23,6 +23,8 @@
 struct news {
     bool is_new;
     struct log_place place;
+    const struct log_entry *entries; /* Borrowed: the last n_entries up to `upto` */
+    size_t n_entries;
     uint64_t upto, applied, revision;
     bool begin; /* Go on at `from`, after a gap */
     struct history_place from;

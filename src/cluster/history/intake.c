@@ -12,7 +12,7 @@
 #define TRIM_BUSY_MS 1000
 /* A burst does not wait for that time, once the files have grown by this much. */
 #define TRIM_BYTES (8u << 20)
-/* Entries of one turn. */
+/* Entries of one read of the log. */
 #define PIECE_BYTES   (1u << 20)
 #define PIECE_ENTRIES 512
 
@@ -143,10 +143,16 @@ static void piece_read(struct history *history)
     thread_unlock(&history->thread);
     const bool restarts = restart.index >= next && restart.index < news->upto;
     uint64_t left = (restarts ? restart.index : news->upto) - next + 1;
-    struct log_entry entries[PIECE_ENTRIES];
-    size_t n;
-    int error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
-                                left < PIECE_ENTRIES ? (size_t)left : PIECE_ENTRIES, entries, &n);
+    struct log_entry read[PIECE_ENTRIES];
+    const struct log_entry *entries = read;
+    size_t n = (size_t)left;
+    int error = 0;
+    if (news->upto - next < news->n_entries) {
+        entries = news->entries + (news->n_entries - 1 - (news->upto - next));
+    } else {
+        error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
+                                n < PIECE_ENTRIES ? n : PIECE_ENTRIES, read, &n);
+    }
     atomic_store(&history->log_error, error);
     if (error == 0) {
         error = entries_add(history, entries, n);

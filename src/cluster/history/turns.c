@@ -55,6 +55,7 @@ static void ask(struct history *history)
     uint64_t index = history->past.archive.writer.place.index;
     bool hurries =
         history->first != NULL || history->thread.stopping || history->news.applied > index;
+    history->news.n_entries = 0; /* The owner takes them back */
     bool hurried = atomic_exchange(&history->hurries, hurries);
     bool asked = atomic_exchange(&history->asks, history->lost ? HISTORY_LOST : index + 1) != 0;
     if (hurries && (!hurried || !asked)) { /* Otherwise the owner's next turn is soon enough */

@@ -1,24 +1,80 @@
 /* See history_feed.h. */
 #include "cluster/replica/history_feed.h"
 
+#include "base/number.h"
 #include "cluster/history/history.h"
 #include "cluster/replica/history_left.h"
 #include "cluster/replica/replica_private.h"
 #include "runtime/log.h"
+#include "state/command/compression.h"
+#include "state/command/outline.h"
 #include "tiers/kept.h"
 #include "tiers/replaced.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-/* Entries are read together: so many bytes of the log, or after this time. */
-#define PIECE_BYTES (512u << 10)
-#define PIECE_MS    500
+/* Each piece of entries costs the history some syncs. So they are gathered: see piece_bytes, but at most for this time. */
+#define PIECE_BYTES_MIN (512u << 10)
+#define PIECE_BYTES_MAX (2u << 20)
+#define PIECE_MS        500
 /* How often the log is asked whether a piece is full. */
 #define LOOK_MS 10
 /* The engine waits for the history at most this long. */
 #define LIMIT_MS_MAX 10000
 /* Writes wait at most this long for an engine that waits for the history. */
 #define PRESSED_MS_MAX 3000
+
+#define LOAN_ENTRIES_MAX 1024
+
+/* It shares the memory of the log's cache. A truncation there leaves only these entries behind. */
+struct history_loan {
+    size_t n;
+    struct log_entry entries[LOAN_ENTRIES_MAX];
+    struct log_batch *batches[LOAN_ENTRIES_MAX];
+};
+
+/* As the log has them. PIECE_BYTES_MAX also limits the decompressed size: the versions that they replace wait in memory. */
+static size_t piece_bytes(const struct replica *replica)
+{
+    return number_most(PIECE_BYTES_MIN,
+                       number_least(replica->options.log_cache_bytes / 16, PIECE_BYTES_MAX));
+}
+
+/* Takes up to two pieces, from the entry `first` on. NULL: that is not in memory. */
+static struct history_loan *loan_new(const struct replica *replica, raft_index first,
+                                     raft_index last)
+{
+    const struct log_cache *log = &replica->driver.log;
+    const bool is_cached = first <= last && log_cache_has(log, first) && log_cache_has(log, last);
+    struct history_loan *loan = is_cached ? malloc(sizeof(*loan)) : NULL;
+    if (loan == NULL) {
+        return NULL;
+    }
+    const size_t n_max = number_least(last - first + 1, LOAN_ENTRIES_MAX);
+    size_t bytes = 0, plain_bytes = 0;
+    for (loan->n = 0;
+         loan->n < n_max && bytes / 2 < piece_bytes(replica) && plain_bytes / 2 < PIECE_BYTES_MAX;
+         loan->n++) {
+        const struct log_slot *slot = log_cache_at(log, first + loan->n);
+        loan->entries[loan->n] = (struct log_entry){slot->term, (uint8_t)slot->type,
+                                                    slot->payload.base, slot->payload.len};
+        loan->batches[loan->n] = slot->batch;
+        slot->batch->references++;
+        bytes += slot->payload.len;
+        plain_bytes += command_entry_bytes(slot->payload.base, slot->payload.len);
+    }
+    return loan;
+}
+
+static void loan_end(struct history_feed *feed)
+{
+    for (size_t i = 0; feed->loan != NULL && i < feed->loan->n; i++) {
+        log_batch_release(feed->loan->batches[i]);
+    }
+    free(feed->loan);
+    feed->loan = NULL;
+}
 
 static void ask(void *context)
 {
@@ -72,6 +128,7 @@ void history_feed_close(struct replica *replica)
         tiers_flush_limit(replica->tiers, history_needs(history));
         tiers_apply_observe_replaced(replica->tiers, 0, NULL, NULL);
         history_free(history);
+        loan_end(&replica->history_feed);
     }
     history_left_close(replica->history_feed.left);
     replica->history_feed.left = NULL;
@@ -211,8 +268,9 @@ static bool can_wait(struct replica *replica, const struct log_place *place)
     uint64_t now = replica_now_ms(replica);
     feed->waits_ms = feed->waits_ms == 0 ? now : feed->waits_ms;
     return !history_hurries(feed->history) && !is_urgent(feed) &&
-           place->end - place->offset < PIECE_BYTES &&
-           place->last == log_last(replica->backend.log) && now - feed->waits_ms < PIECE_MS;
+           place->end - place->offset < piece_bytes(replica) &&
+           feed->waiting_bytes < PIECE_BYTES_MAX && place->last == log_last(replica->backend.log) &&
+           now - feed->waits_ms < PIECE_MS;
 }
 
 void history_feed_applied(struct replica *replica, raft_index index, size_t bytes,
@@ -236,6 +294,7 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
         history_restart(feed->history, index, effects->revision);
     }
     if (effects->outline != NULL) {
+        feed->waiting_bytes += effects->outline->entry_bytes;
         history_outline(feed->history, index, effects->outline);
     }
     if (!effects->is_unknown) { /* Else the history has it from before the crash, or gets a gap */
@@ -271,6 +330,9 @@ void history_feed_turn(struct replica *replica)
     if (history != NULL && replica->history_feed.limit != UINT64_MAX) {
         flush_limit(replica);
     }
+    if (index != 0) {
+        loan_end(&replica->history_feed);
+    }
     if (index == 0 || (replica_now_ms(replica) < replica->history_feed.looked_ms + LOOK_MS &&
                        !history_hurries(history) && !is_urgent(&replica->history_feed))) {
         return;
@@ -289,9 +351,15 @@ void history_feed_turn(struct replica *replica)
             replica->history_feed.looked_ms = replica_now_ms(replica);
             return;
         }
-        replica->history_feed.waits_ms = 0;
-        uint64_t upto = place.last < readable ? place.last : readable;
-        history_tell(history, &place, upto, applied.index, applied.revision);
+        const uint64_t upto = number_least(place.last, readable);
+        struct history_loan *loan = replica->history_feed.loan = loan_new(replica, index, upto);
+        replica->history_feed.waits_ms = replica->history_feed.waiting_bytes = 0;
+        if (loan != NULL) {
+            history_tell(history, &place, loan->entries, loan->n, index + loan->n - 1,
+                         applied.index, applied.revision);
+        } else {
+            history_tell(history, &place, NULL, 0, upto, applied.index, applied.revision);
+        }
         return;
     }
     const struct history_place from = {.index = applied.index,

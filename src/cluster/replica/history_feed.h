@@ -1,4 +1,4 @@
-/* Connects the history (src/cluster/history) with the log: says where entries lie that are applied and stored, keeps
+/* Connects the history (src/cluster/history) with the log: hands over entries that are applied and stored, keeps
  * them until the history has them, and passes queries on. Raft loop, unless marked otherwise. */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_FEED_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_FEED_H
@@ -12,6 +12,7 @@
 
 struct history;
 struct history_left;
+struct history_loan;
 struct replica;
 struct replica_operation;
 struct replica_status;
@@ -21,9 +22,11 @@ struct state_effects;
 struct history_feed {
     struct history *history;
     struct history_left *left; /* In its place; may be NULL */
+    struct history_loan *loan; /* Entries that the history may be reading; NULL: none */
 
     uint64_t looked_ms;   /* When it was last found that it can wait */
     uint64_t waits_ms;    /* Since when it could be told more; 0: it could not */
+    size_t waiting_bytes; /* Of the entries applied since it was last told, decompressed */
     uint64_t limit;       /* Of the engine's flushes */
     uint64_t limited_ms;  /* Since when */
     size_t limited_bytes; /* Of the entries applied since then */

@@ -115,6 +115,34 @@ static void after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committ
     expect_read_later(replica);
 }
 
+/* The cache has another entry 1 than the files, and its bytes cannot be decoded. The cache then drops it. */
+static void an_entry_in_memory_is_neither_read_back_nor_decoded_again(void **state)
+{
+    struct replica *replica = *state;
+    struct history *history = replica->history_feed.history;
+    struct log_cache *cache = &replica->driver.log;
+    const struct raft_entry entry = {.type = RAFT_COMMAND, .buf = {raft_calloc(1, 8192), 8192}};
+    const struct outline outline = {.bytes = sizeof(outline)};
+    const struct state_effects effects = {.outcome = "x", .outcome_bytes = 1, .outline = &outline};
+    struct log_batch *batch = log_batch_new(entry.buf.base);
+    struct history_status status;
+
+    assert_int_equal(log_cache_reserve(cache, 1), 0);
+    log_cache_push(cache, &entry, batch);
+    replica->driver.committed_seen = replica->driver.raft.last_stored = 1;
+    history_feed_applied(replica, 1, entry.buf.len, &effects);
+    history_feed_turn(replica);
+    log_cache_close(cache);
+    log_cache_open(cache, 2);
+    assert_int_equal(batch->references, 2);
+    WAIT_UNTIL(history_asks(history) == 2);
+    history_status(history, &status);
+    assert_true(status.bytes > entry.buf.len);
+    history_feed_turn(replica);
+    assert_int_equal(batch->references, 1);
+    log_batch_release(batch);
+}
+
 static void there_is_no_inventory_while_a_downgrade_is_possible(void **state)
 {
     struct replica *replica = *state;
@@ -229,6 +257,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committed, setup,
             teardown),
+        cmocka_unit_test_setup_teardown(an_entry_in_memory_is_neither_read_back_nor_decoded_again,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(there_is_no_inventory_while_a_downgrade_is_possible, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
