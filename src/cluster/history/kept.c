@@ -196,7 +196,7 @@ static bool version_list(void *context, const struct tiers_kept *version)
     const bool is_quiet =
         prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
                              round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
-    prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0);
+    (void)prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0, 0);
     if (fate == FATE_REPLACED && !fetch->has_listed && is_shelved(past, version, value_note)) {
         fate = FATE_NEEDLESS;
     }

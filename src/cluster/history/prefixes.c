@@ -20,8 +20,19 @@ static unsigned counters_find(const char *key, size_t key_len, size_t ret_counte
     return n;
 }
 
-void prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
-                  uint64_t now_ms, uint64_t half_life_ms)
+static unsigned level_find(const struct prefixes *prefixes, const size_t *counters, unsigned n,
+                           uint64_t bytes_max)
+{
+    for (unsigned level = 0; level < n; level++) {
+        if (prefixes->bytes[level][counters[level]] <= bytes_max) {
+            return level;
+        }
+    }
+    return PREFIX_LEVELS;
+}
+
+unsigned prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
+                      uint64_t now_ms, uint64_t half_life_ms, uint64_t bytes_max)
 {
     size_t counters[PREFIX_LEVELS];
     if (now_ms > prefixes->halved_ms + half_life_ms) {
@@ -34,6 +45,7 @@ void prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, ui
     for (unsigned level = 0; level < n; level++) {
         prefixes->bytes[level][counters[level]] += bytes;
     }
+    return level_find(prefixes, counters, n, bytes_max);
 }
 
 unsigned prefixes_quiet_level(const struct prefixes *prefixes, const void *key, size_t key_len,
@@ -41,10 +53,5 @@ unsigned prefixes_quiet_level(const struct prefixes *prefixes, const void *key, 
 {
     size_t counters[PREFIX_LEVELS];
     const unsigned n = counters_find(key, key_len, counters);
-    for (unsigned level = 0; level < n; level++) {
-        if (prefixes->bytes[level][counters[level]] <= bytes_max) {
-            return level;
-        }
-    }
-    return PREFIX_LEVELS;
+    return level_find(prefixes, counters, n, bytes_max);
 }

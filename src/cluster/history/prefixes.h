@@ -17,9 +17,9 @@ struct prefixes {
     uint64_t halved_ms;
 };
 
-/* All counters are halved after each `half_life_ms`. */
-void prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
-                  uint64_t now_ms, uint64_t half_life_ms);
+/* All counters are halved after each `half_life_ms`. Returns prefixes_quiet_level for `bytes_max`. */
+unsigned prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
+                      uint64_t now_ms, uint64_t half_life_ms, uint64_t bytes_max);
 /* The first level at which the key has a prefix with at most so many bytes. PREFIX_LEVELS: there is none. */
 unsigned prefixes_quiet_level(const struct prefixes *prefixes, const void *key, size_t key_len,
                               uint64_t bytes_max);

@@ -25,13 +25,14 @@
 
 static const struct {
     const char *folders[QUIET_SHELVES];
-    unsigned share, rest_factor;
-} kinds[] = {[QUIET_VALUES] = {{"quiet-1", "quiet-2"}, 8, 10},
-             [QUIET_ORIGINS] = {{"origins-1", "origins-2"}, 32, 100}};
+    unsigned share_bits; /* It gets the limit shifted by these */
+    unsigned rest_factor;
+} kinds[] = {[QUIET_VALUES] = {{"quiet-1", "quiet-2"}, 3, 10},
+             [QUIET_ORIGINS] = {{"origins-1", "origins-2"}, 5, 100}};
 
 static uint64_t limit_of(const struct quiet *quiet)
 {
-    return quiet->archive->options.bytes_max / kinds[quiet->kind].share;
+    return quiet->archive->options.bytes_max >> kinds[quiet->kind].share_bits;
 }
 
 static uint64_t present_of(const struct quiet *quiet)
@@ -50,6 +51,12 @@ static uint64_t without(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
+static void tally_add(struct quiet_tally *tally, unsigned rank, uint64_t bytes)
+{
+    tally->bytes[rank] += bytes;
+    tally->all_bytes += bytes;
+}
+
 static void shelves_swap(struct quiet *quiet)
 {
     struct shelf *kept = quiet->kept;
@@ -60,7 +67,7 @@ static void shelves_swap(struct quiet *quiet)
 int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_kind kind)
 {
     struct archive_options options = archive->options;
-    options.bytes_max /= kinds[kind].share;
+    options.bytes_max >>= kinds[kind].share_bits;
     quiet->kind = kind;
     quiet->archive = archive;
     quiet->kept = &quiet->shelves[0];
@@ -80,7 +87,7 @@ int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_ki
     for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
         quiet->quotas[rank] = UINT64_MAX;
     }
-    quiet->tally.bytes[RANK_BUSIEST] = quiet_bytes(quiet);
+    tally_add(&quiet->tally, RANK_BUSIEST, quiet_bytes(quiet));
     return 0;
 }
 
@@ -160,13 +167,11 @@ static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
     return rank;
 }
 
-/* The rank by its prefix, or else `rank`. */
+/* The rank by the level of its quiet prefix, or else `rank`. */
 static unsigned prefix_rank(const struct quiet *quiet, const struct quiet_tally *tally,
-                            const struct archive_change *version, uint64_t bytes, unsigned rank)
+                            unsigned level, uint64_t bytes, unsigned rank)
 {
     const uint64_t bytes_max = limit_of(quiet) / PREFIX_SHARE;
-    const unsigned level =
-        prefixes_quiet_level(&quiet->prefixes, version->key, version->key_len, bytes_max);
     return level < PREFIX_LEVELS && level < rank && rank != RANK_OUTDATED &&
                    tally->bytes[level] + bytes <= 2 * bytes_max
                ? level
@@ -212,8 +217,12 @@ static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
     } else if (rank < PREFIX_LEVELS) {
         rank = RANK_BUSIEST; /* It may have been a lock */
     }
-    return item->rank < PREFIX_LEVELS ? prefix_rank(quiet, &quiet->seen, version, item->bytes, rank)
-                                      : rank;
+    if (item->rank >= PREFIX_LEVELS) {
+        return rank;
+    }
+    const unsigned level = prefixes_quiet_level(&quiet->prefixes, version->key, version->key_len,
+                                                limit_of(quiet) / PREFIX_SHARE);
+    return prefix_rank(quiet, &quiet->seen, level, item->bytes, rank);
 }
 
 static inline uint64_t bytes_before(const struct quiet_tally *tally, unsigned rank)
@@ -228,7 +237,7 @@ static inline uint64_t bytes_before(const struct quiet_tally *tally, unsigned ra
 /* What the ranks behind this one would free, with their share of what the files take beyond the items. */
 static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t files_bytes)
 {
-    const uint64_t all = bytes_before(&quiet->tally, QUIET_RANKS);
+    const uint64_t all = quiet->tally.all_bytes;
     const uint64_t busier = all - bytes_before(&quiet->tally, rank + 1);
     return busier +
            (uint64_t)((double)without(files_bytes, all) * (double)busier / (double)(all + 1));
@@ -242,7 +251,7 @@ static int item_admit(struct quiet *quiet, const struct archive_change *version,
         then > EXCESS_MAX * limit_of(quiet)) {
         return 0;
     }
-    quiet->tally.bytes[rank] += bytes;
+    tally_add(&quiet->tally, rank, bytes);
     return shelf_add(quiet->kept, version, stamp, rank);
 }
 
@@ -260,10 +269,11 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
     const unsigned rank = put->version == 0 || is_short_lived
                               ? RANK_BUSIEST
                               : rank_of(quiet, &quiet->tally, &key, bytes);
-    prefixes_add(&quiet->prefixes, version->key, version->key_len, bytes, ended_ms,
-                 quiet->archive->options.age_ms_max / 2);
+    const unsigned level =
+        prefixes_add(&quiet->prefixes, version->key, version->key_len, bytes, ended_ms,
+                     quiet->archive->options.age_ms_max / 2, limit_of(quiet) / PREFIX_SHARE);
     return item_admit(quiet, version, ended_ms,
-                      prefix_rank(quiet, &quiet->tally, version, bytes, rank), bytes);
+                      prefix_rank(quiet, &quiet->tally, level, bytes, rank), bytes);
 }
 
 int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version)
@@ -309,12 +319,14 @@ static int item_visit(void *context, const struct shelf_item *item)
         quiet->kind == QUIET_ORIGINS ? origin_rank_renewed(quiet, item) : rank_renewed(quiet, item);
     int error = 0;
     if (quiet->phase == QUIET_COUNTS) {
-        quiet->seen.bytes[rank] += item->bytes;
+        tally_add(&quiet->seen, rank, item->bytes);
     } else if (quiet->seen.bytes[rank] + item->bytes <= quiet->quotas[rank]) {
-        quiet->seen.bytes[rank] += item->bytes;
+        tally_add(&quiet->seen, rank, item->bytes);
         error = item_move(quiet, item, rank);
     } else {
-        quiet->tally.bytes[rank] = without(quiet->tally.bytes[rank], item->bytes);
+        const uint64_t bytes = number_least(quiet->tally.bytes[rank], item->bytes);
+        quiet->tally.bytes[rank] -= bytes;
+        quiet->tally.all_bytes -= bytes;
     }
     step->n++;
     step->bytes += item->version.entry.op.value_len;
@@ -343,8 +355,8 @@ static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
 static void move_plan(struct quiet *quiet)
 {
     const struct quiet_tally *tally = &quiet->tally;
-    uint64_t room = (uint64_t)((double)bytes_before(tally, QUIET_RANKS) * (double)limit_of(quiet) /
-                               (double)quiet_bytes(quiet));
+    uint64_t room =
+        (uint64_t)((double)tally->all_bytes * (double)limit_of(quiet) / (double)quiet_bytes(quiet));
     uint64_t spare = limit_of(quiet) / WORTH / 2;
     for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
         const uint64_t beyond = without(tally->bytes[rank], room);

@@ -26,7 +26,7 @@ typedef bool (*quiet_find)(void *context, const void *key, size_t key_len,
                            struct tiers_meta *ret_meta);
 
 struct quiet_tally {
-    uint64_t bytes[QUIET_RANKS];
+    uint64_t bytes[QUIET_RANKS], all_bytes;
     uint64_t spared[QUIET_RANKS]; /* See rank_of */
 };
 

@@ -353,6 +353,9 @@ int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldes
     bool is_damaged = false;
     for (size_t i = 0; i < n && error == 0; i++) {
         struct tree_row row;
+        if (i + 2 < n) {
+            rows_prefetch(&retiring.rows, retiring.fates[i + 1].row, retiring.fates[i + 2].row);
+        }
         rows_get(&retiring.rows, retiring.fates[i].row, &row);
         error = retiring.fates[i].until == 0 && !is_delete(&row)
                     ? origin_keep(past, &retiring, &row, &retiring.fates[i])

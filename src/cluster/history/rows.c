@@ -2,14 +2,17 @@
 #include "cluster/history/rows.h"
 
 #include "base/array.h"
+#include "base/bytes.h"
 #include "base/key.h"
 #include "cluster/history/filter.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Behind the last key, so that part_of can read a whole word. */
+#define SLACK_BYTES 8
 
 void rows_clear(struct rows *rows)
 {
@@ -28,7 +31,8 @@ int rows_add(struct rows *rows, const struct tree_row *row)
 {
     if (!array_reserve(&rows->rows, &rows->capacity, rows->n + 1) ||
         !array_reserve(&rows->hashes, &rows->hashes_capacity, rows->n + 1) ||
-        !array_reserve(&rows->keys, &rows->keys_capacity, rows->keys_used + row->key_len)) {
+        !array_reserve(&rows->keys, &rows->keys_capacity,
+                       rows->keys_used + row->key_len + SLACK_BYTES)) {
         return -ENOMEM;
     }
     rows->hashes[rows->n] = (uint32_t)filter_hash(row->key, row->key_len);
@@ -126,9 +130,9 @@ static uint64_t part_of(const struct rows *rows, const struct row *row, size_t a
 {
     assert(at <= row->key_len);
     size_t left = row->key_len - at;
-    uint64_t bytes = 0;
-    memcpy(&bytes, rows->keys + row->key + at, left < PART_BYTES ? left : PART_BYTES);
-    return be64toh(bytes) | (left < PART_GOES_ON ? left : PART_GOES_ON);
+    const uint64_t beyond = UINT64_MAX >> 8 * (left < PART_BYTES ? left : PART_BYTES);
+    return (big_endian_get(rows->keys + row->key + at, SLACK_BYTES) & ~beyond) |
+           (left < PART_GOES_ON ? left : PART_GOES_ON);
 }
 
 static void parts_insert(struct sorted *sorted, size_t n)
@@ -211,13 +215,12 @@ uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
     }
     keys_sort(rows, sorted, sorted + n, n, rows->common);
     *ret_n = *ret_n_keys = 0;
-    uint64_t revision = 0;
     for (size_t i = 0; i < n; i++) {
-        if (sorted[i].is_first || rows->rows[sorted[i].row].revision != revision) {
+        if (sorted[i].is_first ||
+            rows->rows[sorted[i].row].revision != rows->rows[sorted[i - 1].row].revision) {
             *ret_n_keys += sorted[i].is_first;
             order[(*ret_n)++] = sorted[i].row;
         }
-        revision = rows->rows[sorted[i].row].revision;
     }
     free(sorted);
     return order;

@@ -24,7 +24,6 @@ struct rows {
 
 void rows_clear(struct rows *rows);
 void rows_free(struct rows *rows);
-
 /* Adds a change that comes after all others. 0 or -ENOMEM. */
 int rows_add(struct rows *rows, const struct tree_row *row);
 
@@ -33,6 +32,14 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
 /* How many rows come before that revision. */
 size_t rows_before(const struct rows *rows, uint64_t revision);
 void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row);
+/* For a walk in another order, which comes to the row `soon`, and then to `later`. GCC would drop a call of it. */
+__attribute__((always_inline)) static inline void rows_prefetch(const struct rows *rows,
+                                                                size_t soon, size_t later)
+{
+    __builtin_prefetch(&rows->rows[later]);
+    __builtin_prefetch(rows->keys + rows->rows[soon].key);
+    __builtin_prefetch(rows->keys + rows->rows[soon].key + rows->rows[soon].key_len);
+}
 
 /* The numbers of the rows in the order of the tree, from malloc. A command that changes a key twice
  * has one there. *ret_n_keys: the number of keys. NULL: out of memory. */

@@ -25,18 +25,19 @@ int tree_compare(const struct tree_row *row, const void *key, size_t key_len, ui
 
 /* A block that is being filled. */
 struct page {
-    unsigned char bytes[BLOCK_ROOM];
+    /* With room for a row that turns out not to fit */
+    unsigned char bytes[BLOCK_ROOM + TREE_KEY_BYTES_MAX + 5 * (size_t)VARINT_BYTES_MAX];
     size_t used;
-    struct tree_row last;
+    const unsigned char *key; /* Of the last row */
+    size_t key_len;
 };
 
 /* False: the row does not fit. */
 static bool page_add(struct page *page, const struct tree_row *row, uint64_t revision)
 {
-    unsigned char encoded[TREE_KEY_BYTES_MAX + 5 * VARINT_BYTES_MAX];
-    const size_t most =
-        page->used > HEAD_BYTES ? number_least(page->last.key_len, row->key_len) : 0;
-    const size_t shared = key_shared(page->last.key, row->key, most);
+    unsigned char *encoded = page->bytes + page->used;
+    const size_t shared =
+        key_shared(page->key, row->key, number_least(page->key_len, row->key_len));
     unsigned char *end = varint_put(encoded, shared);
     end = varint_put(end, row->key_len - shared);
     memcpy(end, row->key + shared, row->key_len - shared);
@@ -44,12 +45,13 @@ static bool page_add(struct page *page, const struct tree_row *row, uint64_t rev
     end = varint_put(end, row->position);
     end = varint_put(end, row->command);
     size_t bytes = (size_t)(end - encoded);
-    if (page->used + bytes > sizeof(page->bytes)) {
+    if (page->used + bytes > BLOCK_ROOM) {
+        memset(encoded, 0, bytes);
         return false;
     }
-    memcpy(page->bytes + page->used, encoded, bytes);
     page->used += bytes;
-    page->last = *row;
+    page->key = row->key;
+    page->key_len = row->key_len;
     return true;
 }
 
@@ -159,6 +161,19 @@ static int block_load(struct tree_cursor *cursor, uint64_t number)
                                                                                   : error;
 }
 
+/* The lengths of neighbouring numbers differ at random, so a loop would mispredict. The block's check lies behind its
+ * rows: four bytes can always be read. */
+static inline uint64_t number_get(struct bytes_reader *in)
+{
+    const uint32_t word = (uint32_t)little_endian_get(in->at, 4), ends = ~word & 0x80808080u;
+    if (ends == 0 || bytes_left(in) < 4) {
+        return bytes_get_varint_lax(in);
+    }
+    const uint32_t own = word & (ends ^ (ends - 1));
+    in->at += (unsigned)__builtin_ctz(ends) / 8 + 1;
+    return (own & 0x7f) | (own >> 1 & 0x3f80) | (own >> 2 & 0x1fc000) | (own >> 3 & 0xfe00000);
+}
+
 /* Reads the next row of the block. -ENOENT: there is none. */
 static int row_next(struct tree_cursor *cursor)
 {
@@ -176,9 +191,9 @@ static int row_next(struct tree_cursor *cursor)
     memcpy(cursor->key + shared, rest, own);
     cursor->row.key = cursor->key;
     cursor->row.key_len = (size_t)(shared + own);
-    cursor->row.revision = cursor->tree->revision + bytes_get_varint_lax(&in);
-    cursor->row.position = bytes_get_varint_lax(&in);
-    cursor->row.command = bytes_get_varint_lax(&in);
+    cursor->row.revision = cursor->tree->revision + number_get(&in);
+    cursor->row.position = number_get(&in);
+    cursor->row.command = number_get(&in);
     cursor->at = (size_t)(in.at - cursor->block);
     return 0;
 }

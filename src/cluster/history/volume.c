@@ -1,7 +1,9 @@
 /* See volume.h. */
 #include "cluster/history/volume.h"
 
+#include "base/array.h"
 #include "base/file.h"
+#include "base/number.h"
 #include "cluster/log/format.h"
 #include "state/command/compression.h"
 
@@ -182,13 +184,11 @@ static int volume_read(const struct volume *volume, uint64_t offset, unsigned ch
 
 static int memory_reserve(struct entry_reader *reader, size_t bytes)
 {
-    if (bytes <= reader->capacity) {
-        return 0;
+    if (bytes > reader->capacity && !array_resize(&reader->memory, bytes)) {
+        return -ENOMEM;
     }
-    free(reader->memory);
-    reader->memory = malloc(bytes);
-    reader->capacity = reader->memory != NULL ? bytes : 0;
-    return reader->memory != NULL ? 0 : -ENOMEM;
+    reader->capacity = number_most(reader->capacity, bytes);
+    return 0;
 }
 
 /* Decodes an entry with its outcome, which begins there or is missing. *ret_needed: see
@@ -215,25 +215,30 @@ static bool entry_decode(const struct volume *volume, const unsigned char *bytes
     return true;
 }
 
+/* Keeps what the last read has brought of this entry, and reads only the rest. */
 static int entry_read(struct entry_reader *reader, const struct volume *volume, uint64_t position,
                       struct log_entry *ret_outcome, struct log_group *ret_entry)
 {
     const uint64_t ahead = position - reader->memory_position;
-    size_t needed;
-    const bool is_there = reader->volume == volume->number && ahead < reader->memory_bytes &&
-                          entry_decode(volume, reader->memory + ahead, reader->memory_bytes - ahead,
-                                       ret_outcome, ret_entry, &needed);
+    size_t needed = 0, n = reader->volume == volume->number && ahead < reader->memory_bytes
+                               ? reader->memory_bytes - ahead
+                               : 0;
     reader->volume = 0;
-    if (is_there) {
-        return 0;
+    if (n > 0) {
+        if (entry_decode(volume, reader->memory + ahead, n, ret_outcome, ret_entry, &needed)) {
+            return 0;
+        }
+        n = needed > n && position + needed <= volume->entries_end ? n : 0;
+        memmove(reader->memory, reader->memory + ahead, n);
     }
-    for (size_t wanted = ENTRY_BYTES;;) {
-        size_t n;
+    for (size_t wanted = n + ENTRY_BYTES;;) {
+        size_t more;
         int error = position < volume->entries_end ? memory_reserve(reader, wanted) : -EBADMSG;
-        error = error == 0 ? volume_read(volume, position, reader->memory, wanted, &n) : error;
-        if (error != 0) {
+        if (error != 0 || (error = volume_read(volume, position + n, reader->memory + n, wanted - n,
+                                               &more)) != 0) {
             return error;
         }
+        n += more;
         if (entry_decode(volume, reader->memory, n, ret_outcome, ret_entry, &needed)) {
             reader->memory_position = position;
             reader->memory_bytes = n;

@@ -519,8 +519,7 @@ static void row_of(void *context, size_t i, struct tree_row *ret_row)
     const struct order *order = context;
     const struct rows *rows = order->rows;
     if (i + 16 < order->n) {
-        __builtin_prefetch(&rows->rows[order->numbers[i + 16]]);
-        __builtin_prefetch(rows->keys + rows->rows[order->numbers[i + 8]].key);
+        rows_prefetch(rows, order->numbers[i + 8], order->numbers[i + 16]);
     }
     rows_get(rows, order->numbers[i], ret_row);
 }
