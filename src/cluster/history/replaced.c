@@ -1,46 +1,104 @@
 /* See replaced.h. */
 #include "cluster/history/replaced.h"
 
+#include "base/number.h"
+
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PREFETCH_BYTES 448
+#define PREFETCH_VERSIONS  16
+#define PREFETCH_BYTES_MAX 1280
 /* A list also holds this much of durable versions, which spares the engine keeping them. */
 #define HELD_BYTES_MAX (12u << 20)
+/* The chunks of an entry grow by half, up to this size. */
+#define CHUNK_BYTES_MAX 4000
 
 struct replaced {
-    struct replaced *next;
-    uint64_t index, revision, until;
+    uint64_t revision, until;
     const struct tiers_record *record; /* NULL only if it is durable */
-    bool is_durable;
     size_t key_len;
     unsigned char key[];
 };
 
+/* Versions that one entry has replaced, one behind the other. */
+struct replaced_chunk {
+    struct replaced_chunk *next;
+    uint64_t index;
+    size_t bytes, held_bytes; /* Its part of the list's */
+    size_t used, capacity;
+    unsigned char versions[];
+};
+
 /* ---- Lists ---- */
 
-static size_t bytes_of(size_t key_len, const struct tiers_record *record, bool is_durable)
+static size_t size_of(size_t key_len)
 {
-    return sizeof(struct replaced) + key_len + (is_durable || record == NULL ? 0 : record->charge);
+    return sizeof(struct replaced) + (key_len + 7) / 8 * 8;
 }
 
-/* `sign` is 1 or -1. */
-static void version_count(struct replaced_list *list, const struct replaced *version, int sign)
+static void append(struct replaced_list *list, struct replaced_chunk *chunk)
 {
-    list->bytes += (size_t)sign * bytes_of(version->key_len, version->record, version->is_durable);
-    if (version->is_durable && version->record != NULL) {
-        list->held_bytes += (size_t)sign * version->record->charge;
+    *(list->first != NULL ? &list->last->next : &list->first) = chunk;
+    list->last = chunk;
+    chunk->next = NULL;
+    list->bytes += chunk->bytes;
+    list->held_bytes += chunk->held_bytes;
+}
+
+/* Makes room in the last chunk. False: out of memory. */
+static bool chunk_reserve(struct replaced_list *list, uint64_t index, size_t size)
+{
+    const struct replaced_chunk *last =
+        list->first != NULL && list->last->index == index ? list->last : NULL;
+    if (last != NULL && last->used + size <= last->capacity) {
+        return true;
     }
+    const size_t wanted = last != NULL ? number_least(last->used / 2 * 3, CHUNK_BYTES_MAX) : 0;
+    const size_t capacity = (wanted / size + 1) * size;
+    struct replaced_chunk *chunk = malloc(sizeof(*chunk) + capacity);
+    if (chunk != NULL) {
+        *chunk =
+            (struct replaced_chunk){.index = index, .bytes = sizeof(*chunk), .capacity = capacity};
+        append(list, chunk);
+    }
+    return chunk != NULL;
 }
 
-static void append(struct replaced_list *list, struct replaced *version)
+/* A place in a list. It begins with the first chunk. */
+struct cursor {
+    const struct replaced_chunk *chunk;
+    size_t at;
+};
+
+/* NULL: there are no more. */
+static const struct replaced *cursor_next(struct cursor *cursor)
 {
-    *(list->first != NULL ? &list->last->next : &list->first) = version;
-    list->last = version;
-    version->next = NULL;
-    version_count(list, version, 1);
+    if (cursor->chunk != NULL && cursor->at == cursor->chunk->used) {
+        *cursor = (struct cursor){.chunk = cursor->chunk->next};
+    }
+    if (cursor->chunk == NULL) {
+        return NULL;
+    }
+    const struct replaced *version = (const void *)(cursor->chunk->versions + cursor->at);
+    __builtin_prefetch((const void *)((uintptr_t)cursor->chunk->next + cursor->at));
+    cursor->at += size_of(version->key_len);
+    return version;
+}
+
+/* The records are old, and in no cache of this processor. So another cursor goes ahead, and loads their heads or all of them. */
+static void cursor_prefetch(struct cursor *ahead, size_t n_versions, bool is_whole)
+{
+    for (const struct replaced *version;
+         n_versions-- > 0 && (version = cursor_next(ahead)) != NULL;) {
+        const size_t bytes = version->record == NULL ? 0
+                             : is_whole ? number_least(version->record->charge, PREFETCH_BYTES_MAX)
+                                        : 1;
+        for (size_t at = 0; at < bytes; at += 64) {
+            __builtin_prefetch((const void *)((uintptr_t)version->record + at));
+        }
+    }
 }
 
 static void lost_add(struct replaced_list *list, uint64_t n, uint64_t revision, uint64_t until)
@@ -59,26 +117,32 @@ bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t inde
     if (is_durable && record != NULL && list->held_bytes + record->charge > HELD_BYTES_MAX) {
         record = NULL;
     }
-    const bool fits = list->bytes + bytes_of(by->key_len, record, is_durable) <= REPLACED_BYTES_MAX;
+    const size_t size = size_of(by->key_len), charge = record != NULL ? record->charge : 0;
+    const size_t held_bytes = is_durable ? charge : 0, bytes = size + charge - held_bytes;
+    const bool fits = list->bytes + bytes <= REPLACED_BYTES_MAX;
     if ((record == NULL || !fits) && tiers != NULL && tiers_keep(tiers)) {
         return true;
     }
-    struct replaced *version = fits ? malloc(sizeof(*version) + by->key_len) : NULL;
-    if (version == NULL) {
+    if (!fits || !chunk_reserve(list, index, size)) {
         lost_add(list, 1, revision, tiers_record_meta(by)->mod_revision);
         return false;
     }
-    *version = (struct replaced){.index = index,
-                                 .revision = revision,
+    struct replaced_chunk *chunk = list->last;
+    struct replaced *version = (void *)(chunk->versions + chunk->used);
+    *version = (struct replaced){.revision = revision,
                                  .until = tiers_record_meta(by)->mod_revision,
                                  .record = record,
-                                 .is_durable = is_durable,
+
                                  .key_len = by->key_len};
     memcpy(version->key, tiers_record_key(by), by->key_len);
     if (record != NULL) {
         tiers_record_retain(record);
     }
-    append(list, version);
+    chunk->used += size;
+    chunk->bytes += bytes;
+    chunk->held_bytes += held_bytes;
+    list->bytes += bytes;
+    list->held_bytes += held_bytes;
     return true;
 }
 
@@ -89,10 +153,11 @@ void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_
         from->lost.n = 0;
     }
     while (from->first != NULL && from->first->index <= index_max) {
-        struct replaced *version = from->first;
-        from->first = version->next;
-        version_count(from, version, -1);
-        append(to, version);
+        struct replaced_chunk *chunk = from->first;
+        from->first = chunk->next;
+        from->bytes -= chunk->bytes;
+        from->held_bytes -= chunk->held_bytes;
+        append(to, chunk);
     }
 }
 
@@ -105,16 +170,17 @@ void replaced_move_back(struct replaced_list *from, struct replaced_list *to)
 
 void replaced_clear(struct replaced_list *list)
 {
-    for (struct replaced *version = list->first, *next; version != NULL; version = next) {
-        next = version->next;
-        if (next != NULL) { /* They have left this processor's cache */
-            __builtin_prefetch(next->next);
-            __builtin_prefetch(next->record, 1);
-        }
+    struct cursor cursor = {.chunk = list->first}, ahead = cursor;
+    cursor_prefetch(&ahead, PREFETCH_VERSIONS, false);
+    for (const struct replaced *version; (version = cursor_next(&cursor)) != NULL;) {
+        cursor_prefetch(&ahead, 1, false);
         if (version->record != NULL) {
             tiers_record_release(version->record);
         }
-        free(version);
+    }
+    for (struct replaced_chunk *chunk = list->first, *next; chunk != NULL; chunk = next) {
+        next = chunk->next;
+        free(chunk);
     }
     *list = (struct replaced_list){0};
 }
@@ -174,18 +240,6 @@ static void version_save(void *context, size_t i, int status, const struct tiers
         error == 0 ? replaced_keep_quiet(saving->past, &version, saving->now_ms) : error;
 }
 
-/* Another thread has made the list, and the records are old: neither is in this processor's cache. */
-static void next_prefetch(const struct replaced *next)
-{
-    const struct tiers_record *record = next != NULL ? next->record : NULL;
-    if (next != NULL) {
-        __builtin_prefetch(next->next);
-    }
-    for (size_t at = 0; record != NULL && at < PREFETCH_BYTES; at += 64) {
-        __builtin_prefetch((const void *)((uintptr_t)record + at));
-    }
-}
-
 int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms,
                   _Atomic uint64_t *n_read)
 {
@@ -194,10 +248,17 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
     const uint64_t bytes_max =
         list->first != NULL ? shelf_bytes(&past->replaced) + archive_room(archive).bytes / 2 : 0;
     struct saving saving = {.past = past, .now_ms = now_ms};
-    for (const struct replaced *version = list->first; version != NULL && saving.error == 0;
-         version = version->next) {
-        next_prefetch(version->next);
-        if (version->index <= archive->writer.place.index ||
+    struct cursor cursor = {.chunk = list->first}, ahead = cursor, far = cursor;
+    size_t n = 0;
+    cursor_prefetch(&far, PREFETCH_VERSIONS, false);
+    cursor_prefetch(&ahead, 2, true);
+    for (const struct replaced *version;
+         saving.error == 0 && (version = cursor_next(&cursor)) != NULL;) {
+        if (n++ % PREFETCH_VERSIONS == 0) { /* Together, so that their TLB misses overlap */
+            cursor_prefetch(&far, PREFETCH_VERSIONS, false);
+        }
+        cursor_prefetch(&ahead, 1, true);
+        if (cursor.chunk->index <= archive->writer.place.index ||
             version->revision > archive_begin(archive)) {
             continue;
         }

@@ -16,7 +16,7 @@
 
 /* By the index of their entries. Begins as zeros, and has no lock. */
 struct replaced_list {
-    struct replaced *first, *last;
+    struct replaced_chunk *first, *last;
     size_t bytes;
     size_t held_bytes; /* Of durable records */
     struct {
