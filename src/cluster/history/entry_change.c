@@ -1,11 +1,12 @@
 /* Finds one change in the entry that a reader holds: see volume.h.
  *
  * Going through an entry costs time in proportion to its size, in any order. The reader marks where each command
- * begins. A large command that is asked for again and again gets a sorted table of its keys. */
+ * begins. A large command that is asked for again and again gets a hash table of its keys. */
 #include "cluster/history/volume.h"
 
 #include "base/array.h"
 #include "base/key.h"
+#include "cluster/history/filter.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -14,7 +15,8 @@
 #define TABLE_OPS  8
 #define TABLE_ASKS 3
 /* Request, author and note come first. */
-#define HEAD_OPS 3
+#define HEAD_OPS      3
+#define SLOTS_PER_KEY 4
 
 struct entry_mark {
     const unsigned char *command, *outcome;
@@ -96,10 +98,11 @@ static int marks_extend(struct entry_reader *reader, size_t number)
 
 /* ---- Keys ---- */
 
-/* Sorted, and each one once. */
+/* Sorted if the command deletes a range. Of equal keys, the first one counts. */
 struct keys {
     struct entry_key *keys;
     size_t n;
+    uint32_t *slots; /* See entry_reader. Not needed for a single key */
 };
 
 static int order_of(const struct entry_key *key, const void *other, size_t other_len)
@@ -121,10 +124,22 @@ static size_t keys_before(struct keys keys, const void *key, size_t key_len)
     return low;
 }
 
+/* The slot of that key, or an empty one. */
+static uint32_t *slot_find(struct keys keys, const void *key, size_t key_len)
+{
+    const size_t n_slots = SLOTS_PER_KEY * keys.n;
+    size_t at = (filter_hash(key, key_len) >> 32) * n_slots >> 32;
+    while (keys.slots[at] != 0 && order_of(&keys.keys[keys.slots[at] - 1], key, key_len) != 0) {
+        at = at + 1 < n_slots ? at + 1 : 0;
+    }
+    return &keys.slots[at];
+}
+
 static struct entry_key *key_find(struct keys keys, const void *key, size_t key_len)
 {
-    const size_t i = keys.n > 1 ? keys_before(keys, key, key_len) : 0;
-    return i < keys.n && order_of(&keys.keys[i], key, key_len) == 0 ? &keys.keys[i] : NULL;
+    const uint32_t slot = keys.n > 1 ? *slot_find(keys, key, key_len)
+                                     : keys.n == 1 && order_of(keys.keys, key, key_len) == 0;
+    return slot != 0 ? &keys.keys[slot - 1] : NULL;
 }
 
 static void delete_note(struct entry_key *key, uint32_t number)
@@ -222,16 +237,27 @@ static int table_collect(struct entry_reader *reader, struct cursor cursor)
     return error;
 }
 
+static bool deletes_range(struct command_view command)
+{
+    struct command_op op = {0};
+    for (size_t i = 0; i < command.n_ops && op.type != COMMAND_OP_DELETE_RANGE; i++) {
+        command_view_next(&command, &op);
+    }
+    return op.type == COMMAND_OP_DELETE_RANGE;
+}
+
 static int table_make(struct entry_reader *reader, const struct cursor *cursor, uint64_t revision)
 {
     int error = table_collect(reader, *cursor);
-    struct keys keys = {.keys = reader->keys};
+    reader->slots = calloc(SLOTS_PER_KEY * reader->n_keys + 1, sizeof(*reader->slots));
+    const struct keys keys = {reader->keys, reader->n_keys, reader->slots};
+    error = reader->slots != NULL ? error : -ENOMEM;
     if (error == 0) {
-        qsort(keys.keys, reader->n_keys, sizeof(*keys.keys), keys_compare);
-        for (size_t i = 0; i < reader->n_keys; i++) {
-            if (i == 0 || keys_compare(&keys.keys[keys.n - 1], &keys.keys[i]) != 0) {
-                keys.keys[keys.n++] = keys.keys[i];
-            }
+        if (deletes_range(cursor->command)) {
+            qsort(keys.keys, keys.n, sizeof(*keys.keys), keys_compare);
+        }
+        for (uint32_t i = (uint32_t)keys.n; i > 0; i--) {
+            *slot_find(keys, keys.keys[i - 1].key, keys.keys[i - 1].key_len) = i;
         }
         error = keys_follow(reader, *cursor, revision, keys);
     }
@@ -242,7 +268,9 @@ static int table_make(struct entry_reader *reader, const struct cursor *cursor, 
 static void table_drop(struct entry_reader *reader)
 {
     free(reader->keys);
+    free(reader->slots);
     reader->keys = NULL;
+    reader->slots = NULL;
     reader->n_keys = reader->keys_capacity = 0;
     reader->n_asks = 0;
 }
@@ -260,14 +288,14 @@ static int key_get(struct entry_reader *reader, const struct cursor *cursor,
             return error;
         }
     }
-    const struct entry_key *known =
-        key_find((struct keys){reader->keys, reader->n_keys}, row->key, row->key_len);
+    const struct entry_key *known = key_find(
+        (struct keys){reader->keys, reader->n_keys, reader->slots}, row->key, row->key_len);
     if (known != NULL) {
         *ret_key = *known;
         return 0;
     }
     *ret_key = (struct entry_key){.key = row->key, .key_len = (uint32_t)row->key_len};
-    return keys_follow(reader, *cursor, row->revision, (struct keys){ret_key, 1});
+    return keys_follow(reader, *cursor, row->revision, (struct keys){ret_key, 1, NULL});
 }
 
 /* ---- Changes ---- */

@@ -337,4 +337,5 @@ void entry_reader_close(struct entry_reader *reader)
     free(reader->memory);
     free(reader->marks);
     free(reader->keys);
+    free(reader->slots);
 }

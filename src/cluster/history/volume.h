@@ -121,6 +121,7 @@ struct entry_reader {
     uint64_t asked, n_asks; /* The command of the last call, and how often in a row */
     struct entry_key *keys; /* Its table, if it has one */
     size_t n_keys, keys_capacity;
+    uint32_t *slots; /* By hash: the number of a key plus 1 */
 
     uint64_t n_loads, n_steps; /* The work so far: entries read; operations and changes looked at */
 };
