@@ -361,14 +361,9 @@ int archive_add_outlined(struct archive *archive, uint64_t index, const struct l
     return error == 0 && writer_is_full(&archive->writer) ? archive_finish(archive) : error;
 }
 
-int archive_add_puts(struct archive *archive, const struct log_entry *entry,
-                     const struct log_entry *plain)
+int archive_add_puts(struct archive *archive, const struct log_entry *entry)
 {
-    const struct outline *outline = NULL;
-    const int error = writer_outline(&archive->writer, plain, &outline);
-    return error == 0 ? archive_add_outlined(archive, archive->writer.place.index + 1, entry,
-                                             outline, NULL, 0)
-                      : error;
+    return archive_add_outlined(archive, archive->writer.place.index + 1, entry, NULL, NULL, 0);
 }
 
 int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,

@@ -58,9 +58,8 @@ int archive_add(struct archive *archive, uint64_t index, const struct log_entry 
 /* The same, but derives no lost outcome. See writer_add. */
 int archive_add_outlined(struct archive *archive, uint64_t index, const struct log_entry *entry,
                          const struct outline *outline, const void *outcome, size_t outcome_bytes);
-/* Adds the next entry, which has puts alone, without an outcome. `plain` is the entry again, or what it decompresses to. */
-int archive_add_puts(struct archive *archive, const struct log_entry *entry,
-                     const struct log_entry *plain);
+/* Adds the next entry, which has puts alone, without an outcome. */
+int archive_add_puts(struct archive *archive, const struct log_entry *entry);
 int archive_sync(struct archive *archive);
 /* Finishes the volume that is being written, and begins another one. */
 int archive_finish(struct archive *archive);

@@ -82,7 +82,7 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
     }
     const int error = outcome_bytes > 0 ? archive_add(archive, archive->writer.place.index + 1,
                                                       &entry, outcome, outcome_bytes)
-                                        : archive_add_puts(archive, &entry, &entry);
+                                        : archive_add_puts(archive, &entry);
     return error == -ENODATA || (error == 0 && archive->writer.place.revision <= before) ? -EBADMSG
                                                                                          : error;
 }

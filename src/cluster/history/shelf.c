@@ -14,6 +14,8 @@
 
 /* Versions are compressed together up to this size. A look-up reads all of them. */
 #define ENTRY_BYTES (32u << 10)
+/* Of small values, one in so many bytes is probed for entropy. */
+#define PROBE_BYTES 2048
 
 #define NUMBERS(X)                                                                                 \
     X(entry.time_ms)                                                                               \
@@ -108,9 +110,8 @@ static size_t entry_bytes(const struct shelf *shelf)
 
 static int entry_end(struct shelf *shelf)
 {
-    const struct log_entry plain = {
+    struct log_entry entry = {
         .type = shelf->options.command_type, .payload = shelf->entry, .bytes = entry_bytes(shelf)};
-    struct log_entry entry = plain;
     const void *compressed;
     if (entry.bytes == 0) {
         return 0;
@@ -131,7 +132,14 @@ static int entry_end(struct shelf *shelf)
         entry.bytes = bytes;
     }
     const int error = shelf->is_open ? 0 : archive_make(shelf);
-    return error == 0 ? archive_add_puts(&shelf->archive, &entry, &plain) : error;
+    if (error != 0) {
+        return error;
+    }
+    struct writer *writer = &shelf->archive.writer;
+    const struct command_entry_view view = {.count = shelf->writer.count,
+                                            .next = shelf->entry + command_entry_begin_size()};
+    return archive_add_outlined(&shelf->archive, writer->place.index + 1, &entry,
+                                outline_make(&writer->outline, view), NULL, 0);
 }
 
 int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_t stamp,
@@ -174,7 +182,12 @@ int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_
     command_encode(COMMAND_WRITE, ops, 2, stamp, command);
     command_entry_add(&shelf->writer, command, bytes);
     free(command);
-    shelf->random_bytes += entropy_is_high(op->value, op->value_len) ? op->value_len : 0;
+    shelf->unprobed_bytes += op->value_len;
+    if (shelf->is_dense || shelf->writer.count == 1 || shelf->unprobed_bytes >= PROBE_BYTES) {
+        shelf->is_random = entropy_is_high(op->value, op->value_len);
+        shelf->unprobed_bytes = 0;
+    }
+    shelf->random_bytes += shelf->is_random ? op->value_len : 0;
     return 0;
 }
 

@@ -33,7 +33,9 @@ struct shelf {
     struct command_compressor *compressor;
     unsigned char *entry; /* Versions that the archive does not have yet */
     size_t capacity;
-    size_t random_bytes;                /* Of their values, those that will not compress */
+    size_t random_bytes;   /* Of their values, those that will not compress */
+    size_t unprobed_bytes; /* Of the values since the last one that was probed for that */
+    bool is_random;        /* Its result */
     struct command_entry_writer writer; /* `next` NULL: there are none */
 };
 

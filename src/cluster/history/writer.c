@@ -167,8 +167,8 @@ int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct
     return error;
 }
 
-int writer_outline(struct writer *writer, const struct log_entry *entry,
-                   const struct outline **ret_outline)
+static int entry_outline(struct writer *writer, const struct log_entry *entry,
+                         const struct outline **ret_outline)
 {
     const void *plain;
     size_t bytes;
@@ -189,7 +189,7 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
 {
     struct volume *volume = &writer->volume;
     struct rows *rows = &writer->rows;
-    int error = outline != NULL ? 0 : writer_outline(writer, entry, &outline);
+    int error = outline != NULL ? 0 : entry_outline(writer, entry, &outline);
     if (error != 0 || (outline->needs_outcome && outcome == NULL)) {
         return error != 0 ? error : -ENODATA;
     }

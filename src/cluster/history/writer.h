@@ -52,9 +52,6 @@ int writer_resume(struct writer *writer, uint64_t number);
 /* The same, but changes no file. Nothing may be added afterwards. */
 int writer_read(struct writer *writer, uint64_t number);
 
-/* Decodes an entry with commands, which may be compressed. The result is valid until the next call. -EBADMSG: it is damaged. */
-int writer_outline(struct writer *writer, const struct log_entry *entry,
-                   const struct outline **ret_outline);
 /* Adds the entry `index`, which follows the last one. -EBADMSG: it is damaged. -ENODATA: it needs an
  * outcome (command/outcome.h), and `outcome` is NULL. `outline` may be NULL. */
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,

@@ -171,7 +171,7 @@ static int entry_add(uint64_t revision)
     const struct log_entry entry = {
         .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
     command_entry_end(&writer);
-    return error == 0 ? archive_add_puts(&past.archive, &entry, &entry) : error;
+    return error == 0 ? archive_add_puts(&past.archive, &entry) : error;
 }
 
 /* As if the volume had been written under a higher limit. */

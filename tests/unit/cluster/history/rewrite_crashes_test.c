@@ -45,7 +45,7 @@ static void entries_add(struct past *files, uint64_t upto)
         const struct log_entry entry = {
             .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
         command_entry_end(&writer);
-        assert_int_equal(archive_add_puts(&files->archive, &entry, &entry), 0);
+        assert_int_equal(archive_add_puts(&files->archive, &entry), 0);
         assert_int_equal(revision == 3 ? archive_finish(&files->archive) : 0, 0);
     }
     assert_int_equal(archive_sync(&files->archive), 0);
