@@ -17,6 +17,9 @@
 #define SEARCH_BYTES       4096
 /* Reading so much of a scattered folder takes about as long as a seek. */
 #define SEEK_BYTES (256u << 10)
+/* A hot value needs no decompression. After so many misses in a row, only one row in a stride is looked for there. */
+#define HOT_MISSES_MAX 2
+#define HOT_STRIDE     16
 
 /* ---- Memory ---- */
 
@@ -244,7 +247,7 @@ static int inline_put(struct page *page, const struct page_query *query,
                                   : page_value_put(page, query, cold, cold->value, item->value_len);
 }
 
-/* Copies a cold value from the hot tier. False: that version is not there. */
+/* Copies a value from the hot tier. False: that version is not there. */
 static bool hot_copy(const struct page_query *query, struct tiers_row *row,
                      const struct page_cold *cold)
 {
@@ -290,6 +293,13 @@ static int value_add(struct page *page, const struct page_query *query, struct w
                              .digest = found->item.digest,
                              .location = found->item.location};
     if (!found->item.cold) {
+        if (found->item.frame != NULL &&
+            (page->hot_misses < HOT_MISSES_MAX || page->n % HOT_STRIDE == 0)) {
+            page->hot_misses = hot_copy(query, row, &cold) ? 0 : page->hot_misses + 1;
+            if (page->hot_misses == 0) {
+                return 0;
+            }
+        }
         row->tier =
             query->options.details || query->options.skips_cold ? row->tier : TIERS_TIER_WARM;
         return inline_put(page, query, &cold, snapshot, &found->item);

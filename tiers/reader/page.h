@@ -52,6 +52,7 @@ struct page {
     size_t n_cold_max;
     size_t seeks;               /* After TIERS_PENDING: see tiers_reader_range_seeks */
     struct page_memory *memory; /* Keys and values */
+    size_t hot_misses;          /* In a row */
     size_t n_damaged;           /* Values that failed their check */
     size_t n_awaited;        /* Those of them that are being repaired. Their rows have no value */
     uint64_t awaited_digest; /* Of the last one */

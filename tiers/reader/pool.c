@@ -23,6 +23,8 @@
 
 #define PAGES_AT_ONCE 16
 _Static_assert(PAGES_AT_ONCE <= WARM_LEAVES_MAX, "they are read at once");
+/* One in so many jobs that may follow another wakes a thread all the same. */
+#define FOLLOWERS_MAX 16
 
 struct worker {
     struct reader_pool *pool;
@@ -46,6 +48,7 @@ struct reader_pool {
     struct job_queue cold_jobs;
     size_t n_queued; /* Jobs. Those that a thread will take together count as one */
     size_t n_page_jobs;
+    size_t n_followers;
     size_t n_idle;
     bool stop;
     size_t n_workers;
@@ -253,7 +256,10 @@ bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job)
     pthread_mutex_lock(&pool->mutex);
     assert(!pool->stop && (job->page == NULL || job->inbox != NULL));
     struct job_queue *queue = queue_of(pool, job);
-    const bool needs_thread = queue != &pool->page_jobs || pool->n_page_jobs % PAGES_AT_ONCE == 0;
+    const bool is_counted = queue != &pool->page_jobs || pool->n_page_jobs % PAGES_AT_ONCE == 0;
+    const bool follows = job->may_follow && (queue->first != NULL || queue->n_running > 0) &&
+                         ++pool->n_followers % FOLLOWERS_MAX != 0;
+    const bool needs_thread = is_counted && !follows;
     /* A woken thread counts as idle until it runs, and its job is still in the queue. So idle
      * threads beyond the queued jobs are free. */
     bool wake = needs_thread && pool->n_idle > 0;
@@ -267,7 +273,7 @@ bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job)
         }
         *queue->tail = job;
         queue->tail = &job->next;
-        pool->n_queued += needs_thread;
+        pool->n_queued += is_counted;
         pool->n_page_jobs += queue == &pool->page_jobs;
     }
     pthread_mutex_unlock(&pool->mutex);

@@ -25,6 +25,8 @@ struct reader_job {
     /* Optional: the page of the map that it will wait for. A thread takes several such jobs together */
     void *page;
     bool is_direct; /* The page is a block, and need not stay in memory */
+    bool
+        may_follow; /* It waits for a busy thread of its queue, which costs less than waking another */
     bool is_long; /* Takes much longer than a look-up. Half of the threads stay free of such jobs */
     bool is_cold; /* May wait for the cold disk. Such jobs get a quarter of the threads */
 };

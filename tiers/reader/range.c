@@ -24,6 +24,8 @@
 #define KEYS_MAX 10000
 /* Pages in progress per reader: this many that may wait for the cold disk, and as many others. */
 #define RANGES_MAX 16
+/* Further pages share threads, unless they may wait for a disk. */
+#define RANGES_FEW 2
 /* Disk reads of all pages that are under way together. The read of a single key waits for them, so they are few for a
  * while after one. */
 #define RUNS_MAX     32
@@ -104,10 +106,14 @@ static void range_returned(struct reader_job *job)
 
 static int range_submit(struct range_read *read, enum range_stage stage)
 {
+    const bool may_follow = !read->query.reads_cold && read->query.space == TIERS_SPACE_USER &&
+                            read->reader->ranges.n[false] >= RANGES_FEW &&
+                            residency_assumed(&read->reader->tiers->residency);
     read->stage = stage;
     read->job = (struct reader_job){.inbox = &read->reader->inbox,
                                     .run = range_run,
                                     .returned = range_returned,
+                                    .may_follow = may_follow,
                                     .is_long = true,
                                     .is_cold = read->query.reads_cold};
     return reader_pool_submit(read->reader->tiers->reader_pool, &read->job) ? 0 : TIERS_BUSY;
