@@ -30,6 +30,8 @@
 #define PAGE_BYTES     (1u << 20)
 #define PAGE_KEYS_MAX  10000
 #define PAGE_BYTES_MAX (4u << 20)
+/* See fetch.borrows_page. */
+#define BORROWED_BYTES_MAX (64u << 10)
 /* With a separator, most keys of a page may count as one. */
 #define FOLDED_KEYS_MAX 256
 /* Reading so many more keys costs less than a second page for their count. */
@@ -358,8 +360,10 @@ static enum kv_step rows_continue(struct kv_call *call)
         n = call->losses > 0 ? n : FOLDED_KEYS_MAX;
     } else if (fetch->keep - fetch->rows.n < n) {
         /* The slack grows, since the pages may be full of keys that are too new. */
-        n = number_least(n, fetch->keep - fetch->rows.n +
-                                ((size_t)SLACK << number_least(2 * fetch->n_pages, 10)));
+        const size_t slack = fetch->counts || fetch->at != 0 || fetch->n_pages > 0
+                                 ? (size_t)SLACK << number_least(2 * fetch->n_pages, 10)
+                                 : 1;
+        n = number_least(n, fetch->keep - fetch->rows.n + slack);
     }
     return page_ask(call, n, number_least(bytes, enough - fetch->bytes), fetch->values, page_taken);
 }
@@ -527,6 +531,39 @@ static enum kv_step page_rebased(struct kv_call *call)
     return page_end(call);
 }
 
+/* Whether the page is small, and the answer needs nothing but its rows as they are. */
+static bool page_is_all(const struct kv_call *call)
+{
+    const struct fetch *fetch = &call->fetch;
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < fetch->n_read; i++) {
+        const struct tiers_row *row = &call->range.rows[i];
+        bytes += ROW_OVERHEAD_BYTES + row->key_len + (fetch->values ? row->value_len : 0);
+    }
+    return bytes <= BORROWED_BYTES_MAX && fetch->n_pages == 1 &&
+           fetch->revision == fetch->present && fetch->view == NULL && fetch->search == NULL &&
+           fetch->separator.n == 0 &&
+           (fetch->rest.empty || (fetch->n_read >= fetch->keep && !fetch->counts));
+}
+
+static enum kv_step page_borrow(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    struct kv_row *rows = arena_take(&call->work, fetch->n_read * sizeof(*rows));
+
+    if (rows == NULL) {
+        return kv_fail_memory(call);
+    }
+    for (size_t i = 0; i < fetch->n_read; i++) {
+        rows[i] = row_of_page(&call->range.rows[i]);
+        rows[i].value.at = rows[i].value.n > 0 ? rows[i].value.at : "";
+        fetch->bytes += rows[i].key.n + rows[i].value.n;
+    }
+    fetch->rows = (struct kv_rows){rows, fetch->n_read, fetch->n_read};
+    return page_end(call);
+}
+
 static enum kv_step page_taken(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -539,6 +576,10 @@ static enum kv_step page_taken(struct kv_call *call)
     const bool goes_back =
         keeps_best(fetch) || ((fetch->at != 0 || fetch->separator.n > 0) &&
                               !fetch->ignores_changes && fetch->revision != fetch->present);
+    fetch->borrows_page = fetch->borrows_page && page_is_all(call);
+    if (fetch->borrows_page) {
+        return page_borrow(call);
+    }
     if (goes_back) {
         return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, page_rebased)
                                : kv_fail_memory(call);

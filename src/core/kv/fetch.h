@@ -23,7 +23,9 @@ struct fetch {
     bool counts, details;
     bool
         wants_absence; /* Otherwise a single key that is absent may have been deleted just after `revision` */
-    bool borrows;      /* The row of a single key may point into call->record */
+    bool borrows; /* The row of a single key may point into call->record */
+    bool
+        borrows_page; /* The rows of a sole, small page may point into it, until the call's next step. False once they do not */
     bool avoids_value; /* A single key is read by a page: that is slower, but touches no value */
     bool peeks;        /* The look-up of a single key counts as no access */
     bool tolerates_damage; /* A single key whose value cannot be read is no failure */

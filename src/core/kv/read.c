@@ -8,6 +8,7 @@
  * came before the watch began. Only a key that has exactly the client's revision is watched from the revision
  * noted before its read. Any other revision may be that of a deletion, or of a write that a restore has lost. */
 #include "base/clock.h"
+#include "base/number.h"
 #include "core/kv/folder.h"
 #include "core/kv/kv.h"
 #include "core/kv/secret.h"
@@ -20,6 +21,8 @@
 
 /* See kv_list.takes_row. */
 #define ROW_BYTES_SMALL 4096
+/* About what an encoder adds to a row. */
+#define ROW_SYNTAX_BYTES 80
 /* See kv_wait.widens. */
 #define WIDEN_MS 1000
 
@@ -325,7 +328,11 @@ static enum kv_step page_encode(struct kv_call *call)
     struct kv_page *page = &call->page;
     struct text text = {0};
 
-    for (; listing->encoded < page->n && text.n < BLOB_PART_BYTES && !text.failed;
+    /* A text that grows is copied many times. */
+    (void)text_room(&text, 1 + number_least(call->fetch.bytes / 3 * 4 + page->n * ROW_SYNTAX_BYTES,
+                                            BLOB_PART_BYTES));
+    for (; listing->encoded < page->n && (text.n < BLOB_PART_BYTES || call->fetch.borrows_page) &&
+           !text.failed;
          listing->encoded++) {
         const struct kv_row *row = &page->rows.rows[listing->encoded];
         const bool begins_folded =
@@ -434,6 +441,7 @@ static enum kv_step page_fetch(struct kv_call *call)
                        .details = list->details,
                        .wants_absence = true,
                        .borrows = list->takes_row,
+                       .borrows_page = list->encode != NULL && !listing->rest.single,
                        .ignores_changes = list->accepts_inexact && call->losses > 1,
                        .then = page_fetched};
     return fetch_begin(call);
