@@ -21,6 +21,7 @@
 #include "mover/trouble.h"
 #include "profiler/profiler.h"
 #include "tiers/backlog.h"
+#include "tiers/lists.h"
 #include "warm/batch.h"
 #include "warm/gaps.h"
 #include "warm/written.h"
@@ -287,6 +288,10 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
         if (tiers->changed != NULL) {
             tiers->replacing = old;
             tiers->changed(tiers->changed_context, record);
+        }
+        if (tiers->key_changed != NULL && record->space == TIERS_SPACE_USER) {
+            tiers->key_changed(tiers->key_changed_context, tiers_record_key(record),
+                               record->key_len);
         }
         if (tiers->sized != NULL && record->space == TIERS_SPACE_USER) {
             tiers->sized(tiers->sized_context, tiers_record_key(record), record->key_len,
@@ -567,6 +572,16 @@ void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void 
 {
     tiers->sized = resized;
     tiers->sized_context = context;
+}
+
+void tiers_observe_keys(struct tiers *tiers,
+                        void (*changed)(void *context, const void *key, size_t key_len),
+                        void *context)
+{
+    pthread_mutex_lock(&tiers->apply_mutex);
+    tiers->key_changed = changed;
+    tiers->key_changed_context = context;
+    pthread_mutex_unlock(&tiers->apply_mutex);
 }
 
 int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size_t *ret_value_len)

@@ -113,6 +113,7 @@ struct tiers {
     struct engine_budgets budgets;
     _Atomic uint64_t kept_free_bytes; /* See tiers_room_keep */
     _Atomic uint64_t lent_bytes;      /* Of the hot tier, to compaction */
+    _Atomic uint64_t loan_bytes;      /* See tiers_hot_loan_set */
     atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */
     atomic_bool may_have_runs;        /* They begin with compression */
     struct hot *hot;
@@ -158,6 +159,8 @@ struct tiers {
     const struct engine_current *replacing; /* See tiers_apply_former */
     tiers_resized sized;
     void *sized_context;
+    void (*key_changed)(void *context, const void *key, size_t key_len); /* tiers_observe_keys */
+    void *key_changed_context;
     struct { /* See tiers_apply_observe_replaced */
         uint64_t revision_max;
         tiers_replaced call;

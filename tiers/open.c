@@ -21,6 +21,7 @@
 #include "profiler/profiler.h"
 #include "reader/pool.h"
 #include "reader/range.h"
+#include "tiers/lists.h"
 #include "warm/sweep.h"
 
 #include <assert.h>
@@ -297,12 +298,23 @@ static uint64_t memory_reserved(struct tiers *tiers)
 
 void engine_memory_reserve(struct tiers *tiers)
 {
-    hot_reserve(tiers->hot, memory_reserved(tiers) + tiers->lent_bytes);
+    hot_reserve(tiers->hot, memory_reserved(tiers) + tiers->lent_bytes + tiers->loan_bytes);
 }
 
 uint64_t engine_memory_spare(struct tiers *tiers)
 {
     return beyond(tiers->budgets.hot_bytes / 2, memory_reserved(tiers));
+}
+
+uint64_t tiers_hot_loan_max(struct tiers *tiers)
+{
+    return beyond(engine_memory_spare(tiers), tiers->lent_bytes);
+}
+
+void tiers_hot_loan_set(struct tiers *tiers, uint64_t bytes)
+{
+    tiers->loan_bytes = bytes;
+    engine_memory_reserve(tiers);
 }
 
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options)

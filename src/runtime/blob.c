@@ -4,10 +4,13 @@
 #include "base/array.h"
 
 #include <assert.h>
+#include <malloc.h>
 #include <stdlib.h>
 
 /* It is not worth a call to give back less. */
 #define SLACK_BYTES 128
+/* In `references`. */
+#define PARKED (SIZE_MAX / 2 + 1)
 
 struct blob *blob_new(struct account *account)
 {
@@ -62,10 +65,21 @@ void blob_complete(struct blob *blob)
     blob->account = NULL;
 }
 
+bool blob_has_room(const struct blob *blob, struct account *account)
+{
+    if (blob->references != PARKED || account_reserve(account, blob->bytes)) {
+        return true;
+    }
+    account->lacked = 0;
+    return false;
+}
+
 struct blob *blob_retain(struct blob *blob)
 {
-    assert(blob->account == NULL);
-    blob->references++;
+    assert(blob == NULL || blob->account == NULL);
+    if (blob != NULL && blob->references++ == PARKED && blob->budget != NULL) {
+        budget_force(blob->budget, blob->bytes);
+    }
     return blob;
 }
 
@@ -74,36 +88,51 @@ static void blob_free(struct blob *blob)
     for (size_t i = 0; i < blob->n_parts; i++) {
         free(blob->parts[i].bytes);
     }
-    if (blob->account != NULL) {
-        account_give(blob->account, blob->bytes);
-    } else if (blob->budget != NULL) {
-        budget_give(blob->budget, blob->bytes);
-    }
     if (blob->n_parts > 1) {
         free(blob->parts);
     }
+    blob_release(blob->deflated);
     free(blob);
-}
-
-void blob_deflated_drop(struct blob *blob)
-{
-    struct blob_deflated *deflated = blob->deflated;
-
-    if (deflated == NULL) {
-        return;
-    }
-    if (deflated->blob != NULL && --deflated->blob->references == 0) {
-        blob_free(deflated->blob);
-    }
-    account_settle(&deflated->account);
-    free(deflated);
-    blob->deflated = NULL;
 }
 
 void blob_release(struct blob *blob)
 {
-    if (blob != NULL && --blob->references == 0) {
-        blob_deflated_drop(blob);
+    if (blob == NULL) {
+        return;
+    }
+    /* Another thread may free it as soon as the reference is gone. */
+    struct budget *budget = blob->budget;
+    const size_t bytes = blob->bytes, left = --blob->references;
+    if (left == 0 && blob->account != NULL) {
+        account_give(blob->account, bytes);
+    } else if (left % PARKED == 0 && budget != NULL) {
+        budget_give(budget, bytes);
+    }
+    if (left == 0) {
         blob_free(blob);
     }
+}
+
+void blob_park(struct blob *blob)
+{
+    if (blob != NULL) {
+        blob->references += PARKED;
+    }
+}
+
+void blob_unpark(struct blob *blob)
+{
+    if (blob != NULL && (blob->references -= PARKED) == 0) {
+        blob_free(blob);
+    }
+}
+
+size_t blob_memory_bytes(const struct blob *blob)
+{
+    size_t bytes = blob != NULL ? sizeof(*blob) : 0;
+
+    for (size_t i = 0; blob != NULL && i < blob->n_parts; i++) {
+        bytes += malloc_usable_size(blob->parts[i].bytes);
+    }
+    return bytes;
 }

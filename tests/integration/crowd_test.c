@@ -565,15 +565,28 @@ static void an_unchanged_folder_is_not_read_again(void **state)
         const char folder[] = {'f', (char)('0' + api), '\0'};
         uint64_t readings = 0;
         folder_fill(folder);
-        /* From its second reading on a folder is followed across other writes. */
         for (int i = 0; i < 7; i++) {
-            readings = i == 2 ? metric(READINGS) : readings;
+            readings = i == 1 ? metric(READINGS) : readings;
             const uint64_t written = native("PUT", "/key/other", "");
             assert_true(expect(list(api, NULL, folder), 200, folder_rows(folder, "")) >= written);
         }
         assert_int_equal(metric(READINGS), readings);
         native("PUT", text("/key/%s/new", folder), "1");
         expect(list(api, NULL, folder), 200, folder_rows(folder, text("%s/new=1 ", folder)));
+        assert_int_equal(metric(READINGS), readings + 1);
+    }
+    cluster_stop(consul_cluster);
+}
+
+static void all_loops_share_one_cached_list(void **state)
+{
+    nodes_start(1, (const char *const[]){"--http-loops=4", NULL});
+    folder_fill("f");
+    for (enum api api = 0; api < APIS; api++) {
+        const uint64_t readings = metric(READINGS);
+        for (int i = 0; i < 12; i++) {
+            expect(list(api, NULL, "f"), 200, folder_rows("f", ""));
+        }
         assert_int_equal(metric(READINGS), readings + 1);
     }
     cluster_stop(consul_cluster);
@@ -973,6 +986,7 @@ int main(void)
         STORY(a_lone_large_list_arrives_whole_with_16_loops),
         STORY(a_crowd_shares_one_reading),
         STORY(an_unchanged_folder_is_not_read_again),
+        STORY(all_loops_share_one_cached_list),
         STORY(a_linearizable_list_has_every_acknowledged_write),
         STORY(users_who_list_one_folder_see_only_their_own_keys),
         STORY(a_revoked_grant_hides_keys_from_the_next_list),

@@ -8,6 +8,9 @@
 #include "tiers/lists.h"
 #include "tiers/repair.h"
 
+/* The counters of so many keys are on their way from memory. */
+#define HEAT_AHEAD 8
+
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                       size_t key_len, struct tiers_read *read,
                       const struct tiers_record **ret_record)
@@ -168,6 +171,31 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
     warm_read_rest(reader->warm_read);
     if (reader->n_cold > n_cold) {
         cold_reader_flush(reader->cold_reader);
+    }
+}
+
+void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
+                           const struct tiers_access *accesses, size_t n)
+{
+    uint64_t hashes[HEAT_AHEAD] = {0};
+
+    if (tier == TIERS_TIER_WARM && reader->tiers->hot_has_room) {
+        tiers_reader_touch(reader, TIERS_SPACE_USER, accesses, n);
+        return;
+    }
+    engine_count(tier == TIERS_TIER_HOT ? &reader->counters.hits_hot : &reader->counters.hits_warm,
+                 n);
+    for (size_t i = 0; i < n + HEAT_AHEAD; i++) {
+        uint64_t *hash = &hashes[i % HEAT_AHEAD];
+        if (i >= HEAT_AHEAD) {
+            heat_touch_listed(reader->tiers->heat, *hash);
+        }
+        if (i < n) {
+            *hash = record_key_hash(TIERS_SPACE_USER, accesses[i].key, accesses[i].key_len);
+            heat_prefetch(reader->tiers->heat, *hash);
+            reader_observe(reader, TIERS_OBSERVED_SHARE, TIERS_SPACE_USER, accesses[i].key,
+                           accesses[i].key_len, tier);
+        }
     }
 }
 

@@ -9,6 +9,7 @@
 #include "core/watch/headcount.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
+#include "front/loop/range_cache.h"
 #include "runtime/log.h"
 #include "runtime/metrics_system.h"
 #include "security/tls/tls.h"
@@ -269,10 +270,16 @@ static void render_raft(struct text *text, const struct replica_status *status)
                        (double)status->damaged_connections);
 }
 
-static void render_budget(struct text *text, const struct budget *budget)
+static void render_budget(struct text *text, const struct http_server *server)
 {
+    const struct budget *budget = server->budget;
+    const size_t used = budget_used(budget), cached = range_cache_budget_bytes(server->range_cache);
+
+    metrics_render_one(text, "tierkv_range_cache_bytes", "gauge",
+                       "Memory of cached lists and ranges",
+                       (double)range_cache_bytes(server->range_cache));
     metrics_render_one(text, "tierkv_buffers_bytes", "gauge", "Memory that requests hold",
-                       (double)budget_used(budget));
+                       used > cached ? (double)(used - cached) : 0);
     metrics_render_one(text, "tierkv_buffers_limit_bytes", "gauge", "The setting buffers_bytes_max",
                        (double)budget_max(budget));
     metrics_render_one(text, "tierkv_buffers_wanted_bytes", "gauge",
@@ -392,7 +399,7 @@ static void render_all(struct text *text, struct http_server *server)
     metrics_render_one(text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&server->waiters));
     render_hosts(text, server->audience);
-    render_budget(text, server->budget);
+    render_budget(text, server);
     metrics_system_render(text);
     metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",
                        "Log lines dropped because nothing read them in time",

@@ -1,7 +1,8 @@
-/* See folder.h. The notes of a shared answer lie in one part of a blob: a struct list_part, and then each key behind a
+/* See folder.h. The notes of a shared answer lie in one part of a blob: a struct sample, and then each key behind a
  * struct note. A cold value follows its key, so that its promotion needs no second read of the disk. */
 #include "core/kv/folder.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "core/kv/call.h"
 #include "core/kv/list_sizes.h"
@@ -11,18 +12,32 @@
 #include <string.h>
 #include <xxhash.h>
 
+/* Looking a list's keys up costs half as much as reading it. So a thread has a rate limit for that. Beyond it, one list
+ * in so many is looked up, and the others only add heat. Cold values are looked up all the same, until they
+ * have had their chance of promotion. */
+#define LOOKUPS_PER_MS  2
+#define LOOKUP_BURST_MS 16000
+#define LOOKUP_STRIDE   64
 /* The sample of a shared answer: its first uses, then one in so many, and one after each pause. */
 #define SAMPLE_FIRST    8
 #define SAMPLE_STRIDE   64
 #define SAMPLE_PAUSE_MS 250
 /* Keys that one sample or one abandoned list looks up. The loop does nothing else meanwhile. */
 #define STEP_KEYS_MAX 8192
-/* A larger part of the budget is not worth notes: no loop keeps such an answer. */
+/* A larger part of the budget is not worth notes: such an answer is not cached. */
 #define NOTED_PART 16
 /* A list is short up to this part of either tier. */
 #define SHORT_PART 16
 /* An abandoned list may evict this part of the hot tier. */
 #define STASH_PART 4
+
+/* All threads that share the answer change it. A lost update only shifts the sample. */
+struct sample {
+    struct list_part part;
+    _Atomic uint64_t n_answers, touched_ms;
+    _Atomic size_t next; /* The key with which the next sample begins */
+    atomic_bool is_folder;
+};
 
 struct note {
     uint32_t key_len, value_len;
@@ -31,22 +46,43 @@ struct note {
 /* Accesses on their way to the engine. */
 struct batch {
     struct tiers_reader *reader;
+    bool looks_up;
+    enum tiers_tier tier; /* Of those below */
     size_t n;
-    struct tiers_access accesses[128];
+    struct tiers_access accesses[64];
 };
+
+/* The draw is random, since clients read in cycles. */
+static bool lookups_take(size_t n, uint64_t now_ms)
+{
+    static _Thread_local uint64_t paid, draws; /* Paid up to this time, in look-ups */
+
+    if (paid > (now_ms + LOOKUP_BURST_MS) * LOOKUPS_PER_MS) {
+        draws++;
+        return XXH3_64bits(&draws, sizeof(draws)) % LOOKUP_STRIDE == 0;
+    }
+    paid = number_most(paid, now_ms * LOOKUPS_PER_MS) + n;
+    return true;
+}
 
 static void batch_send(struct batch *batch)
 {
-    tiers_reader_touch(batch->reader, TIERS_SPACE_USER, batch->accesses, batch->n);
+    if (batch->looks_up || batch->tier == TIERS_TIER_COLD) {
+        tiers_reader_touch(batch->reader, TIERS_SPACE_USER, batch->accesses, batch->n);
+    } else {
+        tiers_reader_heat_add(batch->reader, batch->tier, batch->accesses, batch->n);
+    }
     batch->n = 0;
 }
 
-static void batch_add(struct batch *batch, struct tiers_access access)
+static void batch_add(struct batch *batch, enum tiers_tier tier, struct tiers_access access)
 {
-    batch->accesses[batch->n++] = access;
-    if (batch->n == sizeof(batch->accesses) / sizeof(*batch->accesses)) {
+    if (batch->n == sizeof(batch->accesses) / sizeof(*batch->accesses) ||
+        (tier != batch->tier && !batch->looks_up)) {
         batch_send(batch);
     }
+    batch->tier = tier;
+    batch->accesses[batch->n++] = access;
 }
 
 /* The read of a single key counts by itself. */
@@ -116,11 +152,12 @@ void folder_count(struct kv_call *call, const struct kv_row *rows, size_t n, boo
     if (!is_counted(call)) {
         return;
     }
-    struct batch batch = {.reader = call->reader};
+    struct batch batch = {.reader = call->reader,
+                          .looks_up = is_folder && lookups_take(n, clock_now_ms())};
     size_t scanned[TIERS_TIER_COLD + 1] = {0};
     for (size_t i = 0; i < n; i++) {
         if (is_folder && is_key(&rows[i])) {
-            batch_add(&batch, access_of(&rows[i]));
+            batch_add(&batch, rows[i].tier, access_of(&rows[i]));
         }
         scanned[rows[i].tier] += is_key(&rows[i]);
     }
@@ -173,7 +210,10 @@ bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer)
     if ((page->keys = blob_new(&call->account)) == NULL) {
         return false;
     }
-    text_add(&text, (const char *)&part, sizeof(part));
+    const struct sample sample = {.part = part};
+    (void)text_room(&text, sizeof(sample) +
+                               page->n_keys * (sizeof(struct note) + answer->rows->rows->key.n));
+    text_add(&text, (const char *)&sample, sizeof(sample));
     for (size_t i = 0; i < answer->rows->n; i++) {
         const struct kv_row *row = &answer->rows->rows[i];
         const bool has_value = row->tier == TIERS_TIER_COLD && is_counted(call);
@@ -203,29 +243,30 @@ static struct tiers_access note_take(const char **at)
 }
 
 static void keys_touch(struct tiers_reader *reader, const struct kv_page *page,
-                       struct folder_sample *sample)
+                       struct sample *sample)
 {
-    const size_t first =
-        page->n_keys > STEP_KEYS_MAX && sample->next < page->n_keys ? sample->next : 0;
-    const char *at = page->keys->parts->bytes + sizeof(struct list_part);
-    struct batch batch = {.reader = reader};
+    const size_t first = sample->next, end = number_least(first + STEP_KEYS_MAX, page->n_keys);
+    const char *at = (const char *)(sample + 1);
+    struct batch batch = {.reader = reader,
+                          .looks_up = lookups_take(end - first, sample->touched_ms)};
 
-    sample->next = number_least(first + STEP_KEYS_MAX, page->n_keys);
-    for (size_t i = 0; i < sample->next; i++) {
+    sample->next = end < page->n_keys ? end : 0;
+    for (size_t i = 0; i < end; i++) {
         const struct tiers_access access = note_take(&at);
         if (i >= first) {
-            batch_add(&batch, access);
+            const bool is_cold = access.value != NULL && sample->n_answers <= SAMPLE_STRIDE;
+            batch_add(&batch, is_cold ? TIERS_TIER_COLD : TIERS_TIER_HOT, access);
         }
     }
     batch_send(&batch);
-    tiers_reader_hits_add(reader, page->n_keys - (sample->next - first));
+    tiers_reader_hits_add(reader, page->n_keys - (end - first));
 }
 
 /* Shows the observer at most TIERS_OBSERVED_SHARE keys, which stand for their neighbours. */
 static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t turn)
 {
     const uint32_t stride = 1 + (uint32_t)(page->n_keys / TIERS_OBSERVED_SHARE);
-    const char *at = page->keys->parts->bytes + sizeof(struct list_part);
+    const char *at = page->keys->parts->bytes + sizeof(struct sample);
 
     for (size_t i = 0; i < page->n_keys; i++) {
         const struct tiers_access access = note_take(&at);
@@ -236,29 +277,31 @@ static void keys_observe(struct tiers_reader *reader, const struct kv_page *page
     }
 }
 
-void folder_count_shared(struct kv_call *call, const struct kv_page *page,
-                         struct folder_sample *sample, uint64_t now_ms)
+void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms)
 {
     if (page->n_keys == 0 || !is_counted(call)) {
         return;
     }
-    const bool is_sampled = ++sample->n_answers <= SAMPLE_FIRST ||
-                            sample->n_answers % SAMPLE_STRIDE == 0 ||
-                            now_ms - sample->touched_ms >= SAMPLE_PAUSE_MS;
-    if (is_sampled && page->keys != NULL) {
-        struct list_part part;
-        memcpy(&part, page->keys->parts->bytes, sizeof(part));
-        sample->is_folder = list_sizes_note(call->list_sizes, &part, limits_of(call));
+    if (page->keys == NULL) {
+        tiers_reader_scanned(call->reader, TIERS_TIER_HOT, page->n_keys);
+        return;
+    }
+    struct sample *sample = (void *)page->keys->parts->bytes;
+    const uint64_t turn = ++sample->n_answers;
+    const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
+                            now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
+    if (is_sampled) {
+        sample->is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));
         sample->touched_ms = now_ms;
     }
-    if (!sample->is_folder || page->keys == NULL) {
+    if (!sample->is_folder) {
         tiers_reader_scanned(call->reader, TIERS_TIER_HOT, page->n_keys);
     } else if (is_sampled) {
         keys_touch(call->reader, page, sample);
     } else {
         tiers_reader_hits_add(call->reader, page->n_keys);
         if (tiers_reader_observer_draw(call->reader)) {
-            keys_observe(call->reader, page, sample->n_answers);
+            keys_observe(call->reader, page, turn);
         }
     }
 }

@@ -32,17 +32,8 @@ void folder_abandon(struct kv_call *call, bool is_reading);
 /* Notes the answer in call->page.keys and n_keys. False: there is no room. */
 bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer);
 
-/* Of one question. Begins as zeros. */
-struct folder_sample {
-    uint64_t n_answers;
-    uint64_t touched_ms;
-    size_t next; /* The key with which the next sample begins */
-    bool is_folder;
-};
-
 /* The call was given this page, which another one has read. Every answer counts in the hit rates, but only a
  * sample of them goes through the keys. */
-void folder_count_shared(struct kv_call *call, const struct kv_page *page,
-                         struct folder_sample *sample, uint64_t now_ms);
+void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms);
 
 #endif

@@ -73,19 +73,26 @@ static void latest_renew(struct range *range)
     }
 }
 
-/* Splits a tree into what comes before these keys, and the rest. */
-static void split(struct range *range, const struct range_keys *keys, struct range **ret_before,
+/* Ranges with the same keys lie in the order of their addresses. */
+static bool is_before(const struct range *a, const struct range *b)
+{
+    const int order = keys_compare(&a->keys, &b->keys);
+    return order != 0 ? order < 0 : (uintptr_t)a < (uintptr_t)b;
+}
+
+/* Splits a tree into what comes before `at`, and the rest. */
+static void split(struct range *range, const struct range *at, struct range **ret_before,
                   struct range **ret_rest)
 {
     if (range == NULL) {
         *ret_before = *ret_rest = NULL;
         return;
     }
-    if (keys_compare(&range->keys, keys) < 0) {
-        split(range->right, keys, &range->right, ret_rest);
+    if (is_before(range, at)) {
+        split(range->right, at, &range->right, ret_rest);
         *ret_before = range;
     } else {
-        split(range->left, keys, ret_before, &range->left);
+        split(range->left, at, ret_before, &range->left);
         *ret_rest = range;
     }
     latest_renew(range);
@@ -110,11 +117,11 @@ static struct range *join(struct range *a, struct range *b)
 static struct range *add_below(struct range *top, struct range *range)
 {
     if (top == NULL || range->priority > top->priority) {
-        split(top, &range->keys, &range->left, &range->right);
+        split(top, range, &range->left, &range->right);
         latest_renew(range);
         return range;
     }
-    struct range **side = keys_compare(&range->keys, &top->keys) < 0 ? &top->left : &top->right;
+    struct range **side = is_before(range, top) ? &top->left : &top->right;
     *side = add_below(*side, range);
     latest_renew(top);
     return top;
@@ -125,7 +132,7 @@ static struct range *remove_below(struct range *top, const struct range *range)
     if (top == range) {
         return join(top->left, top->right);
     }
-    struct range **side = keys_compare(&range->keys, &top->keys) < 0 ? &top->left : &top->right;
+    struct range **side = is_before(range, top) ? &top->left : &top->right;
     *side = remove_below(*side, range);
     latest_renew(top);
     return top;

@@ -26,10 +26,9 @@ struct ranges {
     uint64_t random;
 };
 
-/* The same keys must not be in the set yet. */
 void ranges_add(struct ranges *ranges, struct range *range);
 void ranges_remove(struct ranges *ranges, struct range *range);
-/* The range with exactly these keys. NULL: there is none. */
+/* A range with exactly these keys. NULL: there is none. */
 struct range *ranges_find(const struct ranges *ranges, const struct range_keys *keys);
 /* Calls `visit` for each range that contains the key. `visit` must not change the set. */
 void ranges_visit(const struct ranges *ranges, const void *key, size_t key_len,

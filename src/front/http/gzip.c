@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
+#include "front/loop/range_cache.h"
 
 #include <stdlib.h>
 #define ZLIB_CONST
@@ -21,6 +22,14 @@
 
 static const uint8_t file_head[] = {0x1f, 0x8b, Z_DEFLATED, 0, 0, 0, 0, 0, 0, 0xff};
 
+/* A blob's compressed form, as far as it is made. The responses of one loop share it. */
+struct deflation {
+    size_t references;
+    struct blob *blob;
+    struct account account; /* Of that blob, until it is complete */
+    size_t part, part_done; /* Where the next slice begins */
+};
+
 /* In its request's pool. */
 struct response {
     h2o_linklist_t link; /* In loop->compressing */
@@ -28,13 +37,14 @@ struct response {
     struct blob *blob;
     h2o_iovec_t before, after;
     bool head;
+    struct deflation *deflation; /* NULL: it has not begun */
 };
 
 /* ---- Compressing ---- */
 
 static bool is_deflated(const struct blob *blob)
 {
-    return blob->deflated != NULL && blob->deflated->part == blob->n_parts;
+    return blob->deflated != NULL;
 }
 
 /* False: out of memory. */
@@ -55,40 +65,64 @@ static bool slice_deflate(const char *bytes, size_t n, struct text *out)
     return is_whole;
 }
 
-static bool deflated_begin(struct blob *blob)
+/* A blob of one slice is complete before the next response has its turn. NULL: out of memory. */
+static struct deflation *deflation_join(const struct loop *loop, const struct blob *blob)
 {
-    blob->deflated = calloc(1, sizeof(*blob->deflated));
-    if (blob->deflated == NULL) {
-        return false;
+    for (h2o_linklist_t *link = loop->compressing.prev;
+         (blob->n_parts > 1 || blob->bytes > SLICE_BYTES) && link != &loop->compressing;
+         link = link->prev) {
+        const struct response *other = H2O_STRUCT_FROM_MEMBER(struct response, link, link);
+        if (other->blob == blob && other->deflation != NULL) {
+            other->deflation->references++;
+            return other->deflation;
+        }
     }
-    blob->deflated->account.budget = blob->budget;
-    blob->deflated->blob = blob_new(&blob->deflated->account);
-    return blob->deflated->blob != NULL;
+    struct deflation *deflation = malloc(sizeof(*deflation));
+    if (deflation != NULL) {
+        *deflation = (struct deflation){.references = 1, .account.budget = blob->budget};
+        deflation->blob = blob_new(&deflation->account);
+    }
+    return deflation;
+}
+
+/* Another loop may have been quicker. */
+static void deflation_publish(struct loop *loop, struct deflation *deflation, struct blob *blob)
+{
+    struct blob *none = NULL;
+
+    blob_complete(deflation->blob);
+    if (atomic_compare_exchange_strong(&blob->deflated, &none, deflation->blob)) {
+        deflation->blob = NULL;
+        range_cache_deflated(loop->server->range_cache, blob);
+    }
 }
 
 /* Compresses the next slice, and returns its plain size. 0: there is no memory for it. */
-static size_t slice_add(struct blob *blob)
+static size_t slice_add(struct loop *loop, struct response *response)
 {
-    if (blob->deflated == NULL && !deflated_begin(blob)) {
+    if (response->deflation == NULL) {
+        response->deflation = deflation_join(loop, response->blob);
+    }
+    struct deflation *deflation = response->deflation;
+    if (deflation == NULL || deflation->blob == NULL) {
         return 0;
     }
-    struct blob_deflated *deflated = blob->deflated;
-    const struct blob_part *part = &blob->parts[deflated->part];
-    const char *bytes = part->bytes + deflated->part_done;
-    const size_t left = part->n - deflated->part_done;
+    const struct blob_part *part = &response->blob->parts[deflation->part];
+    const char *bytes = part->bytes + deflation->part_done;
+    const size_t left = part->n - deflation->part_done;
     const size_t n = left < SLICE_BYTES + SLICE_BYTES / 4 ? left : SLICE_BYTES;
     struct text out = {0};
 
     out.failed = !slice_deflate(bytes, n, &out);
-    if (!blob_add(deflated->blob, &out)) {
+    if (!blob_add(deflation->blob, &out)) {
         return 0;
     }
-    deflated->crc = (uint32_t)crc32_z(deflated->crc, (const Bytef *)bytes, n);
-    deflated->part += n == left;
-    deflated->part_done = n == left ? 0 : deflated->part_done + n;
-    if (is_deflated(blob)) {
-        blob_complete(deflated->blob);
-        account_settle(&deflated->account);
+    deflation->blob->plain_crc =
+        (uint32_t)crc32_z(deflation->blob->plain_crc, (const Bytef *)bytes, n);
+    deflation->part += n == left;
+    deflation->part_done = n == left ? 0 : deflation->part_done + n;
+    if (deflation->part == response->blob->n_parts) {
+        deflation_publish(loop, deflation, response->blob);
     }
     return n;
 }
@@ -116,9 +150,10 @@ static void deflated_send(const struct response *response, struct loop *loop)
 {
     h2o_req_t *req = response->req;
     const struct blob *blob = response->blob;
+    struct blob *deflated = blob->deflated;
     const size_t texts_bytes = response->before.len + response->after.len;
     const uLong crc = crc_add(
-        crc32_combine(crc_add(0, response->before), blob->deflated->crc, (z_off_t)blob->bytes),
+        crc32_combine(crc_add(0, response->before), deflated->plain_crc, (z_off_t)blob->bytes),
         response->after);
     uint8_t *before = h2o_mem_alloc_pool(&req->pool, sizeof(file_head) + 2 * STORED_HEAD_BYTES +
                                                          texts_bytes + TRAILER_BYTES);
@@ -129,7 +164,7 @@ static void deflated_send(const struct response *response, struct loop *loop)
     little_endian_put(trailer, crc, 4);
     little_endian_put(trailer + 4, texts_bytes + blob->bytes, 4);
     respond_header(req, &H2O_TOKEN_CONTENT_ENCODING->buf, H2O_STRLIT("gzip"));
-    respond_blob(req, loop, h2o_iovec_init(before, (size_t)(after - before)), blob->deflated->blob,
+    respond_blob(req, loop, h2o_iovec_init(before, (size_t)(after - before)), deflated,
                  h2o_iovec_init(after, (size_t)(trailer + TRAILER_BYTES - after)), response->head);
 }
 
@@ -142,6 +177,11 @@ static struct blob *response_leave(struct response *response)
         return NULL;
     }
     h2o_linklist_unlink(&response->link);
+    if (response->deflation != NULL && --response->deflation->references == 0) {
+        blob_release(response->deflation->blob);
+        account_settle(&response->deflation->account);
+        free(response->deflation);
+    }
     return response->blob;
 }
 
@@ -167,12 +207,12 @@ void gzip_respond(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct 
     if (!may || !preferences_accept_gzip(req)) {
         respond_blob(req, loop, before, blob, after, head);
     } else if (is_deflated(blob)) {
-        deflated_send(&(struct response){{0}, req, blob, before, after, head}, loop);
+        deflated_send(&(struct response){{0}, req, blob, before, after, head, NULL}, loop);
     } else {
         struct response *response =
             h2o_mem_alloc_shared(&req->pool, sizeof(*response), response_disposed);
         *response = (struct response){
-            {0}, req, blob_retain(blob), text_keep(req, before), text_keep(req, after), head};
+            {0}, req, blob_retain(blob), text_keep(req, before), text_keep(req, after), head, NULL};
         h2o_linklist_insert(&loop->compressing, &response->link);
     }
 }
@@ -184,9 +224,6 @@ static void all_send_plain(struct loop *loop)
         struct response *response =
             H2O_STRUCT_FROM_MEMBER(struct response, link, loop->compressing.next);
         struct blob *blob = response_leave(response);
-        if (!is_deflated(blob)) {
-            blob_deflated_drop(blob);
-        }
         respond_blob(response->req, loop, response->before, blob, response->after, response->head);
         blob_release(blob);
     }
@@ -202,18 +239,19 @@ void gzip_turn(struct loop *loop)
             if (done_bytes >= SLICE_BYTES) {
                 return;
             }
-            const size_t n = atomic_load(&loop->stopping) ? 0 : slice_add(response->blob);
+            const size_t n = atomic_load(&loop->stopping) ? 0 : slice_add(loop, response);
             if (n == 0) {
                 all_send_plain(loop);
                 return;
             }
             done_bytes += n;
         }
-        struct blob *blob = response_leave(response);
-        if (is_deflated(blob)) {
+        if (is_deflated(response->blob)) {
+            struct blob *blob = response_leave(response);
             deflated_send(response, loop);
             blob_release(blob);
         } else {
+            h2o_linklist_unlink(&response->link);
             h2o_linklist_insert(&loop->compressing, &response->link);
         }
     }

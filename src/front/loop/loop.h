@@ -39,10 +39,10 @@ struct http_server {
         _Atomic uint64_t refused_ms;                      /* When an answer last found no room */
         void (*look)(struct loop *loop, uint64_t now_ms); /* Measures what its connections hold */
     } buffers;
-    _Atomic size_t kept_bytes;     /* For shared_ranges.c */
-    struct cold_turns *cold_turns; /* For runner.h */
-    struct list_sizes *list_sizes; /* The same */
-    _Atomic unsigned scans;        /* The same */
+    struct cold_turns *cold_turns;   /* For runner.h */
+    struct range_cache *range_cache; /* The same */
+    struct list_sizes *list_sizes;   /* The same */
+    _Atomic unsigned scans;          /* The same */
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
     pthread_mutex_t watching_mutex;

@@ -10,7 +10,7 @@
 #include "core/kv/folder.h"
 #include "core/kv/recall.h"
 #include "front/loop/caller.h"
-#include "front/loop/watching_private.h"
+#include "front/loop/range_cache.h"
 #include "runtime/metrics.h"
 #include "state/damage/hidden.h"
 #include "tiers/lists.h"
@@ -308,7 +308,7 @@ static bool page_read(struct runner *runner)
 /* A call that waits for another one gives up its turn, which the other one may need. */
 static bool share_ask(struct runner *runner)
 {
-    const bool is_done = shared_range_ask(runner, true);
+    const bool is_done = shared_range_ask(runner);
 
     if (!is_done) {
         runner_cold_end(runner, false);
@@ -499,11 +499,6 @@ static bool give_up(struct runner *runner)
     return false;
 }
 
-static bool ask_again(struct runner *runner)
-{
-    return shared_range_ask(runner, false);
-}
-
 static bool has_room(struct runner *runner)
 {
     struct runners *runners = runner->loop->runners;
@@ -514,13 +509,6 @@ static bool has_room(struct runner *runner)
         runner_queue(runner, &runners->room);
     }
     return has_turn;
-}
-
-void runners_prepare(struct loop *loop)
-{
-    if (!h2o_linklist_is_empty(&loop->runners->asking)) {
-        loop->watching->woken = true; /* They wait for what the feed has by now */
-    }
 }
 
 static bool any_waits(const struct loop *loop)
@@ -554,14 +542,12 @@ void runners_turn(struct loop *loop)
     if (!h2o_linklist_is_empty(&runners->cold)) {
         runners_cold_serve(runners);
     }
-    if (runners->n_kept > 0) {
-        shared_ranges_trim(loop, false);
-    }
+    range_cache_turn(loop->server->range_cache, clock_now_ms());
     if (runners_sleep_ms(loop, LOOK_MS + 1) > LOOK_MS) {
         return;
     }
     queue_serve(&runners->deserted, give_up, false);
-    queue_serve(&runners->asking, ask_again, false);
+    queue_serve(&runners->asking, shared_range_ask, false);
     queue_serve(&runners->ready, is_ready, false);
     request_busy_retry(loop);
     queue_serve(&runners->pages, page_read, true);
@@ -589,9 +575,7 @@ bool runners_open(struct loop *loop)
     h2o_linklist_init_anchor(&runners->cold);
     h2o_linklist_init_anchor(&runners->deserted);
     h2o_linklist_init_anchor(&runners->room);
-    h2o_linklist_init_anchor(&runners->kept);
     h2o_linklist_init_anchor(&runners->key_turns);
-    runners->seed = kv_lease_id_new();
     return true;
 }
 
@@ -599,7 +583,6 @@ void runners_close(struct loop *loop)
 {
     if (loop->runners != NULL) {
         request_busy_retry(loop); /* None of them waits any more */
-        shared_ranges_trim(loop, true);
         free(loop->runners);
         loop->runners = NULL;
     }

@@ -33,7 +33,6 @@ struct runner {
     uint64_t queued_ms;
     struct runner_watch *watch;   /* NULL: it waits for no change */
     struct shared_range *reading; /* Which it reads for others, too */
-    bool reads_past;
     struct {
         struct cold_turn turn;
         h2o_linklist_t in_loop;
@@ -64,8 +63,7 @@ void runner_cold_came(struct cold_turn *turn);
 
 /* False: out of memory. */
 bool runners_open(struct loop *loop);
-/* In each round, around watching_turn(). */
-void runners_prepare(struct loop *loop);
+/* In each round, after watching_turn(). */
 void runners_turn(struct loop *loop);
 /* How long the loop may sleep, at most `ms`. */
 int runners_sleep_ms(const struct loop *loop, int ms);

@@ -29,10 +29,6 @@ struct runners {
     size_t n_key_turns;       /* With those that have not */
 
     /* shared_ranges.c */
-    uint64_t seed;
-    h2o_linklist_t kept; /* The one unused for longest first */
-    size_t n_kept;
-    uint64_t trimmed_ms;
     struct shared_range *buckets[SHARED_BUCKETS];
 };
 
@@ -63,13 +59,11 @@ void key_turns_serve(struct runners *runners);
 bool runner_watch_begin(struct runner *runner);
 void runner_watch_end(struct runner *runner);
 
-/* KV_STEP_SHARE. False: the runner is queued. `may_wait`: for changes that are on their way to this loop. */
-bool shared_range_ask(struct runner *runner, bool may_wait);
+/* KV_STEP_SHARE. False: the runner is queued. */
+bool shared_range_ask(struct runner *runner);
 /* KV_STEP_PUBLISH. */
 void shared_range_publish(struct runner *runner);
 /* If the runner reads for others, it gives that up. */
 void shared_range_leave(struct runner *runner);
-/* Frees the answers that nobody has asked for lately; all of them if `all`, or if memory is short. */
-void shared_ranges_trim(struct loop *loop, bool all);
 
 #endif

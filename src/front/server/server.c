@@ -7,6 +7,7 @@
 #include "front/http/entry.h"
 #include "front/http/h2o/guard.h"
 #include "front/loop/form_checker.h"
+#include "front/loop/range_cache.h"
 #include "front/loop/runner.h"
 #include "front/server/handshake.h"
 #include "front/server/metrics_port.h"
@@ -153,6 +154,7 @@ int http_server_start(const struct http_server_options *options, struct http_ser
         goto fail;
     }
     if (!rooms_shared_open(server) ||
+        (server->range_cache = range_cache_new(options->tiers, server->budget)) == NULL ||
         (server->form_checker = form_checker_start(options->tiers, server->budget,
                                                    options->requests_in_flight_max / 2)) == NULL) {
         snprintf(error_text, error_text_size, "out of memory");
@@ -213,6 +215,7 @@ void http_server_free(struct http_server *server)
     audience_free(server->audience);
     cold_turns_free(server->cold_turns);
     list_sizes_free(server->list_sizes);
+    range_cache_free(server->range_cache);
     rooms_shared_close(server);
     handshakes_close(server);
     h2o_config_dispose(&server->config);

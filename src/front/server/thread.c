@@ -317,14 +317,16 @@ static void round_of(struct loop *loop)
         buffers_recount(loop);
         rooms_turn(loop);
     }
-    runners_prepare(loop);
     topics_turn(loop);
     watching_turn(loop);
     runners_turn(loop);
+    if (gzip_is_due(loop)) {
+        gzip_turn(loop);
+        h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
+    }
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
     request_expire(loop);
-    gzip_turn(loop);
     grpc_turn(loop);
     patrol_check(loop);
     linger_check(loop);

@@ -254,11 +254,37 @@ static void a_folder_that_is_read_in_pages_leaves_the_cold_disk(void **state)
     WAIT_UNTIL(pages_list(f, path) == 3 && !needs_the_disk(f, folder));
 }
 
+static unsigned heat_of(struct fixture *f, const char *path)
+{
+    struct http_answer answer = run(f, HTTP_1_1, "GET", path, NULL);
+    const char *heat = strstr(answer.body, "\"heat\":");
+
+    assert_non_null(heat);
+    const unsigned n = (unsigned)strtoul(strchr(heat, ':') + 1, NULL, 10);
+    http_free(&answer);
+    return n;
+}
+
+static void lists_beyond_the_rate_limit_of_lookups_add_hits_and_heat(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+    char path[64];
+
+    for (unsigned i = 0; i < 60; i++) {
+        snprintf(path, sizeof(path), "/key?prefix=all/0&limit=%u", 2000 + i);
+        assert_int_equal(http_get_status(f->address, path), 200);
+    }
+    hits_expect(f, 60 * 1000);
+    WAIT_UNTIL(http_get_status(f->address, "/key?prefix=app/") == 200 &&
+               heat_of(f, "/key?prefix=app/&details") > 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         COLD_TEST(a_complete_list_is_a_read_of_each_key),
         COLD_TEST(every_shared_answer_counts),
+        COLD_TEST(lists_beyond_the_rate_limit_of_lookups_add_hits_and_heat),
         COLD_TEST(long_and_paged_lists_count),
         COLD_TEST(repeated_scans_show_in_the_hits_and_move_nothing),
         COLD_TEST(a_folder_that_is_read_in_pages_leaves_the_cold_disk),

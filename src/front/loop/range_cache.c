@@ -1,0 +1,589 @@
+/* See range_cache.h. A hit takes only the lock of its bucket, and moves nothing: eviction finds out later.
+ *
+ * Lock order: turn_mutex, mutex, and then a bucket's lock or tracked_mutex. A chain changes under both `mutex` and its
+ * bucket's lock. The applier takes only tracked_mutex. */
+#include "front/loop/range_cache.h"
+
+#include "base/number.h"
+#include "core/kv/kv.h"
+#include "core/watch/ranges.h"
+#include "tiers/lists.h"
+
+#include <h2o/linklist.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+#define BUDGET_PART 8
+#define LOCKS       64
+/* For compressed forms. If those evicted answers, each would make room for the next newcomer. */
+#define HEADROOM_PART 32
+/* Clients are hashed to so many shares. */
+#define SHARES 256
+/* The table has a bucket for so much room. Tiny answers are limited by number, since one write may outdate them all. */
+#define BUCKET_ROOM_BYTES (16u << 10)
+#define BUCKETS_MIN       1024
+#define ENTRY_ROOM_BYTES  (16u << 10)
+#define ENTRIES_MIN       32768
+#define GHOST_WAYS        7
+#define USES_MAX          4
+/* After so long without use, an answer loses the protection of its share, or goes if it was used once. */
+#define IDLE_MS   30000
+#define EXPIRY_MS 300000
+#define TICK_MS   100
+/* For a sweep of the whole table. */
+#define SWEEP_TICKS 64
+/* After requests have lacked memory, they keep their whole budget for so long. */
+#define PRESSED_MS      2000
+#define LOAN_STEP_BYTES (256u << 10)
+/* Evictions in one go. */
+#define STEPS_MAX 4096
+
+struct share {
+    h2o_linklist_t entries; /* The next victim first */
+    size_t bytes, n_ghosts;
+};
+
+struct cached_range {
+    h2o_linklist_t link; /* First. In `share` */
+    struct share *share;
+    struct range range; /* In `tracked` until it is stale */
+    struct cached_range *next, *next_stale;
+    uint64_t hash;
+    _Atomic uint64_t used_ms;
+    atomic_uint uses;
+    atomic_bool is_stale;
+    uint8_t client;
+    size_t bytes;
+    struct kv_page page; /* Its blobs are parked, and `next` is from malloc */
+    struct blob *deflated;
+    size_t question_len;
+    char question[]; /* The bounds of the range follow */
+};
+
+/* A question whose answer is not cached. */
+struct ghost {
+    uint32_t used_ms;
+    uint16_t tag;
+    uint8_t client, uses; /* uses 0: it is free */
+};
+
+struct bucket {
+    struct cached_range *first;
+    struct ghost ghosts[GHOST_WAYS];
+};
+
+struct range_cache {
+    struct tiers *tiers;
+    struct budget *budget;
+    uint64_t seed;
+    struct bucket *buckets;
+    size_t n_buckets;
+    struct {
+        _Alignas(64) pthread_mutex_t mutex;
+    } locks[LOCKS];
+
+    pthread_mutex_t tracked_mutex;
+    struct ranges tracked;
+    _Atomic size_t n_tracked;
+
+    pthread_mutex_t mutex;
+    struct share shares[SHARES];
+    struct share probation; /* Answers that came with their first use */
+    size_t n, hand, swept;
+    size_t budget_room, loan_room;
+    _Atomic size_t bytes, budget_bytes;
+
+    pthread_mutex_t turn_mutex;
+    _Atomic size_t loan_bytes;
+    _Atomic uint64_t tick_ms;
+    uint64_t pressed_until_ms;
+};
+
+/* ---- Invalidation ---- */
+
+static void stale_collect(void *context, struct range *range)
+{
+    struct cached_range **first = context;
+    struct cached_range *entry = (void *)((char *)range - offsetof(struct cached_range, range));
+
+    entry->next_stale = *first;
+    *first = entry;
+}
+
+static void stale_mark(struct range_cache *cache, struct cached_range *entry)
+{
+    if (!atomic_exchange(&entry->is_stale, true)) {
+        ranges_remove(&cache->tracked, &entry->range);
+        cache->n_tracked--;
+    }
+}
+
+static void key_changed(void *context, const void *key, size_t key_len)
+{
+    struct range_cache *cache = context;
+    struct cached_range *entry = NULL;
+
+    if (cache->n_tracked == 0) {
+        return;
+    }
+    pthread_mutex_lock(&cache->tracked_mutex);
+    ranges_visit(&cache->tracked, key, key_len, stale_collect, &entry);
+    for (; entry != NULL; entry = entry->next_stale) {
+        stale_mark(cache, entry);
+    }
+    pthread_mutex_unlock(&cache->tracked_mutex);
+}
+
+struct cached_range *range_cache_begin(struct range_cache *cache, uint64_t hash,
+                                       const struct kv_call *call, uint64_t client)
+{
+    const struct kv_bytes question = call->question, from = call->span.from, to = call->span.to;
+    const size_t bytes = sizeof(struct cached_range) + question.n + from.n + to.n;
+    struct cached_range *entry = malloc(bytes);
+
+    if (entry == NULL) {
+        return NULL;
+    }
+    *entry = (struct cached_range){
+        .hash = hash, .client = client % SHARES, .bytes = bytes, .question_len = question.n};
+    unsigned char *bounds = mempcpy(entry->question, question.at, question.n);
+    memcpy(bounds, from.n > 0 ? from.at : "", from.n);
+    memcpy(bounds + from.n, to.n > 0 ? to.at : "", to.n);
+    entry->range.keys = (struct range_keys){bounds, bounds + from.n, from.n, to.n};
+    pthread_mutex_lock(&cache->tracked_mutex);
+    ranges_add(&cache->tracked, &entry->range);
+    cache->n_tracked++;
+    pthread_mutex_unlock(&cache->tracked_mutex);
+    return entry;
+}
+
+void range_cache_cancel(struct range_cache *cache, struct cached_range *entry)
+{
+    if (entry != NULL) {
+        pthread_mutex_lock(&cache->tracked_mutex);
+        stale_mark(cache, entry);
+        pthread_mutex_unlock(&cache->tracked_mutex);
+        free((void *)(uintptr_t)entry->page.next.at);
+        free(entry);
+    }
+}
+
+/* ---- The table ---- */
+
+uint64_t range_cache_hash(const struct range_cache *cache, struct kv_bytes question)
+{
+    return XXH3_64bits_withSeed(question.at, question.n, cache->seed);
+}
+
+static pthread_mutex_t *lock_of(struct range_cache *cache, uint64_t hash)
+{
+    return &cache->locks[hash % cache->n_buckets % LOCKS].mutex;
+}
+
+/* The table has one entry for a hash. */
+static struct cached_range **place_of(const struct range_cache *cache, uint64_t hash)
+{
+    struct cached_range **place = &cache->buckets[hash % cache->n_buckets].first;
+
+    while (*place != NULL && (*place)->hash != hash) {
+        place = &(*place)->next;
+    }
+    return place;
+}
+
+bool range_cache_get(struct range_cache *cache, uint64_t hash, struct kv_call *call,
+                     uint64_t now_ms, struct kv_page *ret_page)
+{
+    const uint64_t applied = tiers_revision_applied(cache->tiers); /* Before is_stale */
+    const char *next = NULL;
+
+    pthread_mutex_lock(lock_of(cache, hash));
+    struct cached_range *entry = *place_of(cache, hash);
+    if (entry != NULL && !entry->is_stale &&
+        bytes_compare((struct kv_bytes){entry->question, entry->question_len}, call->question) ==
+            0 &&
+        blob_has_room(entry->page.blob, &call->account) &&
+        (next = arena_copy(&call->arena, entry->page.next.at, entry->page.next.n)) != NULL) {
+        *ret_page = entry->page;
+        ret_page->next.at = next;
+        ret_page->revision = number_most(ret_page->revision, applied);
+        blob_retain(ret_page->blob);
+        blob_retain(ret_page->keys);
+        entry->used_ms = now_ms;
+        entry->uses += entry->uses < USES_MAX && !call->peeks;
+    }
+    pthread_mutex_unlock(lock_of(cache, hash));
+    return next != NULL;
+}
+
+/* ---- Ghosts ---- */
+
+/* Another loop's clock may be a little ahead. */
+static uint64_t age_ms(uint64_t used_ms, uint64_t now_ms)
+{
+    const int32_t age = (int32_t)(uint32_t)(now_ms - used_ms);
+
+    return age > 0 ? (uint64_t)age : 0;
+}
+
+static struct ghost ghost_clear(struct range_cache *cache, struct ghost *ghost)
+{
+    const struct ghost was = *ghost;
+
+    cache->shares[was.client].n_ghosts -= was.uses > 0;
+    ghost->uses = 0;
+    return was;
+}
+
+static struct ghost ghost_take(struct range_cache *cache, uint64_t hash, uint64_t now_ms)
+{
+    struct ghost *ghosts = cache->buckets[hash % cache->n_buckets].ghosts;
+
+    for (struct ghost *ghost = ghosts; ghost < ghosts + GHOST_WAYS; ghost++) {
+        if (age_ms(ghost->used_ms, now_ms) >= EXPIRY_MS) {
+            ghost_clear(cache, ghost);
+        } else if (ghost->uses > 0 && ghost->tag == hash >> 48) {
+            return ghost_clear(cache, ghost);
+        }
+    }
+    return (struct ghost){0};
+}
+
+/* Replaces one of the client that has the most, so that a scanner replaces its own. */
+static void ghost_add(struct range_cache *cache, const struct cached_range *entry)
+{
+    struct ghost *ghosts = cache->buckets[entry->hash % cache->n_buckets].ghosts, *chosen = ghosts;
+
+    for (size_t i = 0, most = 0; i < GHOST_WAYS; i++) {
+        struct ghost *ghost = &ghosts[(entry->range.priority / 2 + i) % GHOST_WAYS];
+        const size_t n = ghost->uses > 0 ? cache->shares[ghost->client].n_ghosts : SIZE_MAX;
+        if (n > most) {
+            most = n;
+            chosen = ghost;
+        }
+    }
+    ghost_clear(cache, chosen);
+    *chosen = (struct ghost){(uint32_t)entry->used_ms, (uint16_t)(entry->hash >> 48), entry->client,
+                             (uint8_t)entry->uses};
+    cache->shares[entry->client].n_ghosts++;
+}
+
+/* ---- Eviction ---- */
+
+/* To the end of that share. NULL: out of its own. */
+static void entry_move(struct cached_range *entry, struct share *share)
+{
+    if (entry->share != NULL) {
+        entry->share->bytes -= entry->bytes;
+        h2o_linklist_unlink(&entry->link);
+    }
+    entry->share = share;
+    if (share != NULL) {
+        share->bytes += entry->bytes;
+        h2o_linklist_insert(&share->entries, &entry->link);
+    }
+}
+
+static void entry_drop(struct range_cache *cache, struct cached_range *entry)
+{
+    pthread_mutex_lock(lock_of(cache, entry->hash));
+    *place_of(cache, entry->hash) = entry->next;
+    pthread_mutex_unlock(lock_of(cache, entry->hash));
+    entry_move(entry, NULL);
+    cache->bytes -= entry->bytes;
+    cache->n--;
+    ghost_add(cache, entry);
+    if (entry->deflated != NULL) {
+        blob_unpark(blob_retain(entry->deflated)); /* The plain blob has its reference again */
+    }
+    blob_unpark(entry->page.blob);
+    blob_unpark(entry->page.keys);
+    range_cache_cancel(cache, entry);
+}
+
+static struct cached_range *first_of(const struct share *share)
+{
+    return share->bytes > 0 ? (struct cached_range *)share->entries.next : NULL;
+}
+
+/* The oldest answer that was used only once, or NULL. */
+static struct cached_range *probation_first(struct range_cache *cache)
+{
+    struct cached_range *entry;
+
+    while ((entry = first_of(&cache->probation)) != NULL && entry->uses > 1) {
+        entry_move(entry, &cache->shares[entry->client]);
+    }
+    return entry;
+}
+
+/* `share`, unless another one has more than so many bytes. */
+static struct share *share_largest(struct range_cache *cache, struct share *share, size_t bytes)
+{
+    for (struct share *other = cache->shares; other < cache->shares + SHARES; other++) {
+        if (other->bytes > bytes) {
+            share = other;
+            bytes = other->bytes;
+        }
+    }
+    return share;
+}
+
+/* Each call looks at the next share. NULL: its next victim is in use. */
+static struct cached_range *idle_find(struct range_cache *cache, uint64_t now_ms)
+{
+    struct cached_range *entry = NULL;
+
+    for (size_t i = 0; i < SHARES && entry == NULL; i++) {
+        entry = first_of(&cache->shares[++cache->hand % SHARES]);
+    }
+    if (entry != NULL && age_ms(entry->used_ms, now_ms) < IDLE_MS) {
+        entry_move(entry, entry->share);
+        return NULL;
+    }
+    cache->hand--; /* It may have more */
+    return entry;
+}
+
+/* `interval_ms` lay between the newcomer's last two uses. NULL: it evicts nothing. */
+static struct cached_range *victim_choose(struct range_cache *cache,
+                                          const struct cached_range *entry, uint64_t interval_ms)
+{
+    struct cached_range *victim = probation_first(cache);
+    struct share *own = &cache->shares[entry->client];
+    const size_t own_bytes = own->bytes + entry->bytes;
+
+    if (victim != NULL) {
+        return victim;
+    }
+    if ((victim = idle_find(cache, entry->used_ms)) == NULL &&
+        (victim = first_of(share_largest(cache, own, own_bytes))) == NULL) {
+        return NULL;
+    }
+    const bool is_better = age_ms(victim->used_ms, entry->used_ms) * victim->bytes >
+                           2 * (interval_ms + 1) * entry->bytes;
+    const bool is_fairer = victim->share->bytes > own_bytes + own_bytes / 4 + victim->bytes;
+    entry_move(victim, victim->share);
+    return victim->is_stale || (entry->uses >= victim->uses && (is_better || is_fairer)) ? victim
+                                                                                         : NULL;
+}
+
+static bool room_make(struct range_cache *cache, const struct cached_range *entry,
+                      uint64_t interval_ms)
+{
+    const size_t all = cache->budget_room + (entry->uses > 1 ? cache->loan_room : 0);
+    const size_t room = all - all / HEADROOM_PART;
+
+    for (size_t steps = 0;
+         cache->bytes + entry->bytes > room || cache->n >= ENTRIES_MIN + room / ENTRY_ROOM_BYTES;
+         steps++) {
+        struct cached_range *victim = entry->uses > 1 && entry->bytes <= room && steps < STEPS_MAX
+                                          ? victim_choose(cache, entry, interval_ms)
+                                          : NULL;
+        if (victim == NULL) {
+            return false;
+        }
+        entry_drop(cache, victim);
+    }
+    return true;
+}
+
+/* Evicts what exceeds the room, counts the rest, and unlocks. */
+static void settle_unlock(struct range_cache *cache)
+{
+    for (size_t steps = 0; steps < STEPS_MAX && cache->bytes > cache->budget_room; steps++) {
+        struct cached_range *victim = probation_first(cache);
+        if (victim == NULL && cache->bytes <= cache->budget_room + cache->loan_room) {
+            break;
+        }
+        entry_drop(cache,
+                   victim != NULL ? victim : first_of(share_largest(cache, cache->shares, 0)));
+    }
+    const size_t bytes = number_least(cache->bytes, cache->budget_room), was = cache->budget_bytes;
+    if (bytes > was) {
+        budget_force(cache->budget, bytes - was);
+    } else if (bytes < was) {
+        budget_give(cache->budget, was - bytes);
+    }
+    cache->budget_bytes = bytes;
+    pthread_mutex_unlock(&cache->mutex);
+}
+
+/* ---- Admission ---- */
+
+/* False: out of memory. */
+static bool entry_insert(struct range_cache *cache, struct cached_range *entry,
+                         const struct kv_page *page)
+{
+    char *next = malloc(page->next.n + 1);
+
+    if (next == NULL) {
+        return false;
+    }
+    entry->page = *page;
+    entry->page.next.at = memcpy(next, page->next.at, page->next.n);
+    page->blob->cache_hash = entry->hash;
+    blob_park(page->blob);
+    blob_park(page->keys);
+    entry_move(entry, entry->uses > 1 ? &cache->shares[entry->client] : &cache->probation);
+    cache->bytes += entry->bytes;
+    cache->n++;
+    pthread_mutex_lock(lock_of(cache, entry->hash));
+    *place_of(cache, entry->hash) = entry;
+    pthread_mutex_unlock(lock_of(cache, entry->hash));
+    return true;
+}
+
+void range_cache_put(struct range_cache *cache, struct cached_range *entry,
+                     const struct kv_call *call, uint64_t now_ms)
+{
+    const struct kv_page *page = &call->page;
+
+    if (!page->is_exact || page->blob->bytes > budget_max(cache->budget) / BUDGET_PART / 2) {
+        range_cache_cancel(cache, entry);
+        return;
+    }
+    entry->bytes += blob_memory_bytes(page->blob) + blob_memory_bytes(page->keys) + page->next.n;
+    pthread_mutex_lock(&cache->mutex);
+    struct cached_range *former = *place_of(cache, entry->hash);
+    if (former == NULL || former->is_stale) {
+        if (former != NULL) {
+            entry_drop(cache, former);
+        }
+        const struct ghost ghost = ghost_take(cache, entry->hash, now_ms);
+        entry->uses = ghost.uses + (ghost.uses == 0 || (ghost.uses < USES_MAX && !call->peeks));
+        entry->used_ms = now_ms;
+        if (!entry->is_stale && room_make(cache, entry, age_ms(ghost.used_ms, now_ms)) &&
+            entry_insert(cache, entry, page)) {
+            entry = NULL;
+        } else {
+            ghost_add(cache, entry);
+        }
+    }
+    settle_unlock(cache);
+    range_cache_cancel(cache, entry);
+}
+
+void range_cache_deflated(struct range_cache *cache, const struct blob *blob)
+{
+    pthread_mutex_lock(&cache->mutex);
+    struct cached_range *entry = *place_of(cache, blob->cache_hash);
+    if (entry != NULL && entry->page.blob == blob) {
+        const size_t bytes = blob_memory_bytes(blob->deflated);
+        entry->deflated = blob->deflated;
+        entry->bytes += bytes;
+        entry->share->bytes += bytes;
+        cache->bytes += bytes;
+        blob_park(entry->deflated);
+        blob_release(entry->deflated); /* The plain blob's reference */
+    }
+    settle_unlock(cache);
+}
+
+/* ---- Upkeep ---- */
+
+static void sweep(struct range_cache *cache, uint64_t now_ms)
+{
+    for (size_t i = 0; i < cache->n_buckets / SWEEP_TICKS && cache->n > 0; i++) {
+        struct cached_range *next = cache->buckets[cache->swept++ % cache->n_buckets].first;
+        for (struct cached_range *entry; (entry = next) != NULL;) {
+            next = entry->next;
+            if (entry->is_stale ||
+                age_ms(entry->used_ms, now_ms) >= (entry->uses > 1 ? EXPIRY_MS : IDLE_MS)) {
+                entry_drop(cache, entry);
+            }
+        }
+    }
+}
+
+void range_cache_turn(struct range_cache *cache, uint64_t now_ms)
+{
+    const struct budget *budget = cache->budget;
+    const bool is_due = now_ms >= cache->tick_ms;
+    const bool is_pressed =
+        (is_due || cache->budget_bytes > 0) &&
+        (budget_wanted(budget) > 0 || budget_used(budget) > budget_request_max(budget));
+
+    if (!(is_due || is_pressed || cache->bytes > cache->budget_bytes + cache->loan_bytes) ||
+        pthread_mutex_trylock(&cache->turn_mutex) != 0) {
+        return;
+    }
+    const size_t table_bytes = cache->n_buckets * sizeof(struct bucket);
+    const size_t loan_max = tiers_hot_loan_max(cache->tiers);
+    cache->pressed_until_ms = is_pressed ? now_ms + PRESSED_MS : cache->pressed_until_ms;
+    pthread_mutex_lock(&cache->mutex);
+    cache->budget_room = now_ms < cache->pressed_until_ms ? 0 : budget_max(budget) / BUDGET_PART;
+    cache->loan_room = loan_max - number_least(loan_max, table_bytes + LOAN_STEP_BYTES);
+    if (is_due) {
+        cache->tick_ms = now_ms + TICK_MS;
+        sweep(cache, now_ms);
+    }
+    settle_unlock(cache);
+
+    const size_t bytes = cache->bytes, owed = bytes - number_least(bytes, cache->budget_room);
+    const size_t loan = (owed + LOAN_STEP_BYTES - 1) / LOAN_STEP_BYTES * LOAN_STEP_BYTES;
+    if (atomic_exchange(&cache->loan_bytes, loan) != loan) {
+        tiers_hot_loan_set(cache->tiers, loan > 0 ? loan + table_bytes : 0);
+    }
+    pthread_mutex_unlock(&cache->turn_mutex);
+}
+
+size_t range_cache_bytes(const struct range_cache *cache)
+{
+    return cache->bytes;
+}
+
+size_t range_cache_budget_bytes(const struct range_cache *cache)
+{
+    return cache->budget_bytes;
+}
+
+/* ---- Opening and closing ---- */
+
+struct range_cache *range_cache_new(struct tiers *tiers, struct budget *budget)
+{
+    const size_t room = budget_max(budget) / BUDGET_PART + tiers_hot_loan_max(tiers);
+    const size_t n_buckets = BUCKETS_MIN + room / BUCKET_ROOM_BYTES;
+    struct range_cache *cache = aligned_alloc(_Alignof(struct range_cache), sizeof(*cache));
+    struct bucket *buckets = cache != NULL ? calloc(n_buckets, sizeof(*buckets)) : NULL;
+
+    if (buckets == NULL) {
+        free(cache);
+        return NULL;
+    }
+    *cache = (struct range_cache){.tiers = tiers,
+                                  .budget = budget,
+                                  .seed = kv_lease_id_new(),
+                                  .buckets = buckets,
+                                  .n_buckets = n_buckets,
+                                  .tracked_mutex = PTHREAD_MUTEX_INITIALIZER,
+                                  .mutex = PTHREAD_MUTEX_INITIALIZER,
+                                  .turn_mutex = PTHREAD_MUTEX_INITIALIZER};
+    for (size_t i = 0; i < LOCKS; i++) {
+        cache->locks[i].mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    }
+    for (size_t i = 0; i < SHARES; i++) {
+        h2o_linklist_init_anchor(&cache->shares[i].entries);
+    }
+    h2o_linklist_init_anchor(&cache->probation.entries);
+    range_cache_turn(cache, 0);
+    tiers_observe_keys(tiers, key_changed, cache);
+    return cache;
+}
+
+void range_cache_free(struct range_cache *cache)
+{
+    if (cache == NULL) {
+        return;
+    }
+    tiers_observe_keys(cache->tiers, NULL, NULL);
+    cache->budget_room = cache->loan_room = 0;
+    while (cache->n > 0) {
+        pthread_mutex_lock(&cache->mutex);
+        settle_unlock(cache);
+    }
+    tiers_hot_loan_set(cache->tiers, 0);
+    free(cache->buckets);
+    free(cache);
+}

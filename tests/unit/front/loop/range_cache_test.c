@@ -1,0 +1,229 @@
+/* The cache of lists, on a real engine and with a clock of the test's. */
+#include "front/loop/range_cache.h"
+
+#include "tiers/lists.h"
+#include "unit/front/cold_fixture.h"
+
+#define BUDGET_BYTES (4u << 20)
+#define ANSWER_BYTES 1024
+/* They take about two thirds of the room. */
+#define FOLDERS 2000
+
+enum { FLEET, OTHER };
+
+static struct fixture *fixture;
+static struct budget *budget;
+static struct range_cache *cache;
+static _Atomic uint64_t now_ms;
+
+struct ask {
+    unsigned folder, variant, client;
+    size_t bytes; /* 0: ANSWER_BYTES */
+    bool changes_meanwhile;
+    struct blob **ret_pinned;
+};
+
+static int cache_set_up(void **state)
+{
+    (void)set_up(state);
+    fixture = *state;
+    budget = budget_new(BUDGET_BYTES);
+    cache = range_cache_new(fixture->tiers, budget);
+    return cache == NULL;
+}
+
+static int cache_tear_down(void **state)
+{
+    range_cache_free(cache);
+    assert_int_equal(budget_used(budget), 0);
+    budget_free(budget);
+    return tear_down(state);
+}
+
+static void folder_change(unsigned folder)
+{
+    char prefix[16];
+
+    snprintf(prefix, sizeof(prefix), "%06u/", folder);
+    keys_write(fixture, prefix, 1, 1);
+}
+
+static struct blob *blob_of(struct account *account, size_t bytes)
+{
+    struct blob *blob = blob_new(account);
+
+    account->forces = true;
+    assert_true(
+        blob_add(blob, &(struct text){.bytes = malloc(bytes), .n = bytes, .capacity = bytes}));
+    blob_complete(blob);
+    account_settle(account);
+    return blob;
+}
+
+/* Takes a millisecond. */
+static bool is_hit(struct ask ask)
+{
+    const uint64_t applied = tiers_revision_applied(fixture->tiers);
+    char text[48];
+    const int n = snprintf(text, sizeof(text), "%06u/%06u0%u", ask.folder, ask.folder, ask.variant);
+    struct kv_call call = {.account.budget = budget,
+                           .question = {text, (size_t)n},
+                           .span = {.from = {text, 7}, .to = {text + 7, 7}}};
+    const uint64_t hash = range_cache_hash(cache, call.question);
+
+    kv_call_open(&call);
+    const bool hits = range_cache_get(cache, hash, &call, ++now_ms, &call.page);
+    if (!hits) {
+        struct cached_range *entry = range_cache_begin(cache, hash, &call, ask.client);
+        call.page = (struct kv_page){
+            .blob = blob_of(&call.account, ask.bytes > 0 ? ask.bytes : ANSWER_BYTES),
+            .next = {"", 0},
+            .revision = applied,
+            .is_exact = true};
+        if (ask.changes_meanwhile) {
+            folder_change(ask.folder);
+        }
+        range_cache_put(cache, entry, &call, now_ms);
+    }
+    assert_true(call.page.revision >= applied);
+    if (ask.ret_pinned != NULL) {
+        *ask.ret_pinned = blob_retain(call.page.blob);
+    }
+    kv_call_close(&call);
+    range_cache_turn(cache, now_ms);
+    return hits;
+}
+
+/* Returns the hits of the last pass over the first `n` folders. */
+static unsigned fleet_read(unsigned n, unsigned passes)
+{
+    unsigned hits = 0;
+
+    for (unsigned i = 0; i < n * passes; i++) {
+        hits += is_hit((struct ask){.folder = i % n}) && i / n == passes - 1;
+    }
+    return hits;
+}
+
+static void a_change_outdates_all_answers_of_its_folder_and_no_others(void **state)
+{
+    for (unsigned pass = 0; pass < 3; pass++) {
+        for (unsigned i = 0; i < 30; i++) {
+            assert_int_equal(is_hit((struct ask){.folder = i % 3, .variant = i}),
+                             pass > 0 && i % 3 != 1);
+        }
+        folder_change(1);
+    }
+    assert_false(is_hit((struct ask){.folder = 5, .changes_meanwhile = true}));
+    assert_false(is_hit((struct ask){.folder = 5}));
+}
+
+static void only_repeated_lists_borrow_from_the_hot_tier_until_they_expire(void **state)
+{
+    const uint64_t hot_bytes = stats_of(fixture).hot_bytes;
+
+    (void)fleet_read(FOLDERS, 1);
+    assert_int_equal(stats_of(fixture).hot_bytes, hot_bytes);
+    assert_int_equal(fleet_read(FOLDERS, 3), FOLDERS);
+    WAIT_UNTIL(stats_of(fixture).hot_bytes - hot_bytes + budget_used(budget) >=
+               range_cache_bytes(cache));
+    for (int i = 0; i < 400; i++) {
+        range_cache_turn(cache, now_ms += 1000);
+    }
+    assert_int_equal(range_cache_bytes(cache) + budget_used(budget), 0);
+    WAIT_UNTIL(stats_of(fixture).hot_bytes == hot_bytes);
+}
+
+static void a_cycle_beyond_the_room_keeps_its_cached_part(void **state)
+{
+    assert_in_range(fleet_read(2 * FOLDERS, 6), FOLDERS, 2 * FOLDERS - 1);
+    assert_true(range_cache_bytes(cache) <= BUDGET_BYTES / 8 + tiers_hot_loan_max(fixture->tiers));
+}
+
+static void a_scan_evicts_nothing_even_of_its_own_client(void **state)
+{
+    (void)fleet_read(FOLDERS, 4);
+    for (unsigned i = 0; i < 10 * FOLDERS; i++) {
+        (void)is_hit((struct ask){.folder = FOLDERS + i});
+    }
+    assert_int_equal(fleet_read(FOLDERS, 1), FOLDERS);
+}
+
+static void a_fleet_gets_and_keeps_its_share_beside_a_greedy_client(void **state)
+{
+    for (unsigned pass = 0; pass < 10; pass++) {
+        for (unsigned i = 0; i < 2000; i++) {
+            (void)is_hit((struct ask){.variant = 1 + pass * 2000 + i / 5,
+                                      .client = OTHER,
+                                      .bytes = pass % 2 == 0 ? 16000 : 200000});
+        }
+        assert_true(fleet_read(FOLDERS / 2, 1) == FOLDERS / 2 || pass < 7);
+    }
+}
+
+static void requests_that_lack_memory_get_it_and_the_answers_stay(void **state)
+{
+    (void)fleet_read(FOLDERS, 4);
+    budget_force(budget, BUDGET_BYTES);
+    range_cache_turn(cache, now_ms);
+    budget_give(budget, BUDGET_BYTES);
+    assert_int_equal(budget_used(budget), 0);
+    assert_int_equal(fleet_read(FOLDERS, 1), FOLDERS);
+}
+
+static void a_slow_reader_pays_from_the_budget_of_requests(void **state)
+{
+    struct blob *pinned;
+
+    assert_false(is_hit((struct ask){0}));
+    assert_true(is_hit((struct ask){.ret_pinned = &pinned}));
+    const size_t bytes = range_cache_bytes(cache);
+    pinned->deflated = blob_of(&(struct account){.budget = budget}, 100);
+    range_cache_deflated(cache, pinned);
+    assert_true(range_cache_bytes(cache) >= bytes + 100);
+    assert_int_equal(budget_used(budget), range_cache_bytes(cache) + ANSWER_BYTES);
+    folder_change(0);
+    assert_false(is_hit((struct ask){0}));
+    assert_int_equal(budget_used(budget), range_cache_bytes(cache) + ANSWER_BYTES + 100);
+    blob_release(pinned);
+}
+
+static void *loop_run(void *unused)
+{
+    for (unsigned i = 0; i < 10000; i++) {
+        (void)is_hit((struct ask){.folder = i % 7, .variant = i / 50, .bytes = 16000});
+    }
+    return unused;
+}
+
+static void loops_and_the_applier_use_it_at_once(void **state)
+{
+    pthread_t threads[3];
+
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(pthread_create(&threads[i], NULL, loop_run, NULL), 0);
+    }
+    for (unsigned i = 0; i < 7; i++) {
+        folder_change(i);
+    }
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(pthread_join(threads[i], NULL), 0);
+    }
+    assert_int_equal(budget_used(budget), range_cache_budget_bytes(cache));
+}
+
+int main(void)
+{
+#define STORY(name) cmocka_unit_test_setup_teardown(name, cache_set_up, cache_tear_down)
+    const struct CMUnitTest tests[] = {
+        STORY(a_change_outdates_all_answers_of_its_folder_and_no_others),
+        STORY(only_repeated_lists_borrow_from_the_hot_tier_until_they_expire),
+        STORY(a_cycle_beyond_the_room_keeps_its_cached_part),
+        STORY(a_scan_evicts_nothing_even_of_its_own_client),
+        STORY(a_fleet_gets_and_keeps_its_share_beside_a_greedy_client),
+        STORY(requests_that_lack_memory_get_it_and_the_answers_stay),
+        STORY(a_slow_reader_pays_from_the_budget_of_requests),
+        STORY(loops_and_the_applier_use_it_at_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
