@@ -122,7 +122,7 @@ void blob_park(struct blob *blob)
 
 void blob_unpark(struct blob *blob)
 {
-    if (blob != NULL && (blob->references -= PARKED) == 0) {
+    if (blob != NULL && atomic_fetch_sub(&blob->references, PARKED) == PARKED) {
         blob_free(blob);
     }
 }

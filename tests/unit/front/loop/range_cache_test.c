@@ -128,7 +128,8 @@ static void only_repeated_lists_borrow_from_the_hot_tier_until_they_expire(void 
     WAIT_UNTIL(stats_of(fixture).hot_bytes - hot_bytes + budget_used(budget) >=
                range_cache_bytes(cache));
     for (int i = 0; i < 400; i++) {
-        range_cache_turn(cache, now_ms += 1000);
+        now_ms += 1000;
+        range_cache_turn(cache, now_ms);
     }
     assert_int_equal(range_cache_bytes(cache) + budget_used(budget), 0);
     WAIT_UNTIL(stats_of(fixture).hot_bytes == hot_bytes);
