@@ -291,7 +291,12 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint6
     const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
                             now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
     if (is_sampled) {
-        sample->is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));
+        /* A shared answer is a repeated one, even if thousands of other lists have displaced its first note. */
+        bool is_folder = false;
+        for (int i = 0; i < 2 && !is_folder; i++) {
+            is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));
+        }
+        sample->is_folder = is_folder;
         sample->touched_ms = now_ms;
     }
     if (!sample->is_folder) {
