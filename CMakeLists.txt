@@ -17,6 +17,7 @@ option(TIERKV_JEMALLOC "Link the programs with jemalloc (not with a sanitizer)" 
 option(TIERKV_ZOOKEEPER "Has no effect" ON)
 option(TIERKV_ROCKSDB "Build the baseline with RocksDB if its library is there" ON)
 set(TIERKV_SANITIZE "" CACHE STRING "Value of -fsanitize= for everything, or empty")
+set(TIERKV_PROFILE "" CACHE STRING "Step of deploy/packaging/optimise (gcc only): generate, use, or empty")
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -31,7 +32,11 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 
 # ccache, where it is installed. With paths relative to the sources another clone finds the same objects.
-if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_C_COMPILER_LAUNCHER)
+if(TIERKV_PROFILE) # No two profiles are alike, so there is nothing to cache
+  set(CMAKE_C_COMPILER_LAUNCHER "")
+  add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
+  add_link_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
+elseif(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_C_COMPILER_LAUNCHER)
   set(CMAKE_C_COMPILER_LAUNCHER sh ${PROJECT_SOURCE_DIR}/cmake/compile.sh)
   file(RELATIVE_PATH build_folder ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   add_compile_options(-fdebug-prefix-map=${PROJECT_BINARY_DIR}=./${build_folder})
@@ -74,6 +79,14 @@ if(TIERKV_SANITIZE MATCHES address AND NOT TIERKV_FUZZ)
 endif()
 if(TIERKV_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link) # Coverage feedback from our own code
+endif()
+if(TIERKV_PROFILE STREQUAL generate)
+  add_compile_options(-fprofile-generate -fprofile-update=prefer-atomic -g0)
+  add_link_options(-fprofile-generate)
+elseif(TIERKV_PROFILE STREQUAL use)
+  # Code that the training did not reach is optimised as usual, not for size.
+  add_compile_options(-fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 endif()
 
 # Global, since a project around this one links them with our libraries.
@@ -129,6 +142,11 @@ if(PROJECT_IS_TOP_LEVEL AND TIERKV_PROGRAMS)
     add_subdirectory(tests)
   endif()
   add_subdirectory(bench)
+  add_custom_target(training_programs) # What deploy/packaging/optimise needs
+  add_dependencies(training_programs tierkvd tierkv tierbench folder_load watch_load write_load)
+  if(NOT TIERKV_SANITIZE)
+    add_dependencies(all_tests training_programs)
+  endif()
   if(TIERKV_TESTS)
     add_subdirectory(tests/release)
   endif()

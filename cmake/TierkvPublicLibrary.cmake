@@ -4,6 +4,9 @@
 # tierkv_public_library(NAME MODULES PREFIX LIBRARY...): tierkv::NAME, the file libPREFIX, from the modules'
 # objects. LIBRARY... is what those need. Our own programs and tests link the modules themselves.
 function(tierkv_public_library name modules prefix)
+  if(TIERKV_PROFILE) # Such a build is for the server alone
+    return()
+  endif()
   set(target tierkv_lib${prefix})
   # The final link of a program may optimise across files, but not what has to become one object here.
   set(objects)

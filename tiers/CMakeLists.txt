@@ -4,6 +4,9 @@ set(packages PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_URING PkgConfig::TIERKV_XX
 add_library(tierkv_tiers STATIC ${sources})
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_source_files_properties(record/long_hash.c PROPERTIES COMPILE_OPTIONS "-mavx2;-O3")
+  if(TIERKV_PROFILE) # gcc would make -mavx2 the default of the whole link
+    set_property(SOURCE record/long_hash.c APPEND PROPERTY COMPILE_OPTIONS -fno-lto)
+  endif()
 endif()
 target_include_directories(tierkv_tiers PUBLIC ${PROJECT_SOURCE_DIR}/include
                            PRIVATE ${PROJECT_SOURCE_DIR}/tiers ${PROJECT_SOURCE_DIR}/src)
