@@ -238,6 +238,33 @@ static void a_run_leaves_missing_pages_to_the_threads(void **state)
     counts_expect(f);
 }
 
+/* Each key is written twice. Only the first write may take what the prefetch has found. */
+static void a_prefetch_inside_a_group_changes_no_result(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_position position;
+    char texts[TIERS_PREFETCH_MAX][32];
+    struct tiers_key keys[TIERS_PREFETCH_MAX];
+    tiers_runs_begin(f->tiers);
+    model_put_range(f->tiers, f->model, 0, KEYS, VALUE_BYTES);
+    fixture_reopen(f, false);
+    for (int i = 0; i < RESIDENCY_CALM_STEPS; i++) {
+        residency_step(&f->tiers->residency, 1, UINT64_MAX);
+    }
+    for (size_t i = 0; i < TIERS_PREFETCH_MAX; i++) {
+        keys[i] = (struct tiers_key){texts[i], model_key_text(50 * i, texts[i])};
+    }
+    tiers_apply_begin(f->tiers, ++f->model->index);
+    tiers_prefetch(f->tiers, TIERS_SPACE_USER, keys, TIERS_PREFETCH_MAX);
+    for (size_t i = 0; i < 2 * TIERS_PREFETCH_MAX; i++) {
+        assert_int_equal(model_put(f->tiers, f->model, i / 2 * 50, i), 0);
+    }
+    tiers_apply_end(f->tiers);
+    tiers_position_applied(f->tiers, &position);
+    assert_int_equal(position.state_hash, model_hash(f->model));
+    counts_expect(f);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
 
 int main(void)
@@ -247,6 +274,7 @@ int main(void)
         TEST(a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved),
         TEST(an_index_beyond_memory_is_read_once_for_a_write),
         TEST(a_run_leaves_missing_pages_to_the_threads),
+        TEST(a_prefetch_inside_a_group_changes_no_result),
         TEST(the_applier_is_told_when_the_reads_have_ended),
         TEST(a_preload_may_be_closed_while_it_reads),
         TEST(an_index_in_memory_needs_no_preload_until_a_page_is_missing),
