@@ -1,7 +1,7 @@
 /* Sorts dirty records by space and key.
  *
  * Records lie scattered in memory, and a comparison of two keys would wait for both. So this file
- * sorts numbers that lie beside the pointers: first the space, then the eight bytes after those that all
+ * sorts numbers that lie beside the pointers: the eight bytes after those that all
  * keys have in common. It repeats that within each group of equal numbers, such as the keys of one folder.
  *
  * In small groups, and without memory, it compares the keys themselves. Cannot fail. Any thread. */
@@ -20,7 +20,7 @@
 /* From this size on, a group is sorted by the bytes of its numbers. */
 #define RADIX_PLACES_MIN 64
 /* What is still undecided after these is compared. */
-#define PASSES 6
+#define PASSES 7
 
 int dirty_compare(const struct tiers_record *record, enum tiers_space space, const void *key,
                   size_t key_len)
@@ -59,8 +59,12 @@ static int compare_places(const void *left, const void *right)
     return compare_records(a->record, b->record);
 }
 
-static uint64_t head_of(const struct tiers_record *record, size_t skipped)
+/* Keys of another space than this one go to an end, where a later pass sorts them. */
+static uint64_t head_of(const struct tiers_record *record, uint8_t space, size_t skipped)
 {
+    if (record->space != space) {
+        return record->space < space ? 0 : UINT64_MAX;
+    }
     unsigned char head[8] = {0};
     size_t n = record->key_len - skipped;
 
@@ -68,22 +72,27 @@ static uint64_t head_of(const struct tiers_record *record, size_t skipped)
     return big_endian_get(head, 8);
 }
 
+/* The common prefix is mostly known after a few keys. Only those are read twice. */
 static void heads_read(struct place *places, size_t n)
 {
-    size_t common = places[0].record->key_len;
-    for (size_t i = 0; i < n; i++) {
-        if (i + PREFETCH_DISTANCE < n) {
-            prefetch_bytes(places[i + PREFETCH_DISTANCE].record, 2 * (size_t)PREFETCH_LINE_BYTES);
+    const struct tiers_record *first = places[0].record;
+    size_t common = first->key_len;
+    for (size_t stale; n > 0; n = stale) {
+        stale = 0;
+        for (size_t i = 0; i < n; i++) {
+            if (i + PREFETCH_DISTANCE < n) {
+                prefetch_bytes(places[i + PREFETCH_DISTANCE].record,
+                               2 * (size_t)PREFETCH_LINE_BYTES);
+            }
+            const struct tiers_record *other = places[i].record;
+            if (other->space == first->space) {
+                const size_t shared = key_shared(tiers_record_key(first), tiers_record_key(other),
+                                                 number_least(common, other->key_len));
+                stale = shared < common ? i : stale;
+                common = shared;
+            }
+            places[i].head = head_of(other, first->space, common);
         }
-        const struct tiers_record *other = places[i].record;
-        common = key_shared(tiers_record_key(places[0].record), tiers_record_key(other),
-                            number_least(common, other->key_len));
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (i + PREFETCH_DISTANCE < n) {
-            prefetch_bytes(places[i + PREFETCH_DISTANCE].record, 2 * (size_t)PREFETCH_LINE_BYTES);
-        }
-        places[i].head = head_of(places[i].record, common);
     }
 }
 
@@ -149,13 +158,8 @@ static bool sort_by_heads(const struct tiers_record **records, size_t n)
         return false;
     }
     for (size_t i = 0; i < n; i++) {
-        if (i + PREFETCH_DISTANCE < n) {
-            prefetch_line(records[i + PREFETCH_DISTANCE]);
-        }
-        /* Above all positions, so that no later group has the same number */
-        places[i] = (struct place){.head = n + records[i]->space, .record = records[i]};
+        places[i].record = records[i];
     }
-    heads_sort(places, places + n, n);
     bool has_groups = true;
     for (unsigned pass = 1; pass <= PASSES && has_groups; pass++) {
         has_groups = false;

@@ -29,16 +29,17 @@ struct flushed {
     uint64_t kept_lost;
 };
 
-/* Records lie scattered in memory. Fetches the header and the key of one that is needed soon. */
-static void record_prefetch(const struct dirty_generation *generation, size_t i)
+/* Records lie scattered in memory. Fetches the headers and the keys of a batch that is needed soon. In one burst, their
+ * misses of the TLB overlap. */
+static void records_prefetch(const struct dirty_generation *generation, size_t from)
 {
-    if (i < generation->n) {
+    for (size_t i = from; i < generation->n && i < from + TIERS_PREFETCH_MAX; i++) {
         prefetch_line(generation->records[i]);
         prefetch_line(generation->records[i]->bytes);
     }
 }
 
-/* The same for all of it, after its header was fetched. */
+/* The same for all of one record, after its header was fetched. */
 static void record_prefetch_rest(const struct dirty_generation *generation, size_t i)
 {
     if (i < generation->n) {
@@ -59,7 +60,9 @@ static int records_flush(struct warm_write *write, const struct dirty_generation
                 warm_flush_fetch(write, generation->records[k]);
             }
         }
-        record_prefetch(generation, i + 2 * PREFETCH_DISTANCE);
+        if (i % TIERS_PREFETCH_MAX == 0) {
+            records_prefetch(generation, i + TIERS_PREFETCH_MAX);
+        }
         record_prefetch_rest(generation, i + PREFETCH_DISTANCE);
         error = warm_flush_record(write, record);
         flushed->keys++;
@@ -117,11 +120,11 @@ static void generation_clean(struct tiers *tiers, const struct dirty_generation 
         }
         for (size_t i = 0; i < n; i++) {
             const struct tiers_record *record = generation->records[from + i];
-            record_prefetch(generation, from + i + TIERS_PREFETCH_MAX);
-            hashes[i] = record_key_hash(record->space, tiers_record_key(record), record->key_len);
+            hashes[i] = hot_entry_of(record)->node.key_hash;
             heat_prefetch(tiers->heat, hashes[i]);
         }
         hot_prefetch(tiers->hot, hashes, n);
+        records_prefetch(generation, from + n);
         for (size_t i = 0; i < n; i++) {
             hot_clean(tiers->hot, hashes[i], generation->records[from + i],
                       engine_seldom(tiers, heat_estimate(tiers->heat, hashes[i])));
