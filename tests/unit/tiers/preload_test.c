@@ -95,6 +95,8 @@ static void counts_expect(struct fixture *f)
     }
     const uint64_t ticket = tiers_defragment(f->tiers);
     fixture_settle(f);
+    f->clock_ms += 10000; /* Compaction has a rate limit */
+    fixture_settle(f);
     assert_int_equal(tiers_defragment_status(f->tiers, ticket), 0);
     const struct tiers_stats stats = fixture_stats(f);
     assert_int_equal(stats.warm_keys, keys);
@@ -125,6 +127,35 @@ static void a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved(
         }
         keys_change(f, VALUE_BYTES + round);
         tiers_preload_close(preload);
+        counts_expect(f);
+    }
+}
+
+/* The hot tier has room for all of these keys. Their values grow, shrink, and become cold behind its back. */
+static void a_flush_takes_the_old_items_from_hot_records_unless_they_have_moved(void **state)
+{
+    struct fixture *f = *state;
+    f->options.hot_bytes = 64u << 20;
+    f->options.flush_bytes = 8u << 20;
+    fixture_reopen(f, false);
+    for (size_t round = 0; round < 3; round++) {
+        model_put_range(f->tiers, f->model, 0, 5 * KEYS, VALUE_BYTES + round);
+        assert_int_equal(tiers_flush(f->tiers), 0);
+        if (round == 1) {
+            f->options.warm_bytes = 1u << 20;
+            assert_int_equal(tiers_resize(f->tiers, &f->options, NULL, 0), 0);
+            fixture_settle(f);
+            assert_true(fixture_stats(f).cold_keys > KEYS);
+        }
+        keys_change(f, 100);
+        model_put_range(f->tiers, f->model, 0, 5 * KEYS, 200);
+        assert_int_equal(engine_freeze(f->tiers, true), 0);
+        const struct dirty_generation *generation = dirty_oldest(f->tiers->dirty);
+        for (size_t i = 0; i < generation->n && round < 2; i++) {
+            const struct record_former former = record_former_get(generation->records[i]);
+            assert_int_equal(former.value_len, VALUE_BYTES + round);
+        }
+        keys_change(f, round == 0 ? 9000 : 300); /* Over records that wait for their flush */
         counts_expect(f);
     }
 }
@@ -272,6 +303,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_key_that_was_written_since_is_not_taken_from_the_preload),
         TEST(a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved),
+        TEST(a_flush_takes_the_old_items_from_hot_records_unless_they_have_moved),
         TEST(an_index_beyond_memory_is_read_once_for_a_write),
         TEST(a_run_leaves_missing_pages_to_the_threads),
         TEST(a_prefetch_inside_a_group_changes_no_result),

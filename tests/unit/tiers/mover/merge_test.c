@@ -322,6 +322,81 @@ static void filters_are_made_again_after_a_restart(void **state)
     model_expect_all(f->model, f->tiers);
 }
 
+static void look_ups_skip_exactly_the_keys_that_a_major_merge_has_taken(void **state)
+{
+    struct fixture *f = *state;
+    bool is_last = false;
+    store_fill(f, FLUSH_KEYS, VALUE_BYTES);
+    struct warm *warm = f->tiers->warm;
+    assert_int_equal(warm_major_step(warm, MIB, &is_last), 0);
+    assert_int_equal(warm_major_step_to(warm, "key/0000600", 11, MIB, &is_last), 0);
+    keys_put(f, 0, FLUSH_KEYS, VALUE_BYTES);
+    disk.is_full = true;
+    assert_int_equal(warm_major_step(warm, MIB, &is_last), TIERS_NO_SPACE);
+    disk.is_full = false;
+    assert_int_equal(runs_selected(f), FLUSH_KEYS);
+    assert_int_equal(warm_major_step(warm, MIB, &is_last), 0);
+    assert_int_equal(runs_selected(f), 600);
+    assert_int_equal(warm_major_step_to(warm, "key/0000099", 11, MIB, &is_last), 0);
+    assert_int_equal(runs_selected(f), 500);
+}
+
+/* Three large flushes. Returns the garbage in percent of the other used bytes. */
+static uint64_t flood(struct fixture *f, unsigned lists, uint64_t memory_bytes)
+{
+    struct warm_read *read = NULL;
+    assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
+    for (unsigned round = 0; round < 3; round++) {
+        for (unsigned i = 0; i < lists; i++) {
+            assert_int_equal(warm_read_begin(read), 0);
+            warm_next_limit(read, "l", 1);
+            assert_int_equal(warm_next(read, TIERS_SPACE_USER, NULL, 0, &(const void *){0},
+                                       &(size_t){0}, &(struct warm_item){0}),
+                             0);
+            warm_read_end(read);
+        }
+        f->tiers->residency.available_bytes = memory_bytes;
+        overwrite(f, 5000);
+        assert_int_equal(mover_flush_run(f->tiers->mover, true), 0);
+        for (unsigned steps = 0; mover_merge_step(f->tiers->mover); steps++) {
+            assert_true(steps < 1000);
+        }
+    }
+    warm_read_close(read);
+    const struct tiers_stats stats = fixture_stats(f);
+    return 100 * stats.warm_garbage_bytes / (stats.warm_used_bytes - stats.warm_garbage_bytes);
+}
+
+static void a_flood_leaves_more_garbage_only_in_spare_room_and_without_lists(void **state)
+{
+    struct fixture *f = *state;
+    store_fill(f, 15000, 900);
+    const uint64_t used_bytes = fixture_stats(f).warm_used_bytes;
+    assert_in_range(flood(f, 100, UINT64_MAX), 0, 27);
+    assert_in_range(flood(f, 0, used_bytes), 0, 27);
+    assert_in_range(flood(f, 0, UINT64_MAX), 40, 77);
+    rest(f);
+    assert_in_range(fixture_stats(f).warm_used_bytes, 0, used_bytes + used_bytes / 6);
+    f->tiers->budgets.warm_bytes = used_bytes + used_bytes / 5;
+    assert_in_range(flood(f, 0, UINT64_MAX), 0, 27);
+}
+
+/* It writes pages to the file before its commit, and reads them back. */
+static void a_large_merge_step_leaves_a_sound_index(void **state)
+{
+    struct fixture *f = *state;
+    bool is_last = false;
+    store_fill(f, 12000, 900);
+    for (unsigned round = 0; round < 2; round++) {
+        overwrite(f, 2000);
+        asked_flush(f);
+        assert_int_equal(warm_major_step(f->tiers->warm, 16 * MIB, &is_last), 0);
+    }
+    fixture_reopen(f, false);
+    assert_true(warm_checked(f->tiers->warm) && warm_adds_up(f->tiers->warm));
+    model_expect_all(f->model, f->tiers);
+}
+
 /* ---- The budget ---- */
 
 static void overwrites_push_no_value_out_of_a_tier_that_is_nearly_full(void **state)
@@ -630,6 +705,9 @@ int main(void)
         TEST(beside_a_checkpoint_only_new_runs_are_merged),
         TEST(a_reader_that_passes_many_deleted_keys_gets_them_merged_away),
         TEST(filters_are_made_again_after_a_restart),
+        TEST(look_ups_skip_exactly_the_keys_that_a_major_merge_has_taken),
+        TEST(a_flood_leaves_more_garbage_only_in_spare_room_and_without_lists),
+        TEST(a_large_merge_step_leaves_a_sound_index),
         TEST(overwrites_push_no_value_out_of_a_tier_that_is_nearly_full),
         TEST(a_full_tier_keeps_its_values_under_overwrites_and_its_budget_at_rest),
         TEST(a_promoted_byte_writes_at_most_eight_within_the_budget),

@@ -234,6 +234,10 @@ static void story_step(struct story *story)
         range_write(story);
     } else if (kind < 15) {
         assert_int_equal(warm_minor_step(warm, 0, bytes), 0);
+    } else if (kind < 16) {
+        char key[TIERS_LONG_KEY_BYTES_MAX + 1];
+        const size_t key_len = key_make(random_below(&story->random, KEYS), key);
+        assert_int_equal(warm_major_step_to(warm, key, key_len, bytes, &is_last), 0);
     } else if (kind < 19) {
         assert_int_equal(warm_major_step(warm, bytes, &is_last), 0);
     } else {
