@@ -104,7 +104,7 @@ bool mover_merge_goes_first(const struct mover *mover)
 static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *usage)
 {
     struct tiers *tiers = mover->tiers;
-    if (engine_now_ms(tiers) >= mover->merges.flood_until_ms) {
+    if (engine_now_ms(tiers) >= mover->merges.flood_until_ms || atomic_load(&tiers->no_space)) {
         return 0;
     }
     const uint64_t live = usage->block_bytes - usage->garbage_bytes;
@@ -143,16 +143,15 @@ static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bo
 }
 
 /* A step rewrites a few blocks of each run. So it grows with a flood's runs. */
-static uint64_t step_bytes_max(const struct mover *mover, const struct warm_usage *usage)
+static uint64_t step_bytes_max(struct mover *mover, const struct warm_usage *usage)
 {
-    const bool grows =
-        usage->runs > RUNS_BUSY && engine_now_ms(mover->tiers) < mover->merges.flood_until_ms;
+    const bool grows = usage->runs > RUNS_BUSY && flood_garbage_max(mover, usage) > 0;
     return most(WARM_MERGE_BYTES,
                 grows ? number_least(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES) : 0);
 }
 
 /* A step needs room for its pages beside the old ones. */
-static uint64_t step_bytes(const struct mover *mover, const struct warm_usage *usage)
+static uint64_t step_bytes(struct mover *mover, const struct warm_usage *usage)
 {
     return number_least(step_bytes_max(mover, usage), (usage->map_bytes - usage->used_bytes) / 8) >>
                mover->merges.halvings |

@@ -227,7 +227,8 @@ static int keys_move(struct merge *merge, struct warm_range *range)
         error = error ? error : key_move(merge, least | (uint64_t)replaces << TARGET);
         error = error || !replaces ? error : entry_leave(merge, TARGET);
         /* Blocks are copies, but a row may lie in a page that a spill frees. */
-        if (error == 0 && range->bytes > 2 * WARM_SPILL_BYTES && merge->sources[ROWS].is_done) {
+        if (error == 0 && range->bytes > 2 * (uint64_t)WARM_SPILL_BYTES &&
+            merge->sources[ROWS].is_done) {
             error = warm_spill_if_due(merge->write);
         }
     }
