@@ -1,5 +1,4 @@
-/* Decides what a node does about its stored data. Pure: triage.h gathers the facts, and acts.
- * docs/internals/storage.md shows the table. */
+/* Decides what a node does about its stored data. Pure: triage.h gathers the facts, and acts. */
 #ifndef TIERKV_NODE_DAMAGE_POLICY_H
 #define TIERKV_NODE_DAMAGE_POLICY_H
 

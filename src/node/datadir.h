@@ -4,6 +4,7 @@
  *   DIR/tierkv-owner        also in COLD_DIR and in each folder N: whose it is (owner.h)
  *   DIR/node                identity (src/cluster/peer)
  *   DIR/node.wrong          the cluster knows the node with other data (src/cluster/replica)
+ *   DIR/node.differs        beside it: the state differs from the cluster's
  *   DIR/exposure            the node listens beyond loopback only with TLS (protection.h)
  *   DIR/restore             from which backup the data comes (restore.h)
  *   DIR/trace-secret        hashes the keys of the access trace (tracing.h)
@@ -16,6 +17,7 @@
  *   DIR/state/N/damaged     why this state has to be checked (damage_note.h)
  *   COLD_DIR/N/             cold tier
  *   COLD_DIR/history/       earlier versions of keys (src/cluster/history)
+ *   COLD_DIR/kept.TIME/     cold data without an owner, moved aside by a rejoin. Only the operator removes it
  *   COLD_DIR/lock           held like DIR/lock
  *
  * The node's directories with another N are left from an interrupted replacement, or hold the previous state. A start

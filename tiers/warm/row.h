@@ -1,7 +1,7 @@
 /* The rows of the warm tier that are not items: position, next segment id, segments. Pure codecs.
  *
  * A row has a few little-endian u64 and then a check. The check is the XXH3-64 of the numbers,
- * seeded with the XXH3-64 of the row's key.
+ * seeded with the XXH3-64 of the row's key. The position has log index, revision and state hash.
  */
 #ifndef TIERS_WARM_ROW_H
 #define TIERS_WARM_ROW_H
