@@ -16,7 +16,7 @@
  * If the answer to a write is late, the client does not send the write again. The first one may
  * still wait in the socket of a stopped server. That try gets all the remaining time.
  *
- * Waiting does not mend a failure of TLS. So the call ends once TLS has failed with all endpoints, or with the
+ * Waiting does not fix a failure of TLS. So the call ends once TLS has failed with all endpoints, or with the
  * leader that one of them has just named and will not forward to.
  *
  * Runs on the caller's thread.

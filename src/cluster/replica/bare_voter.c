@@ -140,7 +140,7 @@ static bool admit(void *context, const struct preamble *preamble)
     struct bare_voter *voter = context;
     const struct replica_options *options = voter->options;
     char reason[ADMISSION_REASON_BYTES];
-    /* No new state mends that: it may come from a member that lacks the same entries. */
+    /* No new state fixes that: it may come from a member that lacks the same entries. */
     if (!voter->driver.failed &&
         admission_finds_old_copy(options, voter->identity, &voter->driver, preamble, reason)) {
         wrong_data_note(options, reason);

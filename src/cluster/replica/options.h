@@ -127,7 +127,7 @@ struct replica_options {
     void (*on_upgraded)(void *context, unsigned cluster_version);
     /* The Raft loop calls this once, when the node cannot go on. */
     void (*on_failed)(void *context, const char *reason);
-    /* The state is damaged so that only a whole new one mends it. The Raft loop calls this in place of on_failed
+    /* The state is damaged so that only a whole new one helps. The Raft loop calls this in place of on_failed
      * if that keeps an entry from being applied. It also calls it once if a read has met damage in the index, and
      * there are other members: then the replica runs on, and a call of the first kind may follow. May be NULL. */
     void (*on_damaged)(void *context, const char *reason);

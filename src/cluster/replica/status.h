@@ -114,7 +114,7 @@ struct replica_status {
     uint64_t history_copied_bytes;   /* Since the start */
     uint64_t history_received_bytes; /* The same with the answers of other members */
     bool history_failing;            /* It cannot be read and written; the log says why */
-    uint64_t history_damaged_files;  /* Known damage that is not healed */
+    uint64_t history_damaged_files;  /* Known damage that is not repaired */
     uint64_t history_damages, history_scrubbed_bytes; /* Counters */
     uint64_t log_damaged_files, log_damages;          /* See log_faults */
     uint64_t copies_received, copies_sent; /* Counters: values for repairs, from and to members */

@@ -29,7 +29,7 @@ static void histories_print(const json_t *members)
     }
 }
 
-/* Healed damage is no finding, but it tells of a disk that may get worse. */
+/* Repaired damage is no finding, but it tells of a disk that may get worse. */
 static void repairs_print(const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {

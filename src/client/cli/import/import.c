@@ -3,7 +3,7 @@
  * A comparison reads all keys of both sides in their order, and writes what differs. So an import can end
  * anywhere and begin again. After one that has caught up, it undoes no writes of others: see baseline.h.
  * With --follow the changes after that state follow. If the source has lost some of them, or the target a lease, the
- * next comparison mends it.
+ * next comparison corrects it.
  *
  * Keys with a lease, a lock or a TTL of the target's own stay. Without --delete, --follow deletes only keys that
  * were copied from this source: see origin.h. If there are others at its start, it replaces no value of theirs.
