@@ -55,7 +55,7 @@ static int example_build(void **state)
     assert_int_equal(chdir(temp_folder), 0);
     assert_int_equal(symlink(SOURCE_FOLDER "/include", "include"), 0);
     page = whole_file_read(SOURCE_FOLDER "/docs/guides/own-policy.md", NULL);
-    section_build("## A placement rule", "twice.c");
+    section_build("## A placement policy", "twice.c");
     section_build("## An eviction policy", "bip.c");
     return 0;
 }
