@@ -1,5 +1,10 @@
 /* A rollout as the cluster has it: a plan, and beside it the candidate values, all on one lease. So a rollout ends without a
- * trace when nobody renews it. docs/reference/config-files.md has the format.
+ * trace when nobody renews it. The plan is JSON:
+ *   {"format":1,"id":"5be0...","ttl_ms":30000,"steps":["1","100%"],"step":1,"bake_ms":60000,"threshold":"1f3a...",
+ *    "changes":[{"name":"http/port","base":41},{"name":"old","base":7,"deleted":true}]}
+ * `base` is the revision that the real key must still have, or 0 if it is new. A host is chosen if its stage_rank() is at most
+ * `threshold`, or if it is in `hosts`; none is while `step` is 0. With "fits":false the fields broke their schema at the start,
+ * so the promotion does not check them. "files":true marks whole files. A host that does not know `format` keeps the base.
  *
  * Functions return 0 or a TIERKV_ code, and report nothing. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_STAGE_H
