@@ -1,7 +1,17 @@
 /* One round: a new cluster, clients, disturbances one after the other, and the judgement.
  *
  * The seed decides the settings and the order of the disturbances. It cannot decide what happens at
- * the same time, so that a repeated round may end otherwise. */
+ * the same time, so that a repeated round may end otherwise.
+ *
+ * Each workload judges its own clients, and chronicle.h all of them together. Beyond that:
+ * - Writes go on while one node suffers. Within 60 s after a disturbance, every node serves every API.
+ * - No node ends without an excuse (nodes.h), or deletes an operator's file (foreign.h).
+ * - A history has a gap only after a state transfer, a fault of its cold disk, damage to it or to the log, or with a
+ *   short log. No read gets 410 at or after the `oldest` that the response names.
+ * - A narrow link carries at most twice the bytes of the new entries.
+ * - Damage to tiers, history, heat or the last log entry is repaired. With another damaged file a node may refuse to
+ *   start, if it names the file. A node with reverted disks catches up or stops.
+ * - Read errors that pass lose nothing. */
 #ifndef TIERKV_TESTS_DISTURBANCE_ROUND_H
 #define TIERKV_TESTS_DISTURBANCE_ROUND_H
 

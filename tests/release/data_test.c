@@ -10,7 +10,19 @@
  * KEY and PATTERN are percent-encoded. RELEASE/NAME.answers, if there is one, has the rest: leases, locks,
  * sessions, services, users and the history. Each line is AUTHORIZATION, PATH and the JSON that the release
  * answered to a GET, with tabs between them. RELEASE/NAME.backup is a backup of the same state, and so is
- * RELEASE/NAME.backup-with-history. `gather` makes all these files. */
+ * RELEASE/NAME.backup-with-history. `gather` makes all these files.
+ *
+ * The cluster version and the formats of each release:
+ *
+ *   release  commit    cluster  data dir  log        index   segment  checkpoint  history  shelves  heat  backup
+ *   0.1.0    2745b5f   0        1         libraft's  2       2        1
+ *   0.2.0    cccfef7   1        2         1          2, 3    2        1, 2        1                       1
+ *   0.3.0    f51c21b0  2        2, 3      1          2 to 5  2        1 to 4      1        1        1     1
+ *   0.4.0    f65ae474  3        2 to 4    1          2 to 6  2        1 to 5      1        1        1     1, 2
+ *   0.5.0    fdb1ebc3  4        2 to 5    1          2 to 8  2        1 to 6      1        1        1     1, 2
+ *
+ * 0.4.0 adds the copy of a history. 0.5.0 adds the history's inventory, the file `vital` and the plan of a rollout.
+ * Each has version 1. Format flags have the mark 0x544b in 0.3.0, 0x6b in 0.4.0, and either in 0.5.0. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"

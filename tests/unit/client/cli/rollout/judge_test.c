@@ -1,5 +1,8 @@
 /* Plays seeded fleets against the judge, and compares its verdicts with what the hosts have really been through.
- * A planted defect takes one rule out of force, by changing what the judge sees or remembers. */
+ * A planted defect takes one rule out of force, by changing what the judge sees or remembers.
+ *
+ * A step may pass only if enough affected hosts were healthy for a whole bake, and each changed key was tried.
+ * Hosts that join or shut down cleanly must not abort it. */
 #include "client/cli/rollout/judge.h"
 
 #include "base/number.h"
