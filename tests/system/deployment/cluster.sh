@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Sets up a cluster by the commands of "Three machines" in docs/operating/cluster.md. The caller's argument is TIERKVD.
-# Each machine is a network namespace and a root folder. ssh, scp, sudo, apt-get and systemctl are stand-ins.
+# Each machine is a network namespace and a root folder. ssh, scp, sudo, runuser, apt-get and systemctl are stand-ins.
 # shellcheck disable=SC2317,SC2029 # The page calls them, and this side fills in the commands
 set -Eeuo pipefail
 if (($$ != 1)); then
@@ -31,11 +31,12 @@ machine_make() {
 
 ssh() {
     nsenter --net="/run/netns/${1#root@}" chroot "/run/${1#root@}" env -i -C /root PATH="/opt:$PATH" \
-        bash -c "$(declare -f apt-get systemctl service_run); $2"
+        bash -c "$(declare -f apt-get runuser systemctl service_{run,start,stop}); $2"
 }
 
 scp() { [[ ${!#} =~ ^root@(.*):$ ]] && cp "${@:1:$#-1}" "/run/${BASH_REMATCH[1]}/root"; }
 sudo() { [[ $1 == apt-get && -f ${!#} ]]; }
+runuser() { [[ $1$3 == -u-- ]] && setpriv --reuid "$2" --regid "$2" --clear-groups "${@:4}"; }
 apt-get() { [[ $1 == update ]] || { [[ -f ${!#} ]] && systemd-sysusers --root=/ - </opt/tierkv.sysusers; }; }
 
 # As the unit does it, with the patience that a busy machine needs.
@@ -46,11 +47,24 @@ service_run() {
         setpriv --reuid "$user" --regid "$user" --clear-groups tierkvd
 }
 
-systemctl() {
-    [[ $* == "enable --now tierkv" ]] || return
-    service_run &>/log &
+service_start() {
+    flock -n /pid true || return 0
+    : >/log
+    { flock 9 && service_run; } &>>/log 9</pid &
     echo $! >/pid
     until grep -qs event=ready /log; do kill -0 $! && sleep 0.1 || return; done
+}
+
+# service_stop SIGNAL. The node holds a lock on /pid while it runs.
+service_stop() { flock -n /pid true || { kill "-$1" "$(</pid)" && flock -w 180 /pid true; }; }
+
+systemctl() {
+    case $* in
+    "enable --now tierkv" | "start tierkv") service_start ;;
+    "stop tierkv") service_stop TERM ;;
+    "restart tierkv") service_stop TERM && service_start ;;
+    *) return 1 ;;
+    esac
 }
 
 # ---- Checks ----
