@@ -133,7 +133,7 @@ void damage_render(struct text *text, const struct tiers *tiers,
                        "Times that a file of the Raft log was found damaged or unreadable",
                        (double)status->log_damages);
     metrics_render_one(text, "tierkv_history_damaged_files", "gauge",
-                       "Files of the history whose damage is not healed",
+                       "Files of the history whose damage is not repaired",
                        (double)status->history_damaged_files);
     metrics_render_one(text, "tierkv_history_damages_total", "counter",
                        "Times that damage was found in the history",
