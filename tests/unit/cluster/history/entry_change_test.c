@@ -156,12 +156,28 @@ static void the_table_of_a_command_tells_what_a_search_of_it_does(void **unused)
     end();
 }
 
+static void only_deletes_and_names_make_a_retirement_read_the_whole_volume(void **unused)
+{
+    const enum command_op_type firsts[] = {COMMAND_OP_PUT, COMMAND_OP_DELETE, COMMAND_OP_AUTHOR,
+                                           COMMAND_OP_NOTE};
+    begin();
+    all_change(COMMAND_WRITE, COMMAND_OP_PUT, 1);
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(archive_finish(&past.archive), 0);
+        ops[0] = op_of(firsts[i], 0);
+        entry_add(COMMAND_TXN, 1, 2);
+        assert_int_equal(past.archive.writer.volume.is_plain, i == 0);
+    }
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         IN_FOLDER(a_watcher_and_a_retirement_go_through_each_entry_a_few_times),
         IN_FOLDER(the_versions_before_a_command_are_read_entry_by_entry),
         IN_FOLDER(the_table_of_a_command_tells_what_a_search_of_it_does),
+        IN_FOLDER(only_deletes_and_names_make_a_retirement_read_the_whole_volume),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
