@@ -112,6 +112,7 @@ struct tiers {
     struct tiers_options options;
     struct engine_budgets budgets;
     _Atomic uint64_t kept_free_bytes; /* See tiers_room_keep */
+    _Atomic uint64_t overhead_bytes;  /* Of the hot tier, for heat and filters */
     _Atomic uint64_t lent_bytes;      /* Of the hot tier, to compaction */
     _Atomic uint64_t loan_bytes;      /* See tiers_hot_loan_set */
     atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */

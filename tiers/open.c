@@ -289,21 +289,23 @@ static uint64_t beyond(uint64_t bytes, uint64_t free_bytes)
     return bytes > free_bytes ? bytes - free_bytes : 0;
 }
 
-static uint64_t memory_reserved(struct tiers *tiers)
+static void hot_reserve_renew(struct tiers *tiers)
+{
+    hot_reserve(tiers->hot, tiers->overhead_bytes + tiers->lent_bytes + tiers->loan_bytes);
+}
+
+/* warm_usage() reads the mapped file, so it may wait for the SSD. The functions of the loan must not. */
+void engine_memory_reserve(struct tiers *tiers)
 {
     struct warm_usage usage;
     warm_usage(tiers->warm, &usage);
-    return beyond(heat_bytes(tiers->heat) + usage.filter_bytes, HEAT_BYTES_FREE);
-}
-
-void engine_memory_reserve(struct tiers *tiers)
-{
-    hot_reserve(tiers->hot, memory_reserved(tiers) + tiers->lent_bytes + tiers->loan_bytes);
+    tiers->overhead_bytes = beyond(heat_bytes(tiers->heat) + usage.filter_bytes, HEAT_BYTES_FREE);
+    hot_reserve_renew(tiers);
 }
 
 uint64_t engine_memory_spare(struct tiers *tiers)
 {
-    return beyond(tiers->budgets.hot_bytes / 2, memory_reserved(tiers));
+    return beyond(tiers->budgets.hot_bytes / 2, tiers->overhead_bytes);
 }
 
 uint64_t tiers_hot_loan_max(struct tiers *tiers)
@@ -314,7 +316,7 @@ uint64_t tiers_hot_loan_max(struct tiers *tiers)
 void tiers_hot_loan_set(struct tiers *tiers, uint64_t bytes)
 {
     tiers->loan_bytes = bytes;
-    engine_memory_reserve(tiers);
+    hot_reserve_renew(tiers);
 }
 
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options)
