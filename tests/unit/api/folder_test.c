@@ -1,6 +1,9 @@
 /* Which reads of the three APIs count as accesses to their keys. */
 #include "unit/front/cold_fixture.h"
 
+#include "core/kv/list_sizes.h"
+#include "front/loop/loop.h"
+
 /* "app/" to "app0", "all/" to "all0" */
 #define APP "\"key\":\"YXBwLw==\",\"range_end\":\"YXBwMA==\""
 #define ALL "\"key\":\"YWxsLw==\",\"range_end\":\"YWxsMA==\""
@@ -279,12 +282,31 @@ static void lists_beyond_the_rate_limit_of_lookups_add_hits_and_heat(void **stat
                heat_of(f, "/key?prefix=app/&details") > 1);
 }
 
+static bool is_listed_after_many_others(struct fixture *f, const char *path)
+{
+    for (uint64_t name = 1; name <= 10000; name++) {
+        (void)list_sizes_note(f->server->list_sizes,
+                              &(struct list_part){.name = name, .more = true},
+                              (struct list_limits){0});
+    }
+    return http_get_status(f->address, path) == 200;
+}
+
+static void a_cached_page_adds_heat_among_thousands_of_other_lists(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
+    WAIT_UNTIL(is_listed_after_many_others(f, "/key?prefix=app/&limit=5") &&
+               heat_of(f, "/key?prefix=app/&details") > 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         COLD_TEST(a_complete_list_is_a_read_of_each_key),
         COLD_TEST(every_shared_answer_counts),
         COLD_TEST(lists_beyond_the_rate_limit_of_lookups_add_hits_and_heat),
+        COLD_TEST(a_cached_page_adds_heat_among_thousands_of_other_lists),
         COLD_TEST(long_and_paged_lists_count),
         COLD_TEST(repeated_scans_show_in_the_hits_and_move_nothing),
         COLD_TEST(a_folder_that_is_read_in_pages_leaves_the_cold_disk),
