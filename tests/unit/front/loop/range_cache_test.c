@@ -1,8 +1,10 @@
-/* The cache of lists, on a real engine and with a clock of the test's. */
+/* The cache of lists, on a real engine and with a clock of the test's; then in a server. */
 #include "front/loop/range_cache.h"
 
 #include "tiers/lists.h"
 #include "unit/front/cold_fixture.h"
+
+#include <zlib.h>
 
 #define BUDGET_BYTES (4u << 20)
 #define ANSWER_BYTES 1024
@@ -213,6 +215,106 @@ static void loops_and_the_applier_use_it_at_once(void **state)
     assert_int_equal(budget_used(budget), range_cache_budget_bytes(cache));
 }
 
+/* ---- In a server. Each even revision N writes the key f/N, and each odd one a key of another folder ---- */
+
+#define REVISIONS 60
+
+static atomic_uint acknowledged, wrong_lists;
+
+static bool has_key(const char *list, unsigned long revision)
+{
+    char key[32];
+
+    snprintf(key, sizeof(key), "\"f/%lu\"", revision);
+    return strstr(list, key) != NULL;
+}
+
+/* False: the body is no intact gzip. */
+static bool body_inflate(struct http_answer *answer)
+{
+    enum { BYTES_MAX = 32768 };
+    char *plain = calloc(1, BYTES_MAX + 1);
+    z_stream stream = {.next_in = (Bytef *)answer->body,
+                       .avail_in = (uInt)answer->body_len,
+                       .next_out = (Bytef *)plain,
+                       .avail_out = BYTES_MAX};
+    const bool is_intact =
+        inflateInit2(&stream, 16 + MAX_WBITS) == Z_OK && inflate(&stream, Z_FINISH) == Z_STREAM_END;
+
+    inflateEnd(&stream);
+    free(answer->body);
+    answer->body = plain;
+    return is_intact;
+}
+
+/* A list is new enough, and has exactly the keys of the revision that it names. Any thread. */
+static void list_check(bool is_consul, bool is_gzip)
+{
+    const unsigned least = acknowledged;
+    struct http_answer answer;
+    unsigned long revision = 0;
+
+    http_run(&(struct http_request){.address = fixture->address,
+                                    .path = is_consul ? "/v1/kv/f/?recurse" : "/key?prefix=f/",
+                                    .headers = {is_gzip ? "Accept-Encoding: gzip" : NULL}},
+             &answer);
+    if (answer.status == 200 && (!is_gzip || body_inflate(&answer))) {
+        revision = strtoul(is_consul ? http_header(&answer, "x-consul-index")
+                                     : answer.body + strlen("{\"revision\":"),
+                           NULL, 10);
+    }
+    const unsigned long last = revision - revision % 2;
+    wrong_lists +=
+        revision < least || !has_key(answer.body, last) || has_key(answer.body, last + 2);
+    http_free(&answer);
+}
+
+static void *lists_check(void *unused)
+{
+    for (unsigned i = 0; acknowledged < REVISIONS; i++) {
+        list_check(i % 4 < 2, i % 2 == 0);
+    }
+    return unused;
+}
+
+static bool revision_write(unsigned revision)
+{
+    char path[32];
+
+    snprintf(path, sizeof(path), "/key/%c/%u", revision % 2 == 0 ? 'f' : 'g', revision);
+    const long status = http_status((struct http_request){
+        .method = "PUT", .address = fixture->address, .path = path, .body = "1"});
+    acknowledged = revision;
+    return status == 200;
+}
+
+static void no_list_of_any_loop_misses_an_acknowledged_write(void **state)
+{
+    pthread_t threads[3];
+    bool are_written = true;
+
+    fixture = *state;
+    fixture->options.loops = 4;
+    keys_write(fixture, "f/large", 1, COLD_VALUE_BYTES); /* For gzip */
+    (void)start(state);
+    assert_true(revision_write(2));
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(pthread_create(&threads[i], NULL, lists_check, NULL), 0);
+    }
+    for (unsigned revision = 3; revision <= REVISIONS; revision++) {
+        are_written &= revision_write(revision);
+        for (unsigned i = 0; i < 4; i++) {
+            list_check(i < 2, i % 2 == 0);
+        }
+    }
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(pthread_join(threads[i], NULL), 0);
+    }
+    assert_true(are_written);
+    assert_int_equal(wrong_lists, 0);
+    assert_true(http_metric(fixture->address, "tierkv_range_shared_total") >= REVISIONS);
+}
+
 int main(void)
 {
 #define STORY(name) cmocka_unit_test_setup_teardown(name, cache_set_up, cache_tear_down)
@@ -225,6 +327,7 @@ int main(void)
         STORY(requests_that_lack_memory_get_it_and_the_answers_stay),
         STORY(a_slow_reader_pays_from_the_budget_of_requests),
         STORY(loops_and_the_applier_use_it_at_once),
+        TEST(no_list_of_any_loop_misses_an_acknowledged_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
