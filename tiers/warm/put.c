@@ -116,11 +116,12 @@ static int move_note(struct warm_write *write, const MDB_val *key)
     return 0;
 }
 
-/* The numbers may wrap around. A move that is ages old then passes for a new one, which costs a look-up. */
+/* The numbers may wrap around, and a note lasts as long as its record is hot. So they are compared only during
+ * the first 2^31 transactions after the opening. */
 static bool former_holds(const struct warm *warm, const MDB_val *key,
                          const struct record_former *former)
 {
-    return former->kind != RECORD_FORMER_UNKNOWN &&
+    return former->kind != RECORD_FORMER_UNKNOWN && warm->commits < UINT32_MAX / 2 &&
            (warm->moves == NULL || former->transaction - *move_of(warm, key) < UINT32_MAX / 2);
 }
 
