@@ -19,7 +19,7 @@ target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m PkgConfig:
                               PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 add_executable(tierbench tierbench/tierbench.c)
 target_link_libraries(tierbench PRIVATE benchlib)
-# The library of a policy or a rule may call the functions of its header.
+# The library of an eviction or placement policy may call the functions of its header.
 target_link_options(tierbench PRIVATE "LINKER:--export-dynamic-symbol=tiers_policy_*"
                     "LINKER:--export-dynamic-symbol=tiers_rule_find")
 if(TIERKV_INSTALL)

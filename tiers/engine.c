@@ -525,7 +525,7 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
                     ? record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old)
                     : TIERS_CORRUPT;
     } else if (error == TIERS_CORRUPT) {
-        error = 0; /* It is hidden already */
+        error = 0; /* It is unreadable already */
     }
     held_release(old.record);
     tiers->apply_error = error;

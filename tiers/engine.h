@@ -196,7 +196,7 @@ struct tiers {
     struct engine_counters retired;  /* Sums of closed readers */
     struct engine_counters counters; /* The mover's */
     _Atomic uint64_t cold_get_ms; /* When a client last read one key from the cold disk; 0: never */
-    /* The fetcher's reads for hints. They are no hits, but placement counts them */
+    /* The fetcher's reads for shared heat. They are no hits, but placement counts them */
     _Atomic uint64_t hinted_reads, hinted_cold_reads;
 };
 
@@ -316,7 +316,7 @@ bool engine_ready(struct tiers *tiers);
 
 /* In reader.c. Opens a reader that counts no accesses and moves no values. */
 int reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
-/* In reader.c. Opens a reader whose reads move values, but count as no hits and give no hints. */
+/* In reader.c. Opens a reader whose reads move values, but count as no hits and share no heat. */
 int reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader);
 
 /* In reader.c. Wakes the readers that await repairs. Any thread. */

@@ -7,7 +7,7 @@
  *   branches, leaves, free lists    Nothing is lost. The keys add up to the same state hash.
  *   the pages that name the trees   The index is that of the transaction before. Its position may be earlier.
  *   or have the position
- *   rows, too                       Their keys are hidden, as by any damaged block (tiers/repair.h). The old file stays as
+ *   rows, too                       Their keys are unreadable, as by any damaged block (tiers/repair.h). The old file stays as
  *                                   data.mdb.damaged, until a salvage.
  *
  * An index that keeps twins (tiers_index_allow_overwrites) writes no block into a leaf. In others a leaf may take small
@@ -23,7 +23,7 @@ extern "C" {
 
 struct tiers_reindexed {
     struct tiers_position position;
-    bool is_whole; /* No key is hidden */
+    bool is_whole; /* No key is unreadable */
 };
 
 /* The engine must be closed. An index that keeps twins has a small file with copies of the pages that all keys

@@ -164,7 +164,7 @@ void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
 
 /* Where the data lies, which tiers answer the reads, and what the engine last decided about it.
  * "Heat" is an estimate of how often a key was used recently, from 0 to 15. Between the warm and the
- * cold tier it is the key's rank under the placement rule. There, large values count as less hot,
+ * cold tier it is the key's rank under the placement policy. There, large values count as less hot,
  * because moving them costs more. */
 
 #define TIERS_PLACEMENT_WINDOWS 3
@@ -206,7 +206,7 @@ struct tiers_placement_control {
 
 #define TIERS_PLACEMENT_RULES_MAX 8
 
-/* The name of placement rule number `i`, a constant string; NULL behind the last. Any thread. */
+/* The name of placement policy number `i`, a constant string; NULL behind the last. Any thread. */
 const char *tiers_placement_rule_at(size_t i);
 
 /* The rule that decides which values stay in the warm tier. The strings are constants. */

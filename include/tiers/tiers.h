@@ -283,7 +283,7 @@ struct tiers_options {
      * accepts a cold segment whose header is damaged, and the scrubber checks the warm values at once. */
     bool repairs;
 
-    /* A placement rule of your own (tiers/placement.h), instead of `placement`. It must stay valid and unchanged
+    /* A placement policy of your own (tiers/placement.h), instead of `placement`. It must stay valid and unchanged
      * until tiers_close. */
     const struct tiers_rule *placement_rule;
 };
@@ -381,13 +381,13 @@ bool tiers_apply_ready(struct tiers *tiers);
 /* True if the last flush found the disk or the LMDB file full. Any thread. */
 bool tiers_no_space(const struct tiers *tiers);
 
-/* --------------------------------------------------------------------------------------- hints */
+/* ------------------------------------------------------------------------------------ prefetch */
 
 #define TIERS_PREFETCH_MAX 16
 
 /* Announces keys that are about to be put, deleted or read. The processor then fetches their
- * entries of the hot tier from memory at the same time, not one after the other. Has no other
- * effect. `n` is at most TIERS_PREFETCH_MAX. Any thread, also inside a group. */
+ * entries of the hot tier from memory at the same time, not one after the other. Inside a group it may also read
+ * the index, for user keys that the hot tier lacks. It changes no key. `n` is at most TIERS_PREFETCH_MAX. Any thread. */
 void tiers_prefetch(struct tiers *tiers, enum tiers_space space, const struct tiers_key *keys,
                     size_t n);
 

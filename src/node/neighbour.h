@@ -14,7 +14,7 @@ struct neighbour {
     uint64_t incarnation; /* Of its data directory */
     uint64_t cluster_id;  /* 0: it is in no cluster, or does not know it yet */
     uint64_t origin_id;   /* The cluster from which that one was recovered or restored; 0: none */
-    uint64_t rival_id;    /* Another cluster of the same origin that it knows of; 0: none */
+    uint64_t rival_id;    /* Another cluster with the same ancestor that it knows of; 0: none */
     bool wrong_data;      /* It serves nothing */
     uint64_t run;         /* Differs for each process */
     bool empty;           /* It has no data and waits to join a cluster */

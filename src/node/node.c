@@ -71,7 +71,7 @@ static void on_replica_damaged(void *context, const char *reason)
                        "raft", reason);
 }
 
-/* An engine that has stopped takes the replica with it. A rebuild has no engine. */
+/* An engine that has stopped takes the replica with it. A resync has no engine. */
 static void on_replica_failed(void *context, const char *reason)
 {
     const struct node *node = context;

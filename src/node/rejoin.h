@@ -12,7 +12,7 @@
 #include "node/node_client.h"
 #include "runtime/settings/config.h"
 
-/* During a rebuild: asks the leader once whether the node was removed, so that no member would send it a state. Without
+/* During a resync: asks the leader once whether the node was removed, so that no member would send it a state. Without
  * the setting it counts as a member. */
 enum membership_type rejoin_ask(const struct config *config, struct node_client *node_client);
 /* Why the data is of no use. NULL without the setting, and if the data is whole, absent, unreadable now, or kept for the

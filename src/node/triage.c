@@ -16,7 +16,7 @@
 
 #define ASK_PAUSE_MS   1000
 #define CHECK_PAUSE_MS 1000
-/* Between the checks of a rebuild that waits. They also take at most a tenth of the time. */
+/* Between the checks of a resync that waits. They also take at most a tenth of the time. */
 #define RECHECK_PAUSE_MS_MAX 30000
 #define RECHECK_SHARE        10
 
@@ -271,7 +271,7 @@ static enum triage_result log_check_begin(struct triage *triage)
     return TRIAGE_OPEN;
 }
 
-/* A rebuild opens the old state for values that its sender has lost. That must not make a new index, or crash the process.
+/* A resync opens the old state for values that its sender has lost. That must not make a new index, or crash the process.
  * Damage that only a check has found may have crashed the last one. */
 static bool may_open(const struct node *node)
 {

@@ -13,7 +13,7 @@ struct triage {
     struct node *node;
     unsigned tried;          /* See damage_facts */
     bool has_doubts;         /* A salvage has lost keys, and the log may have writes from before */
-    struct rebuild *rebuild; /* While the node is rebuilding */
+    struct rebuild *rebuild; /* While the node is resyncing */
     enum membership_type standing; /* What the leader has said of a node that has not served yet */
     uint64_t asked_ms;
     struct {
@@ -37,7 +37,7 @@ enum triage_result {
 enum triage_result triage_open(struct triage *triage, const struct replica_options *watches);
 /* Ten times a second while the node is open. True: it must close, and open again. */
 bool triage_turn(struct triage *triage);
-/* Any thread, while the node is checking or rebuilding. The context is the triage. Says why it serves no client. */
+/* Any thread, while the node is checking or resyncing. The context is the triage. Says why it serves no client. */
 void triage_describe(void *context, char *ret_text, size_t size);
 void triage_close(struct triage *triage);
 

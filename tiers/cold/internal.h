@@ -22,7 +22,7 @@
 #define COLD_SCAN_READS_AHEAD 2
 
 /* Memory for large reads and writes is aligned to this size, and the kernel is asked for huge
- * pages. The disk's driver gets a huge page as one piece, but each 4 KiB page as a piece of its
+ * pages. The block layer gets a huge page as one piece, but each 4 KiB page as a piece of its
  * own. On a virtual disk this decides the speed: fio wrote 4.1 GB/s from huge pages, and 2.1 GB/s
  * from small ones. */
 #define COLD_HUGE_PAGE_BYTES ((size_t)2 << 20)

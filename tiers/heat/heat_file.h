@@ -1,7 +1,7 @@
 /* The heat of an earlier run, or of the node that the state came from. It is in a file beside the index.
  *
  * Format, with little-endian integers: "TKVHEAT", u8 version, u64 number of words, the words,
- * u64 XXH3-64 of everything before. The heat is only a hint. A damaged file, one of a later version, or one for a sketch of
+ * u64 XXH3-64 of everything before. The saved heat is dispensable. A damaged file, one of a later version, or one for a sketch of
  * another size, is ignored.
  *
  * The u64 hashes of the keys that were in memory may follow. Most of their reads were not counted, and the next

@@ -194,7 +194,7 @@ static bool compaction_begin(struct mover *mover, const struct warm_segment *seg
         compaction->live_bytes = segment->live_bytes;
         compaction->room_bytes = room_bytes;
         compaction->tail.excess_bytes = segment->live_bytes - room_bytes;
-        /* No count of live bytes would show that a wrong header has hidden a record of the tail. */
+        /* No count of live bytes would show that a wrong header has concealed a record of the tail. */
         compaction->verify = is_partial(compaction);
         compaction->batches[0] = compact_batch_open(mover);
         bool more = mover->threaded && compaction->batches[0] != NULL && !is_partial(compaction);

@@ -4,10 +4,10 @@
  * Demotion takes the coldest values, just enough to bring the warm tier back into its budget. The
  * mover's hand samples a histogram of value bytes by heat. From it follows the heat that cuts off
  * this part. Promotion asks for more heat than demotion took, so that a key does not move back and
- * forth. It asks for still more while few reads reach the cold tier. Under an eager placement rule it
+ * forth. It asks for still more while few reads reach the cold tier. Under an eager placement policy it
  * asks for one read only.
  *
- * Both compare ranks: that of the placement rule, less the cost of its size. The model counts time of the
+ * Both compare ranks: that of the placement policy, less the cost of its size. The model counts time of the
  * disks:
  *
  * - A move takes 50 us, and 20 ns per byte. A promoted value pushes another one out, so that a
@@ -84,7 +84,7 @@ bool controller_exhausted(const struct controller_decision *decision);
 
 #define CONTROLLER_WINDOW_MS 1000
 
-/* The rank of a key under the placement rule, less the cost of its value's size, 0 to HEAT_MAX. */
+/* The rank of a key under the placement policy, less the cost of its value's size, 0 to HEAT_MAX. */
 unsigned controller_rank(unsigned heat, uint64_t value_len);
 
 /* Disk time for promoting a value, in microseconds, by the model above. */

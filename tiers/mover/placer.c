@@ -109,7 +109,7 @@ void mover_placer_step(struct mover *mover, const struct tiers_stats *counters, 
         .ticks = periods_take(&placer->ticked_at, wanted, tick, TICKS_PER_TURNOVER / 2),
         .halve = periods_take(&placer->halved_at, accesses - passed,
                               values * ACCESSES_PER_HALVING + 1, 1)};
-    /* Other rules take the recency for a number of ticks. */
+    /* Other placement policies take the recency for a number of ticks. */
     if (tiers->placement_rule == placement_rule_default) {
         placer->ticks += aging.ticks;
         aging.skipped = aging.ticks - periods_take(&placer->slowed_at, placer->ticks,

@@ -1,7 +1,7 @@
 /* The cold tier's part of a purge: see mover/purge.h.
  *
  * Nothing tells where dead records of a key lie. So this reads each segment, and looks the keys of the purge up.
- * Compaction rewrites a segment that has a dead record of them, a dictionary without origins, or damage. All
+ * Compaction rewrites a segment that has a dead record of them, a dictionary without its samples' keys, or damage. All
  * other segments stay as they are. Reads count against the limit of compaction.
  *
  * Failures: a full or suspended disk makes the purge wait. Damaged records do not keep a segment: their keys get

@@ -1,4 +1,4 @@
-/* The placement rules: see rules.h. */
+/* The placement policies: see rules.h. */
 #include "placement/rules.h"
 
 #include "tiers/tiers.h"

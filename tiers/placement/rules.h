@@ -1,4 +1,4 @@
-/* Placement rules: which values deserve a place in the warm tier. Pure. */
+/* Placement policies: which values deserve a place in the warm tier. Pure. */
 #ifndef TIERS_PLACEMENT_RULES_H
 #define TIERS_PLACEMENT_RULES_H
 

@@ -182,7 +182,7 @@ static uint64_t value_revision(const MDB_val *row)
     return warm_item_decode(&key, &entry.item, &item) == 0 ? item.meta.mod_revision + 1 : 0;
 }
 
-/* A key has two rows if one is the twin, or if damage has hidden the key from a write. */
+/* A key has two rows if one is the twin, or if damage kept a write from finding the key. */
 static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
                      const MDB_val *row)
 {
@@ -310,7 +310,7 @@ static int segment_size_find(const struct attempt *attempt, struct segment *segm
     return 0;
 }
 
-/* The records of hidden keys cannot be counted. Opening deletes a segment that has no row. */
+/* The records of unreadable keys cannot be counted. Opening deletes a segment that has no row. */
 static int segments_put(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
@@ -342,7 +342,7 @@ struct sums {
     uint64_t digests, short_keys;
 };
 
-/* TIERS_CORRUPT: some key is hidden. */
+/* TIERS_CORRUPT: some key is unreadable. */
 static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers_space space,
                      struct sums *sums)
 {

@@ -44,7 +44,7 @@ int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub);
 /* The same for a *wiper*, which may work beside the scrubber. It checks the pages and rows, but no values or sums, and
  * writes zeros over their slack (warm/slack.h). Its steps may also return TIERS_NO_SPACE: call it again. */
 int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub);
-/* `damaged` gets each damaged value that is not hidden, inside warm_scrub_step. */
+/* `damaged` gets each damaged value whose key is readable, inside warm_scrub_step. */
 typedef void (*warm_scrub_damaged)(void *context, enum tiers_space space, const void *key,
                                    size_t key_len, const struct warm_item *item);
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context);

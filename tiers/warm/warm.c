@@ -122,7 +122,7 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
     const uint64_t weight = runs->runs[0].weight + newer;
     const double bytes_per_weight = weight > 0 ? (double)usage->block_bytes / (double)weight : 0;
     usage->newer_bytes = (uint64_t)((double)newer * bytes_per_weight);
-    /* An inexact index counts the hidden items that it has overwritten as live. */
+    /* An inexact index counts the unreadable items that it has overwritten as live. */
     usage->garbage_bytes =
         (uint64_t)((double)(weight - number_least(totals->live_weight, weight)) * bytes_per_weight);
     const uint64_t live = usage->used_bytes - usage->garbage_bytes;

@@ -1,4 +1,4 @@
-/* `tierbench tiers`: plays a trace through the tier engine, once for each placement rule. */
+/* `tierbench tiers`: plays a trace through the tier engine, once for each placement policy. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_COMMAND_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_COMMAND_H
 

@@ -103,7 +103,7 @@ static int future_bound(struct future *future, const struct placement_case *of,
     }
     double bytes = worth * (double)of->hot_bytes +
                    (double)room_for_values(of->warm_bytes, keys - future->deleted_max, false);
-    /* One more place, because that algorithm inserts every value, and a rule need not. */
+    /* One more place, because that algorithm inserts every value, and a placement policy need not. */
     int error = belady_misses(future->objects, source->keys + future->n_uses, source->keys,
                               (uint64_t)(bytes / least) + 1, &misses);
     if (error != 0) {

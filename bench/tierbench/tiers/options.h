@@ -7,7 +7,7 @@
 #include "tiers/placement.h"
 #include "tiers/policy.h"
 
-#define PLACEMENT_LIST_MAX  64   /* Traces, policies, rules or sizes of a tier */
+#define PLACEMENT_LIST_MAX  64 /* Traces, eviction policies, placement policies or sizes of a tier */
 #define PLACEMENT_ROWS_MAX  4096 /* Of all cases together */
 #define PLACEMENT_BYTES_MIN (UINT64_C(1) << 20)
 #define PLACEMENT_DEFAULT   "default" /* The placement of a node without settings */

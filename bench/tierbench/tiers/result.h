@@ -1,5 +1,5 @@
 /* What `tierbench tiers` measures. A case is one trace with one size of each tier. It has a row for
- * each rule and policy, and then the rows of LRU and Belady. All figures count the second half of the
+ * each placement policy and eviction policy, and then the rows of LRU and Belady. All figures count the second half of the
  * trace. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H

@@ -260,7 +260,7 @@ static enum kv_step present_found(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
-/* Only the key's end matters. Its value may be lost, which a rollback mends. */
+/* Only the key's end matters. Its value may be lost, and a rollback restores it. */
 static enum kv_step present_read(struct kv_call *call)
 {
     const struct put *put = (struct put *)call;

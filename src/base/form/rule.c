@@ -1,5 +1,5 @@
-/* See rule.h. A setting is checked as a document that has nothing but the objects on its path. A key does not say
- * which type its text has. Without a hint it does not say which of its slashes open a level. So the schema's misfits
+/* See rule.h. A field is checked as a document that has nothing but the objects on its path. A key does not say
+ * which type its text has. Without format flags it does not say which of its slashes open a level. So the schema's misfits
  * choose among the readings. */
 #include "base/form/rule.h"
 
@@ -211,7 +211,7 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
 }
 
 enum claim {
-    CLAIM_FILE, /* Or anything else that is no setting */
+    CLAIM_FILE, /* Or anything else that is no field */
     CLAIM_HINT,
     CLAIM_VALUE,  /* The schema declares a single value at the path */
     CLAIM_SECTION /* It names only the path's start, and a folder of files may have that name, too */
@@ -251,7 +251,7 @@ bool form_rule_names(const struct form_rule *rule, const struct form_key *key)
            CLAIM_FILE;
 }
 
-/* ---- Settings ---- */
+/* ---- Fields ---- */
 
 /* nodes[0] is the document. Each is the only member of the one before, and nodes[n] is the value. */
 struct path {
@@ -333,7 +333,7 @@ static bool has_shape(const struct form_key *key, uint32_t shape)
 }
 
 /* Reads the text as what a file can have without quotes: JSON other than a string or an object with members. Forms
- * of YAML such as TRUE or 0x10 need the hint of an import, and JSON lacks such numbers. False: it is only a string. */
+ * of YAML such as TRUE or 0x10 need the format flags of an import, and JSON lacks such numbers. False: it is only a string. */
 static bool typed_read(struct tree *tree, const struct form_key *key,
                        const struct tree_node *string, struct tree_node *ret_node)
 {
@@ -357,7 +357,7 @@ static bool typed_read(struct tree *tree, const struct form_key *key,
     return is_nested || ret_node->kind < TREE_STRING;
 }
 
-/* The one judgement of a setting's type. `ret_reading` NULL: only the verdict is needed. */
+/* The one judgement of a field's type. `ret_reading` NULL: only the verdict is needed. */
 static bool setting_fits(const struct form_rule *rule, const struct form_key *key,
                          struct walk *walk, struct form_reading *ret_reading)
 {
@@ -440,7 +440,7 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
                                                   : FORM_UNKNOWN;
 }
 
-/* Most APIs drop the hint. But a value that passes in only one way was stored in that way. */
+/* Most APIs drop the format flags. But a value that passes in only one way was stored in that way. */
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key)
 {
     const enum form_kind shown = form_rule_shown_kind(rule, key);
@@ -473,7 +473,7 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return rule->store_ask != NULL ? rule->store_ask(rule, key, of_neighbours) : FORM_UNKNOWN;
 }
 
-/* For CLAIM_VALUE and CLAIM_SECTION. `fits`: as a setting. FORM_UNKNOWN: the value passes in both ways. */
+/* For CLAIM_VALUE and CLAIM_SECTION. `fits`: as a field. FORM_UNKNOWN: the value passes in both ways. */
 static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
                                   enum claim claim, bool fits)
 {
@@ -493,7 +493,7 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
         kind =
             claim == CLAIM_SECTION && whole == WHOLE_NAMED ? FORM_FILE : store_ask(rule, key, true);
     }
-    /* What is neither a document nor a fitting setting must not pass because the schema lacks a `type`. */
+    /* What is neither a document nor a fitting field must not pass because the schema lacks a `type`. */
     return kind != FORM_UNKNOWN ? kind
            : claim == CLAIM_VALUE || (whole == WHOLE_NOT && (plain_is_value(rule, key) ||
                                                              (!fits && *rule->suffix == '\0')))
@@ -533,7 +533,7 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
         tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
     }
     fits = is_file ? !is_covered(rule, key) || document_fits(rule, key, &tree) : fits;
-    /* One plain value in place of a document was probably meant as a setting. */
+    /* One plain value in place of a document was probably meant as a field. */
     if (!fits && is_file && *rule->suffix == '\0' && !rule->is_former && !rule->takes_files &&
         rule->schema != NULL && is_plain_value(rule, key)) {
         const struct form_fault cause = *ret_fault;

@@ -34,7 +34,7 @@ static int past_print(void *context, const struct tierkv_row *before,
                : difference_print(context, before, after);
 }
 
-/* An import would add the note, but a key without one has no order that could differ. */
+/* An import would add format flags, but a key without them has no order that could differ. */
 static int file_print(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     const struct diff *diff = context;

@@ -138,7 +138,7 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
                                         .body_len = n - added,
                                         .is_conditional = true,
                                         .revision = draft->revision};
-    /* A rule sees a format hint only in the request. */
+    /* A rule sees format flags only in the request. */
     if (draft->flags != 0) {
         snprintf(note, sizeof(note), "?flags=%" PRIu64, draft->flags);
     }

@@ -15,7 +15,7 @@ int rehearsal_run(const struct plan *plan);
 bool rehearsal_lacks_right(const struct cli *cli);
 /* After that: checks what a reader can check, and warns about the rest. An exit code; failures are reported. */
 int rehearsal_run_alone(const struct plan *plan);
-/* For the files of a folder, which a server of release 0.5 may take for settings. The same results. */
+/* For the files of a folder, which a server of release 0.5 may take for fields. The same results. */
 int rehearsal_files_check(const struct plan *plan);
 
 #endif

@@ -134,7 +134,7 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
         setting->revision = row->revision;
         setting->shape = shape_of_key(row->flags, setting->name, setting->name_len);
         setting->place = shape_place_of_flags(row->flags);
-        /* With a note, an array is a list in any spacing. Release 0.3 knows only those without blanks. */
+        /* With format flags, an array is a list in any spacing. Release 0.3 knows only those without blanks. */
         if (*setting->value == '[' && !shape_is_in_flags(row->flags)) {
             setting->shape &= ~SHAPE_BARE;
         } else if (*setting->value == '[' && (setting->shape & SHAPE_QUOTED) == 0 &&

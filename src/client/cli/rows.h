@@ -36,7 +36,7 @@ void rows_close(struct rows *rows);
 int rows_next(struct rows *rows, const struct tierkv_row **ret_row);
 
 /* Adds the keys below a folder, without Consul's markers of folders. Sets *revision if it is 0. Unless `transients`
- * is NULL, transient keys are counted and get their transient_kind() as `loss`, or with --only-permanent are left
+ * is NULL, expiring keys are counted and get their transient_kind() as `loss`, or with --only-permanent are left
  * out and named. Returns 0 or a TIERKV_ code, and reports no failure. For a file with types, the rules' schemas
  * correct the shapes. `peeks`: the reading counts as no access. */
 int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *revision,

@@ -88,7 +88,7 @@ struct progress {
     bool met;                /* A server has answered or accepted a connection */
     bool has_id;             /* The tries carry client->once */
     bool unknown;            /* A try of a write may have been carried out */
-    bool doubted;            /* So may a try that a proxy has hidden: see doubt_update() */
+    bool doubted;            /* So may a try that a proxy has concealed: see doubt_update() */
     int error;               /* Result of the last try */
 };
 

@@ -1,4 +1,4 @@
-/* Keeps account of the damage in a history, and has it mended.
+/* Keeps account of the damage in a history, and has it repaired.
  *
  *   VOLUME_SOUND    -> DOUBTED  a reader has met damage. The scrubber decides (scrub.h)
  *   SOUND, DOUBTED  -> DAMAGED  the scrubber or a sweep has found it
@@ -6,7 +6,7 @@
  *   DAMAGED         -> LOST     no member had some entry. They are asked again, with growing pauses
  *
  * Patches cannot bring back a version of a shelf, the summary of deletes, or a volume that had to go or is missing.
- * Such a loss is healed by a new copy of the whole history. Until then it counts as a damaged file.
+ * Such a loss is repaired by a new copy of the whole history. Until then it counts as a damaged file.
  *
  * The history's thread. The functions return 0 or a negative errno number. */
 #ifndef TIERKV_CLUSTER_HISTORY_HEALING_H
@@ -30,7 +30,7 @@ struct healing {
 /* eras_open, with options that have an inventory. Logs and counts the files that are missing. */
 int healing_open(struct healing *healing, struct past *present,
                  const struct archive_options *options);
-/* After each use of the pasts that may have met damage or mended it, and at retry_at_ms. Logs and counts it. */
+/* After each use of the pasts that may have met damage or repaired it, and at retry_at_ms. Logs and counts it. */
 int healing_survey(struct healing *healing, struct past *present, uint64_t now_ms);
 /* Counts a loss that was logged already. */
 void healing_loss_note(struct healing *healing, const struct past *present);

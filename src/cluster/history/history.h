@@ -112,7 +112,7 @@ struct history_status {
     uint64_t
         wanted; /* It began, or had a gap, at this revision, and wants a copy up to it. 0: it does not */
     bool failing;           /* It cannot be read and written, and tries again */
-    uint64_t damaged_files; /* Known damage that is not healed */
+    uint64_t damaged_files; /* Known damage that is not repaired */
     uint64_t damages_total, scrubbed_bytes_total;
     uint64_t holes;  /* The number of the history_holes that wait for patches; 0: none do */
     bool wants_copy; /* It has lost versions that members may have: see history_copy_again */

@@ -13,7 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Origins without author and note must cost a flood nothing. A volume gives so many, and none of a folder with more. */
+/* Authorship records without author and note must cost a flood nothing. A volume gives so many, and none of a folder with more. */
 #define NAMELESS_MAX        4096
 #define NAMELESS_FOLDER_MAX 1024
 
@@ -23,7 +23,7 @@ struct fate {
     uint64_t until;    /* Of the next change of its key; 0: there is none */
     struct quiet_sequel sequel;
     uint32_t row;
-    bool is_rare; /* It is in force, and its origin is kept without a name, too */
+    bool is_rare; /* It is in force, and its authorship is kept without a name, too */
 };
 
 struct retiring {
@@ -258,7 +258,7 @@ static int fates_compare(const void *a, const void *b)
 }
 
 /* The newest row of each key has its fate. Completes the others. Then keeps those that may need a copy, by revision,
- * and returns their number. The engine has a put without a successor, but not its origin. */
+ * and returns their number. The engine has a put without a successor, but not its authorship. */
 static size_t fates_complete(struct retiring *retiring)
 {
     struct fate newer = {0};

@@ -138,7 +138,7 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
         close(fd);
         return -EBADMSG;
     }
-    /* Its tree and its filter are said to lie in the origin, which is no valid block. */
+    /* Its tree and its filter are said to lie in the header, which is no valid block. */
     *ret_volume = (struct volume){.number = number,
                                   .fd = fd,
                                   .index = origin.index,

@@ -1,6 +1,6 @@
 /* A file of the history, named NUMBER.history. Integers are little-endian.
  *
- *   origin    as a segment of the log begins (log/format.h). Its contents: u64 revision before the
+ *   header    as a segment of the log begins (log/format.h). Its contents: u64 revision before the
  *             first entry, cluster id, and the id before the last reset
  *   entries   the log's own, as groups of log/format.h, without padding. Before an entry comes its
  *             outcome (command/outcome.h), as a group of type VOLUME_OUTCOME with the same index.
@@ -9,7 +9,7 @@
  *   filter    of the keys (filter.h)
  *   the last block says where all of that is
  *
- * Only the origin and the entries exist while a volume is written (writer.h). */
+ * Only the header and the entries exist while a volume is written (writer.h). */
 #ifndef TIERKV_CLUSTER_HISTORY_VOLUME_H
 #define TIERKV_CLUSTER_HISTORY_VOLUME_H
 

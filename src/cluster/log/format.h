@@ -1,6 +1,6 @@
 /* What a segment contains. All integers are little-endian.
  *
- *   origin    header of 56 bytes: magic, version, number of the segment, index and term before the
+ *   header    (`origin` in the code) 56 bytes: magic, version, number of the segment, index and term before the
  *             first entry, settled index, size of the contents, check; then the contents. Padded to
  *             whole blocks
  *   writes    groups, one for each entry; each write is padded to whole blocks
@@ -18,7 +18,7 @@
  *
  * The seed tells apart the groups of a file that was used before under another number.
  *
- * A receipt says that a write was durable. It lies in another file, and looks like an origin after the write's last
+ * A receipt says that a write was durable. It lies in another file, and looks like a segment header after the write's last
  * entry. In place of the settled index it has the offset at which the write ends. */
 #ifndef TIERKV_CLUSTER_LOG_FORMAT_H
 #define TIERKV_CLUSTER_LOG_FORMAT_H
@@ -61,7 +61,7 @@ bool log_group_find(uint64_t segment, uint64_t offset, const void *bytes, size_t
 
 size_t log_origin_bytes(size_t contents_bytes);
 void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes);
-/* The contents lie in the buffer. 0; -ENOENT: the segment was never used, or the origin is damaged;
+/* The contents lie in the buffer. 0; -ENOENT: the segment was never used, or its header is damaged;
  * -EPROTO: a later version of the program has written it. */
 int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
                       struct log_origin *ret_origin);

@@ -194,7 +194,7 @@ static int write_reserve(struct log_write *write, size_t bytes)
     return 0;
 }
 
-/* Begins the write with the origin of a new segment. */
+/* Begins the write with the header of a new segment. */
 static int origin_add(struct log *log, struct log_write *write, const struct log_origin *origin)
 {
     int error = write_reserve(write, log_origin_bytes(origin->bytes));
@@ -425,7 +425,7 @@ void log_abandon(struct log *log, int error)
 }
 
 /* Drops entries that are in no write yet and are replaced now: they would come after their
- * replacement's origin. */
+ * replacement's segment header. */
 static void queue_cut(struct log *log, uint64_t from)
 {
     for (struct log_append *append = log->encoding; append != NULL; append = append->next) {

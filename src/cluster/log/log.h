@@ -44,7 +44,7 @@ struct log_position {
     uint64_t index, term;
 };
 
-/* An entry, an origin, or neither: then entries are missing after `at`. */
+/* An entry, a segment header, or neither: then entries are missing after `at`. */
 struct log_finding {
     struct log_position at;
     const struct log_entry *entry;
@@ -122,7 +122,7 @@ void log_abandon(struct log *log, int error);
  * next entries need: the write under way, or a new segment. */
 void log_reap(struct log *log, bool wait);
 
-/* Begins the log anew after the origin, durably, and gives all entries up. Nothing may wait. */
+/* Begins the log anew after the segment header, durably, and gives all entries up. Nothing may wait. */
 int log_restart(struct log *log, const struct log_origin *origin);
 /* The state has all entries up to `settled` durably, and none of them will be replaced: a start need
  * not read them. Gives up segments that have no entry from `first` on. */

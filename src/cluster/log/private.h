@@ -42,10 +42,10 @@ struct log_write {
     unsigned char *buffer; /* Aligned to blocks */
     size_t capacity, used;
     uint64_t first, last, last_term;
-    bool begins;          /* It begins a segment, with its origin */
-    uint64_t term_before; /* As in the origin, like the next one */
+    bool begins;          /* It begins a segment, with its header */
+    uint64_t term_before; /* As in the segment header, like the next one */
     uint64_t settled;
-    size_t groups; /* Where the first group lies: after the origin, if there is one */
+    size_t groups; /* Where the first group lies: after the segment header, if there is one */
     uint64_t segment, offset;
 };
 
@@ -79,7 +79,7 @@ struct log {
     size_t n_segments, segments_capacity;
     uint64_t last;           /* Durable */
     uint64_t settled;        /* See log_trim */
-    uint64_t settled_stored; /* As the newest origin on disk says */
+    uint64_t settled_stored; /* As the newest segment header on disk says */
     uint64_t first_wanted;   /* Earlier entries can go */
     uint64_t hidden;         /* See log_hide */
 
@@ -108,7 +108,7 @@ struct log {
     struct log_position lost;
     struct log_damage damage;
     uint64_t
-        unreadable; /* A last file without an origin, which the next segment replaces; 0: none */
+        unreadable; /* A last file without a segment header, which the next segment replaces; 0: none */
     struct log_scrub scrub;
 
     struct log_place cursor; /* Where the last log_read ended */

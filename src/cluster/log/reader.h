@@ -17,7 +17,7 @@ void log_reader_close(struct log_reader *reader);
  * -EBADMSG: damaged, or no longer there. */
 int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t index,
                     size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
-/* -EBADMSG: the origin of the segment is damaged. -ENOENT: its file is missing. */
+/* -EBADMSG: the header of the segment is damaged. -ENOENT: its file is missing. */
 int log_reader_origin_check(struct log_reader *reader, uint64_t segment);
 
 #endif

@@ -1,13 +1,13 @@
 /* The start: which segments and which of their groups count.
  *
- * Each segment begins with an origin, which names the entry before its first. A later segment
+ * Each segment begins with a header, which names the entry before its first. A later segment
  * replaces what earlier ones have from its first entry on. Entries are settled when the state has
  * them durably and Raft will not replace them. The start reads the log from the first entry that is
  * not settled. It must not begin later, even if the state contains more: a node applies what others
  * have committed before its own disk has it. After a crash the entries there may be other ones, which
  * were never committed. Older segments are read when a peer needs them.
  *
- * Each segment must reach the next one's origin. In the last segment the groups end where nothing
+ * Each segment must reach the next one's header. In the last segment the groups end where nothing
  * valid follows. A crash may have cut a write off there, and nobody was told of it. But a later
  * write, or a receipt, proves that the write was durable: then the log has a gap. The bytes alone cannot tell, since a
  * sector that a crash has left out holds whatever the file had before.
@@ -47,14 +47,14 @@ struct recovery {
     size_t bytes;
     size_t bad[BAD_BLOCKS_MAX],
         n_bad;           /* Offsets of its blocks that cannot be read. The buffer has zeros */
-    uint64_t unreadable; /* The last file whose origin cannot be read; 0: none */
+    uint64_t unreadable; /* The last file whose header cannot be read; 0: none */
     uint64_t doubtful;   /* The last of those that may have entries */
-    uint64_t remnant;    /* The last one with a single write, but no origin; 0: none */
-    uint64_t originless; /* The file of the receipt, if its origin is lost; 0: none */
+    uint64_t remnant;    /* The last one with a single write, but no segment header; 0: none */
+    uint64_t originless; /* The file of the receipt, if its header is lost; 0: none */
     uint64_t missing;    /* The same, if it does not exist */
     struct log_receipt receipt; /* segment 0: there is none, or it is passed */
     struct log_position seen;   /* The last entry so far */
-    bool has_begun;             /* An origin is loaded */
+    bool has_begun;             /* A segment header is loaded */
     bool is_in_gap;             /* Entries are missing after `seen` */
 };
 
@@ -200,7 +200,7 @@ static int segment_read(struct recovery *recovery, size_t bytes_max)
     return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 
-/* A file without a valid origin was in use if it has a receipt, or two writes. It is placed where its groups begin. */
+/* A file without a valid segment header was in use if it has a receipt, or two writes. It is placed where its groups begin. */
 static int originless_place(struct recovery *recovery)
 {
     struct log *log = recovery->log;
@@ -389,7 +389,7 @@ static bool has_remains(const struct recovery *recovery, size_t at)
             log_group_begins(recovery->buffer + block, recovery->bytes - block, index));
 }
 
-/* Why a segment does not reach the origin of the next one, if no group follows `at`. */
+/* Why a segment does not reach the header of the next one, if no group follows `at`. */
 static int shortfall_cause(const struct recovery *recovery, size_t at)
 {
     const uint64_t number = recovery->segment[0].number, next = recovery->segment[1].number;
@@ -465,7 +465,7 @@ static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
     return error;
 }
 
-/* Takes the origin, and moves *at behind it. A damaged one is not needed if the first group continues the log. */
+/* Takes the segment header, and moves *at behind it. A damaged one is not needed if the first group continues the log. */
 static int beginning_read(struct recovery *recovery, size_t *at, uint64_t upto)
 {
     struct log_origin origin = {0};
@@ -532,7 +532,7 @@ static int start_segment(struct recovery *recovery, size_t *ret_start)
            log->segments[needed].first > log->options.applied + 1) {
         needed--;
     }
-    /* Without its origin, a segment may have begun earlier than it seems. */
+    /* Without its header, a segment may have begun earlier than it seems. */
     if (log->segments[needed].first > log->options.applied + 1 &&
         log->segments[needed].number != recovery->originless) {
         recovery->segment = &log->segments[start];

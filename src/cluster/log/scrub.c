@@ -110,7 +110,7 @@ static void piece_reap(struct log *log, const struct log_scrub_options *options,
     if (error == -EINPROGRESS) {
         return;
     }
-    /* The reader also takes the origin, and some more than the piece. */
+    /* The reader also takes the segment header, and some more than the piece. */
     const uint64_t bytes = number_least(
         scrub->place.end, number_most(scrub->place.offset - scrub->offset, PIECE_BYTES) +
                               3 * (uint64_t)LOG_MARK_BYTES);

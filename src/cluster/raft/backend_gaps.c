@@ -144,7 +144,7 @@ int gaps_decide(struct backend *backend)
         return error;
     }
     backend->is_cut_alone = is_only_voter && damage->is_end_unknown;
-    /* No hidden entry is beyond the present term. Of two voters, the other one has all that is committed. */
+    /* No unreadable entry is beyond the present term. Of two voters, the other one has all that is committed. */
     if (damage->is_end_unknown && !is_only_voter && n_voters != 2) {
         backend->lost = (struct log_position){UINT64_MAX, backend->term};
     }

@@ -1,5 +1,5 @@
 /* What a start finds behind the last gap of a damaged log. The log can begin there if the term and the configuration of
- * some place are known. The gap may have changed both, so only later entries and origins count. Pure. */
+ * some place are known. The gap may have changed both, so only later entries and segment headers count. Pure. */
 #ifndef TIERKV_CLUSTER_RAFT_REMAINDER_H
 #define TIERKV_CLUSTER_RAFT_REMAINDER_H
 

@@ -90,7 +90,7 @@ static int vote_store(void *context, raft_term term, raft_id vote)
     return backend_vote_store(&((struct bare_voter *)context)->backend, term, vote);
 }
 
-/* The rebuild goes on. The start on the new state then meets the same cause, if that lasts. */
+/* The resync goes on. The start on the new state then meets the same cause, if that lasts. */
 static void failed(void *context, const char *reason)
 {
     (void)context;
@@ -114,7 +114,7 @@ static void state_changed(void *context)
     (void)context;
 }
 
-/* The rebuild fetches a state anyway. */
+/* The resync fetches a state anyway. */
 static void snapshot_offered(void *context, raft_index index)
 {
     (void)context;

@@ -31,7 +31,7 @@ struct replica_options {
     const char *directory;        /* DIR/log; made if it is missing */
     const char *former_directory; /* With the log of release 0.1; NULL or missing: there is none */
     const char *identity_path;    /* DIR/node */
-    /* Of the log. A start and a rebuild add to them. May be NULL */
+    /* Of the log. A start and a resync add to them. May be NULL */
     struct log_bad_blocks *bad_blocks;
     const char *name; /* Empty: that at identity_path, or else the certificate's, or "node1" */
     const char *raft_address; /* The address that peers use */

@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #define REASON_BYTES 512
-/* A disk that damages each new state must not keep the other members busy. For each earlier rebuild: */
+/* A disk that damages each new state must not keep the other members busy. For each earlier resync: */
 #define BEGIN_PAUSE_MS     100
 #define BEGIN_PAUSE_MS_MAX 10000
 

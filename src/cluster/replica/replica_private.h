@@ -110,7 +110,7 @@ struct replica {
     struct roll_call roll_call;     /* Which peers do not answer the leader */
     struct pulse pulse;             /* Whether this node is heard, and agrees with the others */
     struct agreement agreement;     /* Whether its state is the cluster's */
-    struct rival rival;             /* Another cluster of the same origin */
+    struct rival rival;             /* Another cluster with the same ancestor */
     struct leases leases;           /* How long the leases of keys still last */
     struct timekeeper timekeeper;   /* The clock by which keys end */
     struct locks locks;             /* Writes that wait for a lock */

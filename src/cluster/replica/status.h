@@ -45,7 +45,7 @@ struct replica_cold_disk {
     char cause[REPLICA_COLD_CAUSE_BYTES]; /* One sentence; empty while it works */
 };
 
-/* Another cluster of the same origin: see health/rival.h. */
+/* Another cluster with the same ancestor: see health/rival.h. */
 struct replica_rival {
     uint64_t cluster_id; /* 0: none is known to run */
     char address[256];   /* Of one of its nodes; printable ASCII */
@@ -178,7 +178,7 @@ struct replica_quotas {
 /* Any thread. Holds a mutex while it copies. The caller passes `rules` to rules_release. */
 void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas);
 
-/* Any thread. A node of another cluster of the same origin has just shown itself at this address. */
+/* Any thread. A node of another cluster with the same ancestor has just shown itself at this address. */
 void replica_rival_seen(struct replica *replica, uint64_t cluster_id, const char *address);
 
 /* Why a node is not ready, the most serious first. X(identifier, name in metrics, sentence) */

@@ -73,7 +73,7 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
                               .takes_files = job->takes_files};
 }
 
-/* Markers are no documents, unless a suffix says so. Most keys beside a rule's files are no settings, and need not
+/* Markers are no documents, unless a suffix says so. Most keys beside a rule's files are no fields, and need not
  * wait for the thread. */
 static bool concerns(const struct form_job *job, const struct rule *rule,
                      const struct form_key *key)

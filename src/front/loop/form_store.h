@@ -1,4 +1,4 @@
-/* Tells a rule whether this node's store has files or settings at a key and near it. It waits for the disks, so only
+/* Tells a rule whether this node's store has files or fields at a key and near it. It waits for the disks, so only
  * the checker's thread asks. Reads count as no access. */
 #ifndef TIERKV_FRONT_LOOP_FORM_STORE_H
 #define TIERKV_FRONT_LOOP_FORM_STORE_H

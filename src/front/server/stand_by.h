@@ -1,4 +1,4 @@
-/* Answers for a node that checks or rebuilds its state, and so has no server: /livez with 200, and all else with 503 and the
+/* Answers for a node that checks or resyncs its state, and so has no server: /livez with 200, and all else with 503 and the
  * reason. Main thread. */
 #ifndef TIERKV_FRONT_SERVER_STAND_BY_H
 #define TIERKV_FRONT_SERVER_STAND_BY_H

@@ -34,7 +34,7 @@ static void changed(void *context, const struct tiers_record *record)
         effects->changes_lost = true;
         return;
     }
-    /* It has replaced a hidden version, which only the history can have. */
+    /* It has replaced an unreadable version, which only the history can have. */
     const struct tiers_meta *meta = tiers_record_meta(record);
     effects->changes_lost |= meta->version == 2 && meta->create_revision == meta->mod_revision &&
                              !tiers_apply_former(effects->tiers, &(struct tiers_former){0});

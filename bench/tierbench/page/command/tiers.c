@@ -1,5 +1,5 @@
-/* The page of `tierbench tiers`: which tier answered the reads under each placement rule, and what
- * the rule cost the disks. Several cases begin with their league. */
+/* The page of `tierbench tiers`: which tier answered the reads under each placement policy, and what
+ * the policy cost the disks. Several cases begin with their league. */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/base/text.h"
@@ -79,7 +79,7 @@ static bool has_reads(const json_t *rows)
     return false;
 }
 
-/* Up to release 0.5, lru and belady had less room than the rules. Such results lack this member. */
+/* Up to release 0.5, lru and belady had less room than the placement policies. Such results lack this member. */
 static bool has_equal_room(const json_t *results)
 {
     return json_object_get(results, "unread_keys") != NULL;

@@ -194,7 +194,7 @@ static bool has_reason(const struct survey_node *node, const char *reason)
     return strcmp(node->reason, reason) == 0;
 }
 
-/* ---- Two clusters of one origin ---- */
+/* ---- Two clusters with a common ancestor ---- */
 
 static bool ids_equal(const json_t *one, const char *name, const json_t *other,
                       const char *other_name)
@@ -203,7 +203,7 @@ static bool ids_equal(const json_t *one, const char *name, const json_t *other,
     return id[strspn(id, "0")] != '\0' && row_says(other, other_name, id);
 }
 
-/* Whether the node serves another cluster, which has the same origin as the judged one. A node that has only got a
+/* Whether the node serves another cluster, which has the same ancestor as the judged one. A node that has only got a
  * member's address has another name. */
 static bool is_rival(const struct survey *survey, const struct survey_node *node)
 {

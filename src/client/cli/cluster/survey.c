@@ -91,7 +91,7 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
         survey_node_close(node);
         return call_fail(client, TIERKV_UNREACHABLE, "releases before 0.3 pass no requests on");
     }
-    /* A node that rebuilds its state has made that call repeat itself for all the time. */
+    /* A node that resyncs its state has made that call repeat itself for all the time. */
     const uint64_t least_ms = exchange_now_ms() + client->timeout_ms / 4;
     readiness_get(client, node, error != 0 && least_ms > until_ms ? least_ms : until_ms);
     if (error == TIERKV_NOT_FOUND ||

@@ -232,7 +232,7 @@ bool canary_merge(const struct canary *canary, const struct snapshot *base, stru
            snapshot_merge(canary, canary->offered.layer, 0, base, merged);
 }
 
-/* A change is hidden if an overlay has its key, or if the output is the same without it. */
+/* A change has no effect if an overlay has its key, or if the output is the same without it. */
 static uint32_t hidden_find(const struct canary *canary, struct output *output,
                             const struct snapshot *base, const struct snapshot *merged)
 {
@@ -339,7 +339,7 @@ static int check_run(const struct canary *canary)
                                           .is_quiet = canary->n_failures >= HEALTH_FAILURES_MAX});
 }
 
-/* The driver sees only some reports, so each one sums up all checks of the candidate. */
+/* The import sees only some reports, so each one sums up all checks of the candidate. */
 static void check_note(struct canary *canary, bool has_passed)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);

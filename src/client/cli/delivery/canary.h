@@ -16,7 +16,7 @@ struct offer {
     size_t layer;
     uint64_t revision, ttl_ms; /* Of its plan */
     uint64_t turn;             /* Of several, the host takes the lowest */
-    bool is_held;              /* A manual canary: no driver remembers its failure */
+    bool is_held;              /* A manual canary: no import remembers its failure */
 };
 
 /* To which the host can return without the cluster. */
@@ -59,7 +59,7 @@ int canary_read(void *context, uint64_t *ret_revision);
 /* Makes the base with the offered changes. False: there is no offer, or a hotfix has overtaken it. */
 bool canary_merge(const struct canary *canary, const struct snapshot *base,
                   struct snapshot *merged);
-/* Reports whether the weighed candidate changes the output. The driver then chooses only hosts that can test it. */
+/* Reports whether the weighed candidate changes the output. The import then chooses only hosts that can test it. */
 void canary_preview(struct canary *canary, struct output *output, const struct snapshot *base);
 /* Both copy the snapshot. False: there is none. */
 void canary_base_keep(struct canary *canary, enum canary_base base,

@@ -106,7 +106,7 @@ static bool can_express(const struct format *format, const struct settings *sett
     return can;
 }
 
-/* Marks the transient one where a setting clashes with another that has the name of one of its folders. */
+/* Marks the expiring one where a field clashes with another that has the name of one of its folders. */
 static void clashes_mark(const struct format *format, const struct settings *settings, size_t i,
                          bool *is_out)
 {
@@ -123,8 +123,8 @@ static void clashes_mark(const struct format *format, const struct settings *set
     }
 }
 
-/* Leaves out and names the transient keys that the output cannot hold: they come and go, and must not fail an export
- * of the settings beside them. An exit code. */
+/* Leaves out and names the expiring keys that the output cannot hold: they come and go, and must not fail an export
+ * of the fields beside them. An exit code. */
 static int misfits_leave(const struct format *format, const char *folder, struct settings *settings,
                          struct transients *transients)
 {

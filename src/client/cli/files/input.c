@@ -108,7 +108,7 @@ static bool is_web_page(const char *bytes, size_t n)
     return result;
 }
 
-/* A dump goes into the input, anything else into the settings. */
+/* A dump goes into the input, anything else into the fields. */
 static int file_parse(const struct cli *cli, const char *path, const char *bytes, size_t n,
                       struct settings *settings, struct input *input)
 {
@@ -281,7 +281,8 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
         code = import_options.into != NULL ? into_apply(path, import_options.into, is_dump, input)
                                            : CLI_OK;
-        if (!input->has_shapes) { /* Settings are sorted, and their origins must stay beside them */
+        if (!input
+                 ->has_shapes) { /* Fields are sorted, and their places in the file must stay beside them */
             qsort(input->rows, input->n, sizeof(*input->rows), by_key);
         }
     } else if (code == CLI_OK) {
@@ -366,7 +367,7 @@ static struct input part_from(const struct input *input, size_t first)
     return part;
 }
 
-/* Fills in the origins of the part's rows. Raises *highest to the highest place below its prefix. */
+/* Fills in `origins` for the part's rows. Raises *highest to the highest place below its prefix. */
 static int part_survey(struct cli *cli, const struct input *part, struct input_origin *origins,
                        uint32_t *highest)
 {

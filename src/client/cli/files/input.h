@@ -8,7 +8,7 @@ struct input_origin {
     size_t line;
     uint32_t position; /* Among the names of the file, from 0 on */
     uint32_t shape;
-    const char *loss; /* As in its setting */
+    const char *loss; /* As in its field */
     uint64_t stored_flags;
     bool is_stored;
     bool has_stored_value; /* Known only for .env */

@@ -17,7 +17,7 @@ static bool is_equal(const struct copy *copy, const struct tierkv_row *a,
            (!copy->target->keeps_revisions || a->revision == b->revision);
 }
 
-/* Finds whether a transient key of the target is a copy of one of the source. */
+/* Finds whether an expiring key of the target is a copy of one of the source. */
 static int transient_is_copied(struct copy *copy, const struct tierkv_row *here, bool *ret_is)
 {
     struct target *target = copy->target;

@@ -1,4 +1,4 @@
-/* tierkv rollout. It needs no driver, and a driver notices what it has done. */
+/* tierkv rollout. It needs no running import, and an import notices what it has done. */
 #include "base/number.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
@@ -198,7 +198,7 @@ static size_t vouchers_count(const struct fleet *fleet, const json_t *plan)
     return n;
 }
 
-/* As for a driver, missing evidence does not pass. A host may just be about to give it. */
+/* As for an import, missing evidence does not pass. A host may just be about to give it. */
 static int evidence_await(struct cli *cli, const char *prefix, const json_t *plan)
 {
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + FLEET_SILENCE_MS;

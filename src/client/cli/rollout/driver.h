@@ -1,7 +1,7 @@
-/* The driver of a rollout, for its three files. start.c checks and starts one, step.c asks the judge about the hosts, and driver.c
+/* The import that runs a rollout, for its three files. start.c checks and starts one, step.c asks the judge about the hosts, and driver.c
  * runs the steps, and promotes or aborts. Main thread.
  *
- * Only promotion writes the real keys. All else lives on a lease, so the death of the driver is an abort. */
+ * Only promotion writes the real keys. All else lives on a lease, so the death of the import is an abort. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_DRIVER_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_DRIVER_H
 

@@ -191,7 +191,7 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
             cli_report(cli, call_fail(cli->client, TIERKV_CHANGED, "the key has another revision"));
     }
     changes.transients.n_kept =
-        !cli->wait && transient_kind(row) != NULL; /* The driver refuses that */
+        !cli->wait && transient_kind(row) != NULL; /* The import refuses that */
     /* A put always writes its key, and so overtakes a rollout by itself. */
     struct rollout_outset outset = {.rivals = {.cli = cli, .are_hidden = true}};
     code = code == CLI_OK ? rollout_write(&plan, &outset, NULL) : code;

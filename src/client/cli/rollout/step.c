@@ -104,7 +104,7 @@ static int ranks_compare(const void *a, const void *b)
            ((*first)->report.rank < (*second)->report.rank);
 }
 
-/* Names the picked hosts. A verdict that changes "untested" waits for a round, in which the driver stores the plan. */
+/* Names the picked hosts. A verdict that changes "untested" waits for a round, in which the import stores the plan. */
 static bool plan_annotate(struct driver *driver)
 {
     json_t *plan = driver->stage.plan;

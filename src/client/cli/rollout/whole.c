@@ -36,7 +36,7 @@ bool whole_is_shared(struct cli *cli, const struct plan *changes, const char *pr
     return false;
 }
 
-/* Skips a key that is no setting, or that one of the `later` plans changes. They end with NULL. */
+/* Skips a key that is no field, or that one of the `later` plans changes. They end with NULL. */
 static int setting_add(const struct form_rule *form, const struct tierkv_row *row,
                        const struct plan *const *later, struct settings *settings)
 {
@@ -84,7 +84,7 @@ static int settings_gather(struct cli *cli, const struct form_rule *form,
     return status;
 }
 
-/* Checks the file that `render` would write after the plans. Settings that make no file are broken, too. */
+/* Checks the file that `render` would write after the plans. Fields that make no file are broken, too. */
 static int file_check(struct cli *cli, const struct form_rule *form,
                       const struct plan *const *plans, bool *ret_is_broken)
 {

@@ -82,7 +82,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
     return result == FORM_FITS ? CLI_OK : result == FORM_BROKEN ? CLI_REFUSED : cli_no_memory();
 }
 
-/* ---- The settings after the import ---- */
+/* ---- The fields after the import ---- */
 
 struct future {
     const struct form_rule *form;
@@ -202,7 +202,7 @@ static int future_check(struct cli *cli, const json_t *rule, const struct form_r
 
 /* ---- One rule ---- */
 
-/* Nothing would check a file in a folder that the schema does not describe. So its settings must fit as at the root. */
+/* Nothing would check a file in a folder that the schema does not describe. So its fields must fit as at the root. */
 static int astray_check(const json_t *rule, const struct form_rule *form, const struct input *input)
 {
     const json_t *schema = json_object_get(rule, "schema");

@@ -5,10 +5,10 @@
 
 #include "client/cli/files/input.h"
 
-/* Whether the input is a folder of whole files. It is not if it has one file for each setting: a schema declares some of its paths
+/* Whether the input is a folder of whole files. It is not if it has one file for each field: a schema declares some of its paths
  * as single values, and no rule finds a document in it. */
 bool document_has_files(struct cli *cli, const struct input *input);
-/* Checks the document that each rule's settings would make after the import, and warns about
+/* Checks the document that each rule's fields would make after the import, and warns about
  * files that some parsers cannot read. CLI_REFUSED: a rule would be broken. Failures are reported. */
 int document_check(struct cli *cli, const struct input *input);
 /* After a rule has refused a value: explains that the values are checked one by one. */

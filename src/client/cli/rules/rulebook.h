@@ -18,7 +18,7 @@ bool rulebook_matches(const json_t *rule, const void *key, size_t key_len);
 /* What a key counts against a rule's `bytes`. */
 uint64_t rulebook_charge(size_t key_len, uint64_t value_len);
 
-/* Whether the key may be a document or a setting of the rule. */
+/* Whether the key may be a document or a field of the rule. */
 bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len);
 /* The length of a byte-order mark that a rule would refuse, or 0. Tells the user that it is dropped. */
 size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, const char *value,

@@ -93,7 +93,7 @@ void repair_receive(struct replica *replica, const struct forward_frame *frame)
     }
 }
 
-/* A damaged index needs a rebuild. A single node goes on with the keys that it can read. */
+/* A damaged index needs a resync. A single node goes on with the keys that it can read. */
 static void index_check(struct repair *repair)
 {
     const struct replica *replica = repair->replica;
