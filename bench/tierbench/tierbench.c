@@ -18,7 +18,7 @@ static const struct command {
     const char *help;
 } commands[] = {
     {"simulate", simulate_main, "Compare the miss ratios of eviction policies on a trace."},
-    {"tiers", placement_main, "Compare placement rules, policies and sizes on all three tiers."},
+    {"tiers", placement_main, "Compare placement, eviction and sizes on all three tiers."},
     {"run", run_main, "Measure the tier engine on this machine's disks."},
     {"replay", replay_main, "Measure a running cluster over HTTP/2."},
     {"compare", compare_main, "Tell real differences between two saved results from noise."},

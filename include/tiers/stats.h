@@ -25,7 +25,7 @@ extern "C" {
     X(warm_index_bytes, gauge, "Bytes of the warm tier that are not values, and cannot leave it")  \
     X(warm_garbage_bytes, gauge, "Bytes of the warm tier's old versions that wait for a merge")    \
     X(warm_runs, gauge, "Sorted runs of the warm tier")                                            \
-    X(warm_unmigrated_keys, gauge, "Keys of the warm tier in the format of an earlier release")    \
+    X(warm_unmigrated_keys, gauge, "Keys of the warm tier in an older format")                     \
     X(warm_budget_bytes, gauge, "The value of warm-bytes that is in force")                        \
     X(warm_index_over_budget, gauge,                                                               \
       "1 if the index takes more than three quarters of warm-bytes")                               \
@@ -82,10 +82,10 @@ extern "C" {
     X(scrub_damages, counter, "Cold segments in which the scrubber found damage")                  \
     X(warm_scrubs, counter, "Times that the scrubber found the whole LMDB file intact")            \
     X(warm_scrubbed_bytes, counter, "Bytes of the LMDB file read by the scrubber")                 \
-    X(hints_sent, counter, "Hints of keys in use that were sent to other nodes")                   \
-    X(hints_received, counter, "Hints of keys in use that came from another node")                 \
-    X(hints_dropped, counter, "Hints that found no room, were invalid, or could not be followed")  \
-    X(fetched_keys, counter, "Cold values read in the background, for hints or for keep-warm")     \
+    X(hints_sent, counter, "Keys in use whose heat was sent to other nodes")                       \
+    X(hints_received, counter, "Keys in use whose heat came from another node")                    \
+    X(hints_dropped, counter, "Keys whose shared heat found no room, or was invalid or unusable")  \
+    X(fetched_keys, counter, "Cold values read in the background for shared heat or keep-warm")    \
     X(keep_warm_keys, gauge, "Keys under the prefixes of keep-warm")                               \
     X(keep_warm_bytes, gauge, "Bytes that keys under keep-warm take in the warm tier")             \
     X(keep_warm_cold_keys, gauge, "Keys under keep-warm whose value is still cold")                \

@@ -19,10 +19,11 @@
     }
 
 static const struct option_entry entries[] = {
-    OPTION(list, "placement", placement, "all", 0, 0,
-           "Placement rules: default (density), frequency, scan, balanced, recency, all of these, "
-           "or a library such as ./mine.so. Built-in eviction policies can compete for the SSD "
-           "too, such as s3fifo, arc, wtinylfu and lirs."),
+    OPTION(
+        list, "placement", placement, "all", 0, 0,
+        "Placement policies: default (density), frequency, scan, balanced, recency, all of "
+        "these, or a library such as ./mine.so. Built-in eviction policies can compete for the SSD "
+        "too, such as s3fifo, arc, wtinylfu and lirs."),
     OPTION(list, "policy", policy, "lru", 0, 0,
            "Eviction policies of the hot tier: lru, fifo, lfu, lirs, clock, sieve, slru, twoq, "
            "arc, s3fifo, wtinylfu, all of these, auto, or a library such as ./mine.so."),
@@ -61,7 +62,7 @@ static const struct option_table table = {
     .usage = "Usage: tierbench tiers [--OPTION VALUE]... [TRACE]...\n"
              "\n"
              "Plays traces through the tier engine under a virtual clock, and tells which\n"
-             "tiers answer the reads of their second half. Rules, policies and sizes are lists\n"
+             "tiers answer the reads of their second half. Policies and sizes are lists\n"
              "with commas, and each combination gets a row. All rows have the same memory and\n"
              "SSD. The row lru is the baseline, and belady is a lower bound on the cold reads.\n"
              "See "

@@ -228,7 +228,7 @@ static void render_agreement(struct text *text, const struct replica_status *sta
                        "1 if this node's state hash differs from that of most members",
                        status->state_differs);
     metrics_render_one(text, "tierkv_two_clusters", "gauge",
-                       "1 if this node knows of another running cluster of the same origin",
+                       "1 if this node knows of another running cluster with the same ancestor",
                        status->rival.cluster_id != 0);
 }
 

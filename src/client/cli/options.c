@@ -127,8 +127,8 @@ static const struct cli_option options[] = {
     {"abort", 0, NULL, KIND_FLAG, OWN(copy, abort), "import",
      "Open a cluster whose import is unfinished. The copied keys stay."},
     {"source-gone", 0, NULL, KIND_FLAG, OWN(copy, source_gone), "import export",
-     "Finish the move even if the source does not answer, or clients still write to it. Names "
-     "the revision after which changes may be missing."},
+     "Finish the migration even if the source does not answer, or clients still write to it. "
+     "Names the revision after which changes may be missing."},
     {"no-raise", 0, NULL, KIND_FLAG, OWN(copy, no_raise), "import",
      "Neither keep the source's revisions nor rise above them. Restart all clients of the source."},
     {"no-ephemeral", 0, NULL, KIND_FLAG, OWN(copy, no_ephemeral), "import",
@@ -222,7 +222,7 @@ static const struct cli_option options[] = {
     {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff rollback history",
      "Also print values that a rule marks as secret."},
     {"for-release", 0, "RELEASE", ITEM, "import diff",
-     "0.3 or 0.4: note the file's order, types and references exactly as that release does."},
+     "0.3 or 0.4: set the format flags (order, types and references) as that release does."},
     {"in-steps", 0, NULL, KIND_FLAG, OWN(import, in_steps), "import",
      "Allow several transactions. Readers then see a part of the changes."},
     {"to", 0, "DIR", KIND_TEXT, AT(to), "export",
