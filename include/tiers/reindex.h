@@ -7,7 +7,7 @@
  *   branches, leaves, free lists    Nothing is lost. The keys add up to the same state hash.
  *   the pages that name the trees   The index is that of the transaction before. Its position may be earlier.
  *   or have the position
- *   rows, too                       Their keys are unreadable, as by any damaged block (tiers/repair.h). The old file stays as
+ *   rows, too                       Their keys are unreadable, as with any damaged block (tiers/repair.h). The old file stays as
  *                                   data.mdb.damaged, until a salvage.
  *
  * An index that keeps twins (tiers_index_allow_overwrites) writes no block into a leaf. In others a leaf may take small

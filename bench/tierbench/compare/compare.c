@@ -39,7 +39,7 @@ static const struct option_table table = {
              "Tells where B is better or worse than A, and where a difference is noise. Both\n"
              "files come from the same command, simulate, tiers, run or replay, with\n"
              "--format json. run and replay need --rounds 2 or more. If each file has only\n"
-             "one policy, these two are compared; for tiers, also one placement or one size.\n",
+             "one policy, these two are compared; for tiers, also one placement or size.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
 };

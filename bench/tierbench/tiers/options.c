@@ -19,11 +19,10 @@
     }
 
 static const struct option_entry entries[] = {
-    OPTION(
-        list, "placement", placement, "all", 0, 0,
-        "Placement policies: default (density), frequency, scan, balanced, recency, all of "
-        "these, or a library such as ./mine.so. Built-in eviction policies can compete for the SSD "
-        "too, such as s3fifo, arc, wtinylfu and lirs."),
+    OPTION(list, "placement", placement, "all", 0, 0,
+           "Placement policies: default (density), frequency, scan, balanced, recency, all of "
+           "these, or a library such as ./mine.so. Built-in eviction policies can compete for "
+           "the SSD too, such as s3fifo, arc, wtinylfu and lirs."),
     OPTION(list, "policy", policy, "lru", 0, 0,
            "Eviction policies of the hot tier: lru, fifo, lfu, lirs, clock, sieve, slru, twoq, "
            "arc, s3fifo, wtinylfu, all of these, auto, or a library such as ./mine.so."),

@@ -225,7 +225,7 @@ static const char import_details[] =
     "copied keys still change in etcd. If you accept that loss, or the source is gone, finish\n"
     "with --source-gone.\n"
     "\n"
-    "For clients that keep running, migrate with --follow --revisions keep into an empty cluster.\n"
+    "If clients keep running, migrate with --follow --revisions keep into an empty cluster.\n"
     "Otherwise keys may get new revisions, and the cluster's revision rises above the source's.\n"
     "Older watches end as compacted. Both need the right admin.\n"
     "\n"

@@ -3,15 +3,14 @@
 
 #include "base/number.h"
 
-/* Times the limit, while versions wait for a migration. */
+/* Times the limit, while versions wait for a move. */
 #define EXCESS_MAX 3
-/* A migration must free this part. */
+/* A move must free this part. */
 #define WORTH 8
 
 #define RANK_BUSIEST  (QUIET_RANKS - 2)
-#define RANK_OUTDATED (QUIET_RANKS - 1) /* Not among the last versions of its key */
-#define RANK_NAMELESS                                                                              \
-    (QUIET_RANKS / 2 - 1) /* The first one of authorship records without author and note */
+#define RANK_OUTDATED (QUIET_RANKS - 1)     /* Not among the last versions of its key */
+#define RANK_NAMELESS (QUIET_RANKS / 2 - 1) /* The first for authorship without name or note */
 #define RISING_WRITES 50
 #define SPARED_SHARE  8
 /* A quiet prefix has offered at most this part of the limit. The ranks from 0 on are the levels of such prefixes, and each
@@ -83,7 +82,7 @@ int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_ki
         (shelf_bytes(quiet->kept) == 0 || shelf_follows(quiet->kept, quiet->next))) {
         shelves_swap(quiet);
     }
-    /* A migration that was cut short goes on. It repeats a part of a volume, which does no harm. */
+    /* A move that was cut short goes on. It repeats a part of a volume, which does no harm. */
     quiet->phase = shelf_bytes(quiet->next) > 0 ? QUIET_MOVES : QUIET_RESTS;
     for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
         quiet->quotas[rank] = UINT64_MAX;

@@ -37,7 +37,7 @@ struct quiet {
     const struct archive *archive;
     quiet_find find; /* The owner may set both after quiet_open. Without them, no rank changes */
     void *context;
-    /* Their stamps are the times at which the versions ended. `next` has the older ones, during a migration */
+    /* Their stamps are the times at which the versions ended. `next` has the older ones, during a move */
     struct shelf shelves[QUIET_SHELVES], *kept, *next;
     struct prefixes prefixes;
     struct quiet_tally tally; /* Of the last count, with what has come and gone since */
@@ -45,7 +45,7 @@ struct quiet {
     enum { QUIET_RESTS, QUIET_COUNTS, QUIET_MOVES } phase;
     uint64_t place; /* Of the pass, on `kept` */
     struct quiet_tally seen;
-    uint64_t quotas[QUIET_RANKS]; /* What a migration takes of each rank */
+    uint64_t quotas[QUIET_RANKS]; /* What a move takes of each rank */
     uint64_t volume_ms;           /* The first stamp in the newest volume of `next` */
     uint64_t begun_ms, begun_revision, rests_until_ms;
 };

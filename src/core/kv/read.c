@@ -34,7 +34,7 @@ struct listing {
     struct kv_span span;  /* Of the request. The caller's rights refer to it */
     struct kv_span rest;  /* What is read of it */
     struct kv_view view;  /* Of `rest` */
-    uint64_t fingerprint; /* Of the view, if it skips unreadable keys */
+    uint64_t fingerprint; /* Of the view, if it skips forbidden keys */
     bool has_view;
     uint64_t least;            /* The answer must be at least as new */
     size_t encoded, counted;   /* Rows */

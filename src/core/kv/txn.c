@@ -150,7 +150,7 @@ void kv_txn_guard_read(struct kv_call *call, struct kv_read *read)
         return;
     }
     read->is_guarded = true;
-    if (read->skips_hidden) { /* Unreadable keys must disturb nothing */
+    if (read->skips_hidden) { /* Forbidden keys must disturb nothing */
         for (size_t i = 0; i < read->view.n; i++) {
             const struct kv_span *part = &read->view.parts[i];
             const size_t end =

@@ -281,8 +281,7 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
         code = import_options.into != NULL ? into_apply(path, import_options.into, is_dump, input)
                                            : CLI_OK;
-        if (!input
-                 ->has_shapes) { /* Fields are sorted, and their places in the file must stay beside them */
+        if (!input->has_shapes) { /* Fields are sorted, and `origins` must keep their order */
             qsort(input->rows, input->n, sizeof(*input->rows), by_key);
         }
     } else if (code == CLI_OK) {
