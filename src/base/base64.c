@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #ifdef __x86_64__
-#include <tmmintrin.h>
+#include <immintrin.h>
 #endif
 
 /* clang-format off */
@@ -34,25 +34,29 @@ static inline void group_write(char *out, size_t group)
 }
 
 #ifdef __x86_64__
-/* Encodes 12 bytes at a time, and returns their number. Multiplications shift the four values of each group into bytes
+/* Encodes 24 bytes at a time, and returns their number. Multiplications shift the four values of each group into bytes
  * of their own. A table has the distance from each class of values to its digits. */
-__attribute__((target("ssse3"))) static size_t blocks_encode(char *out, const unsigned char *from,
-                                                             size_t n)
+__attribute__((target("avx2"))) static size_t blocks_encode(char *out, const unsigned char *from,
+                                                            size_t n)
 {
-    const __m128i order = _mm_setr_epi8(1, 0, 2, 1, 4, 3, 5, 4, 7, 6, 8, 7, 10, 9, 11, 10);
-    const __m128i distances = _mm_setr_epi8('A', 'a' - 26, -4, -4, -4, -4, -4, -4, -4, -4, -4, -4,
-                                            '+' - 62, '/' - 63, 0, 0);
+    const __m256i order = _mm256_broadcastsi128_si256(
+        _mm_setr_epi8(1, 0, 2, 1, 4, 3, 5, 4, 7, 6, 8, 7, 10, 9, 11, 10));
+    const __m256i distances = _mm256_broadcastsi128_si256(_mm_setr_epi8(
+        'A', 'a' - 26, -4, -4, -4, -4, -4, -4, -4, -4, -4, -4, '+' - 62, '/' - 63, 0, 0));
     size_t done = 0;
 
-    for (; done + sizeof(__m128i) <= n; done += 12, out += 16) {
-        const __m128i groups =
-            _mm_shuffle_epi8(_mm_loadu_si128((const void *)(from + done)), order);
-        const __m128i values =
-            _mm_mulhi_epu16(groups & _mm_set1_epi32(0x0fc0fc00), _mm_set1_epi32(0x04000040)) |
-            _mm_mullo_epi16(groups & _mm_set1_epi32(0x003f03f0), _mm_set1_epi32(0x01000010));
-        const __m128i classes = _mm_sub_epi8(_mm_subs_epu8(values, _mm_set1_epi8(51)),
-                                             _mm_cmpgt_epi8(values, _mm_set1_epi8(25)));
-        _mm_storeu_si128((void *)out, _mm_add_epi8(values, _mm_shuffle_epi8(distances, classes)));
+    for (; done + 12 + sizeof(__m128i) <= n; done += 24, out += 32) {
+        const __m256i groups = _mm256_shuffle_epi8(
+            _mm256_loadu2_m128i((const void *)(from + done + 12), (const void *)(from + done)),
+            order);
+        const __m256i values = _mm256_mulhi_epu16(groups & _mm256_set1_epi32(0x0fc0fc00),
+                                                  _mm256_set1_epi32(0x04000040)) |
+                               _mm256_mullo_epi16(groups & _mm256_set1_epi32(0x003f03f0),
+                                                  _mm256_set1_epi32(0x01000010));
+        const __m256i classes = _mm256_sub_epi8(_mm256_subs_epu8(values, _mm256_set1_epi8(51)),
+                                                _mm256_cmpgt_epi8(values, _mm256_set1_epi8(25)));
+        _mm256_storeu_si256((void *)out,
+                            _mm256_add_epi8(values, _mm256_shuffle_epi8(distances, classes)));
     }
     return done;
 }
@@ -64,7 +68,7 @@ size_t base64_encode(char *out, const void *bytes, size_t n)
     size_t left = n;
 
 #ifdef __x86_64__
-    if (n >= sizeof(__m128i) && __builtin_cpu_supports("ssse3")) {
+    if (n >= sizeof(__m256i) && __builtin_cpu_supports("avx2")) {
         const size_t done = blocks_encode(out, from, n);
         from += done;
         left -= done;

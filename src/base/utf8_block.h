@@ -37,8 +37,11 @@ static inline bool utf8_block_fits(struct utf8_block *check, const unsigned char
     lead = byte_block_from(at, 0xc0);
     lead3 = byte_block_from(at, 0xe0);
     if ((lead3 | (check->last >= 0xe0)) != 0) {
+        if (byte_block_from(at, 0xf5) != 0) { /* Most binary data ends here */
+            return false;
+        }
         lead4 = byte_block_from(at, 0xf0);
-        bad = byte_block_from(at, 0xf5) | utf8_block_second(check, at, 0xe0, 0xa0, true) |
+        bad = utf8_block_second(check, at, 0xe0, 0xa0, true) |
               utf8_block_second(check, at, 0xed, 0xa0, false) |
               utf8_block_second(check, at, 0xf0, 0x90, true) |
               utf8_block_second(check, at, 0xf4, 0x90, false);

@@ -81,7 +81,7 @@ static const unsigned char orders[256][16] __attribute__((aligned(16))) = {ROWS6
 #define WITH_SHUFFLE __attribute__((target("ssse3,popcnt")))
 
 /* Spreads the first 8 bytes, with backslashes in the gaps. */
-WITH_SHUFFLE static char *write_apart(char *out, __m128i bytes, unsigned special)
+WITH_SHUFFLE static inline char *write_apart(char *out, __m128i bytes, unsigned special)
 {
     __m128i order = _mm_load_si128((const __m128i *)(const void *)orders[special]);
     __m128i slashes =
@@ -92,7 +92,7 @@ WITH_SHUFFLE static char *write_apart(char *out, __m128i bytes, unsigned special
 }
 
 /* Replaces \b \t \n \f \r by their letters. Returns false if there are other control characters. */
-WITH_SHUFFLE static bool letter_controls(__m128i *bytes, __m128i controls)
+WITH_SHUFFLE static inline bool letter_controls(__m128i *bytes, __m128i controls)
 {
     const __m128i letters = _mm_setr_epi8(0, 0, 0, 0, 0, 0, 0, 0, 'b', 't', 'n', 0, 'f', 'r', 0, 0);
     __m128i below_16 = _mm_cmpeq_epi8(_mm_min_epu8(*bytes, _mm_set1_epi8(15)), *bytes);
@@ -143,14 +143,61 @@ WITH_SHUFFLE static size_t write_with_shuffle(char **out, const char *limit,
     return done;
 }
 
+/* The last 1 to 8 bytes before `end`, and then blanks. It reads 8. */
+static uint64_t last_word(const unsigned char *end, size_t n)
+{
+    return ((byte_block_word(end - 8) ^ BYTE_BLOCK_EACH(' ')) >> (64 - 8 * n)) ^
+           BYTE_BLOCK_EACH(' ');
+}
+
+WITH_SHUFFLE static char *ascii_write(char *out, const unsigned char *at, size_t n)
+{
+    for (size_t done = 0; done < n; done += 16) {
+        const size_t left = n - done;
+        __m128i bytes =
+            left >= 16 ? byte_block_load(at + done, 0)
+            : left > 8 ? _mm_set_epi64x((int64_t)last_word(at + n, left - 8),
+                                        (int64_t)byte_block_word(at + done))
+                       : _mm_set_epi64x(BYTE_BLOCK_EACH(' '), (int64_t)last_word(at + n, left));
+        /* Plus one, DEL and all higher bytes are at most zero. */
+        const __m128i others =
+            _mm_cmplt_epi8(_mm_add_epi8(bytes, _mm_set1_epi8(1)), _mm_set1_epi8(' ' + 1));
+        const unsigned special =
+            (unsigned)_mm_movemask_epi8(others | _mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')) |
+                                        _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+
+        if (_mm_movemask_epi8(others) != 0 && !letter_controls(&bytes, others)) {
+            return NULL;
+        }
+        out = write_apart(out, bytes, special & 255);
+        out = write_apart(out, _mm_srli_si128(bytes, 8), special >> 8);
+    }
+    return out - (16 - n % 16) % 16;
+}
+
+static bool has_shuffle(void)
+{
+    return __builtin_cpu_supports("ssse3") && __builtin_cpu_supports("popcnt");
+}
+
+char *json_ascii_write(char *out, const unsigned char *bytes, size_t n)
+{
+    return n >= 8 && has_shuffle() ? ascii_write(out, bytes, n) : NULL;
+}
+
 size_t json_blocks_write(char **out, const char *limit, const unsigned char *blocks, size_t n)
 {
-    return __builtin_cpu_supports("ssse3") && __builtin_cpu_supports("popcnt")
-               ? write_with_shuffle(out, limit, blocks, n)
-               : json_blocks_write_anywhere(out, limit, blocks, n);
+    return has_shuffle() ? write_with_shuffle(out, limit, blocks, n)
+                         : json_blocks_write_anywhere(out, limit, blocks, n);
 }
 
 #else
+
+char *json_ascii_write(char *out, const unsigned char *bytes, size_t n)
+{
+    (void)out, (void)bytes, (void)n;
+    return NULL;
+}
 
 size_t json_blocks_write(char **out, const char *limit, const unsigned char *blocks, size_t n)
 {

@@ -25,4 +25,8 @@ size_t json_blocks_write(char **out, const char *limit, const unsigned char *blo
 size_t json_blocks_write_anywhere(char **out, const char *limit, const unsigned char *blocks,
                                   size_t n);
 
+/* Checks and writes a text in one pass, into room for 2 * (n + JSON_BLOCK_BEYOND) bytes. Returns the end. NULL: it needs
+ * the general way, as all text does that is not ASCII or has an escape of six bytes. */
+char *json_ascii_write(char *out, const unsigned char *bytes, size_t n);
+
 #endif

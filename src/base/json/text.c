@@ -90,15 +90,23 @@ char *json_text_write(char *out, const char *bytes, size_t n)
     return out + json_text_fill(out, n * JSON_ESCAPE_BYTES + JSON_PART_BYTES, &bytes, &n);
 }
 
+#define TENS(a) a "0" a "1" a "2" a "3" a "4" a "5" a "6" a "7" a "8" a "9"
+
 char *json_number_write(char *out, uint64_t number)
 {
+    static const char pairs[] = TENS("0") TENS("1") TENS("2") TENS("3") TENS("4") TENS("5")
+        TENS("6") TENS("7") TENS("8") TENS("9");
     char *end = out + 1;
 
-    for (uint64_t rest = number; rest >= 10; rest /= 10) {
+    for (uint64_t power = 1, tenth = number / 10; power <= tenth; power *= 10) {
         end++;
     }
-    for (char *at = end; at > out; number /= 10) {
-        *--at = (char)('0' + number % 10);
+    for (char *at = end; number >= 10; number /= 100) {
+        at -= 2;
+        memcpy(at, pairs + 2 * (number % 100), 2);
+    }
+    if ((end - out) % 2 != 0) {
+        *out = (char)('0' + number);
     }
     return end;
 }

@@ -2,6 +2,7 @@
 #include "base/json/writer.h"
 
 #include "base/base64.h"
+#include "base/json/blocks.h"
 #include "base/json/text.h"
 
 #include <assert.h>
@@ -118,11 +119,32 @@ void json_put_base64(struct text *text, const char *name, const void *bytes, siz
     base64_put(text, name, "", bytes, n);
 }
 
+/* Saves the measuring where the text has room to spare. False: nothing was added. */
+static bool ascii_put(struct text *text, const char *name, const unsigned char *bytes, size_t n)
+{
+    const size_t room = 2 + 2 * (n + JSON_BLOCK_BEYOND);
+
+    if (n < 8 || text->capacity - text->n < room ||
+        (byte_block_word(bytes) & BYTE_BLOCK_EACH(0x80)) != 0) {
+        return false;
+    }
+    char *out = value_begin(text, name, "", room);
+    char *end = out != NULL ? json_ascii_write(out + 1, bytes, n) : NULL;
+    if (end != NULL) {
+        *out = *end = '"';
+        value_end(text, end + 1);
+    }
+    return end != NULL;
+}
+
 void json_put_bytes(struct text *text, const char *name, const void *bytes, size_t n)
 {
     size_t size = 0;
 
     assert(name != NULL);
+    if (ascii_put(text, name, bytes, n)) {
+        return;
+    }
     if (!json_text_measure(bytes, n, &size)) {
         base64_put(text, name, "_base64", bytes, n);
         return;

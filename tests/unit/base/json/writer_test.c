@@ -74,6 +74,27 @@ static void strings_of_any_length_and_with_any_share_of_escapes_are_read_back(vo
     }
 }
 
+/* The first text has no room to spare, so it is measured. */
+static void any_byte_at_any_place_is_written_alike_in_one_pass(void **state)
+{
+    for (size_t n = 1; n <= 33; n++) {
+        char *bytes = malloc(n);
+        for (size_t i = 0; i < 256 * n; i++) {
+            struct text measured = {0}, roomy = {0};
+            for (size_t k = 0; k < n; k++) {
+                bytes[k] = (char)(k == i / 256 ? i : k % 5 == 0 ? '"' : 'A' + k);
+            }
+            assert_non_null(text_room(&roomy, 128));
+            json_put_bytes(&measured, "a", bytes, n);
+            json_put_bytes(&roomy, "a", bytes, n);
+            text_add(&measured, "", 1);
+            expect(&roomy, measured.bytes);
+            free(measured.bytes);
+        }
+        free(bytes);
+    }
+}
+
 static void a_text_that_has_failed_stays_as_it_is(void **state)
 {
     struct text text = {.failed = true};
@@ -94,6 +115,7 @@ int main(void)
         cmocka_unit_test(commas_stand_between_values_only),
         cmocka_unit_test(bytes_that_are_not_utf8_become_base64),
         cmocka_unit_test(strings_of_any_length_and_with_any_share_of_escapes_are_read_back),
+        cmocka_unit_test(any_byte_at_any_place_is_written_alike_in_one_pass),
         cmocka_unit_test(a_text_that_has_failed_stays_as_it_is),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
