@@ -123,7 +123,9 @@ static struct range *add_below(struct range *top, struct range *range)
     }
     struct range **side = is_before(range, top) ? &top->left : &top->right;
     *side = add_below(*side, range);
-    latest_renew(top);
+    if ((*side)->latest == range) {
+        latest_renew(top);
+    }
     return top;
 }
 
@@ -134,7 +136,9 @@ static struct range *remove_below(struct range *top, const struct range *range)
     }
     struct range **side = is_before(range, top) ? &top->left : &top->right;
     *side = remove_below(*side, range);
-    latest_renew(top);
+    if (top->latest == range) {
+        latest_renew(top);
+    }
     return top;
 }
 
