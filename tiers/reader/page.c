@@ -2,6 +2,7 @@
 #include "reader/page.h"
 
 #include "base/array.h"
+#include "base/prefetch.h"
 #include "damage.h"
 #include "hot/dirty_view.h"
 #include "mover/mover.h"
@@ -47,6 +48,9 @@ static unsigned char *memory_take(struct page *page, size_t n_bytes)
     }
     unsigned char *bytes = memory->bytes + memory->used;
     memory->used += n_bytes;
+    if (memory->size - memory->used >= n_bytes) { /* For the next row */
+        prefetch_bytes(bytes + n_bytes, n_bytes);
+    }
     return bytes;
 }
 
@@ -55,8 +59,8 @@ static int rows_reserve(struct page *page, size_t keys_max)
     if (page->n < page->n_max) {
         return 0;
     }
-    size_t n_max = page->n_max == 0 ? ROWS_FIRST : 4 * page->n_max;
-    n_max = n_max < keys_max ? n_max : keys_max;
+    size_t n_max = 4 * page->n_max < keys_max ? 4 * page->n_max : keys_max;
+    n_max = n_max > ROWS_FIRST ? n_max : ROWS_FIRST;
     if (!array_resize(&page->rows, n_max)) {
         return TIERS_NO_MEMORY;
     }
@@ -76,7 +80,7 @@ void page_free(struct page *page)
     *page = (struct page){0};
 }
 
-void page_clear(struct page *page)
+size_t page_clear(struct page *page)
 {
     struct page kept = {0};
     if (page->n_max <= ROWS_KEPT) {
@@ -92,6 +96,7 @@ void page_clear(struct page *page)
     }
     page_free(page);
     *page = kept;
+    return kept.n_max * sizeof(*kept.rows) + (kept.memory != NULL ? kept.memory->size : 0);
 }
 
 /* ---- Options ---- */
@@ -180,7 +185,9 @@ static int folder_leave(struct rows *rows, const unsigned char *name, size_t len
 static void value_set(const struct page_query *query, struct tiers_row *row, const void *value)
 {
     row->value = value;
-    match_find(query, value, row->value_len, row);
+    if (query->options.contains.len > 0) {
+        match_find(query, value, row->value_len, row);
+    }
 }
 
 int page_value_repair(struct page *page, const struct page_query *query,

@@ -62,8 +62,8 @@ struct page {
 void page_options_set(struct page_query *query, const struct tiers_range_options *options);
 
 void page_free(struct page *page);
-/* Empties the page. Keeps some of its memory for the next content. */
-void page_clear(struct page *page);
+/* Empties the page. Keeps some of its memory for the next content, and returns its bytes. */
+size_t page_clear(struct page *page);
 
 /* Fills an empty page with the state after the last complete group. Ends early if *cancelled
  * becomes true. The snapshot has not begun. TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO,

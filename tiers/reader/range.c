@@ -35,6 +35,8 @@
  * it. */
 #define COLD_BYTES_MAX (16u << 20)
 #define ATTEMPTS_MAX   8
+/* Memory of finished pages that a reader keeps for the next ones. */
+#define SPARE_BYTES_MAX (512u << 10)
 
 /* What a page waits for. */
 enum range_stage {
@@ -60,8 +62,9 @@ struct range_read {
     uint64_t last_run;  /* By the reader's runs_begun */
     bool is_abandoned;  /* See tiers_reader_range_abandon */
     uint64_t evict_bytes;
+    size_t spare_bytes; /* Of a spare one and those behind it */
     struct page page;
-    struct page_query query;
+    struct page_query query; /* Last */
 };
 
 /* ---- At the pool ---- */
@@ -287,15 +290,16 @@ static void range_free(struct range_read *read)
     free(read);
 }
 
-/* Keeps the memory of one page. */
 static void range_return(struct reader_ranges *ranges, struct range_read *read)
 {
-    if (ranges->spare != NULL) {
+    read->next = ranges->spare;
+    read->spare_bytes = sizeof(*read) + page_clear(&read->page) +
+                        (read->next != NULL ? read->next->spare_bytes : 0);
+    if (read->spare_bytes > SPARE_BYTES_MAX) {
         range_free(read);
-        return;
+    } else {
+        ranges->spare = read;
     }
-    page_clear(&read->page);
-    ranges->spare = read;
 }
 
 /* NULL: out of memory. */
@@ -305,23 +309,24 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
     struct range_read *read = reader->ranges.spare;
     struct page page = {0};
     if (read != NULL) {
-        reader->ranges.spare = NULL;
+        reader->ranges.spare = read->next;
         page = read->page;
     } else if ((read = malloc(sizeof(*read))) == NULL) {
         return NULL;
     }
-    *read = (struct range_read){.reader = reader,
-                                .range = range,
-                                .page = page,
-                                .query = {.tiers = reader->tiers,
-                                          .space = range->space,
-                                          .keys_max = range->keys_max,
-                                          .bytes_max = range->bytes_max,
-                                          .values = range->values,
-                                          .awaits_repairs = reader->awaits_repairs,
-                                          .reads_cold = reads_cold,
-                                          .from_len = range->from_len,
-                                          .to_len = range->to_len}};
+    memset(read, 0, offsetof(struct range_read, query.from)); /* Not the kilobytes for keys */
+    read->reader = reader;
+    read->range = range;
+    read->page = page;
+    read->query.tiers = reader->tiers;
+    read->query.space = range->space;
+    read->query.keys_max = range->keys_max;
+    read->query.bytes_max = range->bytes_max;
+    read->query.values = range->values;
+    read->query.from_len = range->from_len;
+    read->query.to_len = range->to_len;
+    read->query.awaits_repairs = reader->awaits_repairs;
+    read->query.reads_cold = reads_cold;
     page_options_set(&read->query, &range->options);
     if (range->from_len > 0) {
         memcpy(read->query.from, range->from, range->from_len);
@@ -472,7 +477,9 @@ void reader_ranges_free(struct tiers_reader *reader)
         reader->ranges.first = read->next;
         range_free(read);
     }
-    if (reader->ranges.spare != NULL) {
-        range_free(reader->ranges.spare);
+    while (reader->ranges.spare != NULL) {
+        struct range_read *read = reader->ranges.spare;
+        reader->ranges.spare = read->next;
+        range_free(read);
     }
 }

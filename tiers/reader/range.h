@@ -13,7 +13,7 @@ struct range_read;
 
 struct reader_ranges {
     struct range_read *first; /* In progress, the oldest first; cancelled ones included */
-    struct range_read *spare; /* The memory of an earlier page, for the next one; or NULL */
+    struct range_read *spare; /* A list: the memory of earlier pages, for the next ones */
     size_t n[2];              /* By page_query.reads_cold */
     size_t n_cold;            /* Cold values under way */
     size_t n_runs;            /* The same, with neighbours counted as one */

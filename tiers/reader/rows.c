@@ -108,7 +108,11 @@ int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, st
 void rows_describe(const struct row *row, struct tiers_row *ret_row)
 {
     const struct tiers_record *record = row->record;
-    *ret_row = (struct tiers_row){.key = row->key, .key_len = row->key_len};
+    /* An initializer would become a slow `rep stos`. */
+    ret_row->key = row->key;
+    ret_row->key_len = row->key_len;
+    ret_row->match_at = ret_row->tier = ret_row->heat = 0;
+    ret_row->matches = false;
     if (record == NULL) {
         ret_row->meta = row->item.meta;
         ret_row->claims = row->item.claims;

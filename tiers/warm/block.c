@@ -72,7 +72,8 @@ struct line {
     unsigned flags;
 };
 
-static inline bool line_get(struct warm_block *block, struct line *line)
+__attribute__((always_inline)) static inline bool line_get(struct warm_block *block,
+                                                           struct line *line)
 {
     line->shared = length_get(&block->at, block->directory_end);
     line->rest_len = length_get(&block->at, block->directory_end);

@@ -127,7 +127,8 @@ static bool frame_get(struct bytes_reader *rest, struct warm_item *item)
            (frame_len < item->value_len || (item->value_len == 1 && warm_item_is_lost(item)));
 }
 
-int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *ret_item)
+__attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val *data,
+                                              struct warm_item *ret_item)
 {
     const unsigned char *in = data->mv_data;
     size_t n = data->mv_size;
@@ -140,9 +141,14 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
         return TIERS_CORRUPT;
     }
     bool claimed = compressed ? kind == FRAME_CLAIMED : (in[0] & ITEM_CLAIMED) != 0;
-    struct warm_item item = {.cold = !compressed && (in[0] & ITEM_COLD) != 0,
-                             .stored = in,
-                             .digest = little_endian_get(in + PREFIX_BYTES, 8)};
+    struct warm_item item; /* An initializer would become a slow `rep stos` */
+    item.cold = !compressed && (in[0] & ITEM_COLD) != 0;
+    item.stored = in;
+    item.digest = little_endian_get(in + PREFIX_BYTES, 8);
+    item.value = item.frame = NULL;
+    item.frame_len = item.dictionary = 0;
+    item.claims = (struct tiers_claims){0};
+    item.location = (struct cold_location){0};
     struct bytes_reader rest = {.at = in + PREFIX_BYTES + 8, .end = in + n};
     uint64_t value_len = bytes_get_varint_strict(&rest);
     item.meta.mod_revision = bytes_get_varint_strict(&rest);

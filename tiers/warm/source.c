@@ -4,6 +4,7 @@
  * anywhere in the file. So a source names its next blocks to the kernel, the more the further it has come. */
 #include "warm/source.h"
 
+#include "base/prefetch.h"
 #include "warm/gaps.h"
 #include "warm/page_cache.h"
 #include "warm/private.h"
@@ -74,6 +75,9 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     }
     if (source->copy != NULL && data.mv_size <= WARM_WIDE_BYTES_MAX) {
         data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
+    }
+    if (source->blocks > 1) { /* The directory and the first items */
+        prefetch_bytes(data.mv_data, data.mv_size / 4);
     }
     error = warm_block_open(&chosen, &data, &source->block);
     if (error == 0 && !warm_block_spans(&source->block, &source->block_name, &key)) {

@@ -1,6 +1,7 @@
 /* See warm/walk.h. */
 #include "warm/walk.h"
 
+#include "base/prefetch.h"
 #include "warm/merge.h"
 #include "warm/private.h"
 
@@ -111,6 +112,10 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
         return TIERS_NOT_FOUND;
     }
     warm_name_key_set(name, &entry->key);
+    const struct warm_block *block = &walk->sources[63 - __builtin_clzll(least)].block;
+    if (!warm_block_is_at_end(block) && (size_t)(block->end - block->item) >= entry->item.mv_size) {
+        prefetch_bytes(block->item, entry->item.mv_size); /* The next item may be as long */
+    }
     walk->present = least;
     *ret_entry = *entry;
     ret_entry->key = warm_name_key(name);
