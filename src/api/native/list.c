@@ -108,7 +108,11 @@ static void member_write(struct text *text, const struct kv_row *row, bool is_fi
 {
     const bool is_folded = row->mod_revision == 0;
 
-    text_add_string(text, !is_first ? "," : is_folded ? "],\"prefixes\":[" : "");
+    if (is_first && is_folded) {
+        text_add_string(text, "],\"prefixes\":[");
+    } else if (!is_first && text->n == 0) { /* Within a part, the writer adds the commas */
+        text_add_string(text, ",");
+    }
     if (is_folded && utf8_prefix(row->key.at, row->key.n) == row->key.n) {
         json_put_stringn(text, NULL, row->key.at, row->key.n);
     } else {

@@ -556,6 +556,7 @@ static enum kv_step page_borrow(struct kv_call *call)
         return kv_fail_memory(call);
     }
     for (size_t i = 0; i < fetch->n_read; i++) {
+        __builtin_prefetch(call->range.rows[i].key); /* Another thread has written it */
         rows[i] = row_of_page(&call->range.rows[i]);
         rows[i].value.at = rows[i].value.n > 0 ? rows[i].value.at : "";
         fetch->bytes += rows[i].key.n + rows[i].value.n;

@@ -218,10 +218,14 @@ bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer)
         const struct kv_row *row = &answer->rows->rows[i];
         const bool has_value = row->tier == TIERS_TIER_COLD && is_counted(call);
         const struct note note = {(uint32_t)row->key.n, has_value ? (uint32_t)row->value.n : 0};
-        if (is_key(row)) {
-            text_add(&text, (const char *)&note, sizeof(note));
-            text_add(&text, row->key.at, note.key_len);
-            text_add(&text, access_of(row).value, note.value_len);
+        const size_t n = sizeof(note) + note.key_len + note.value_len;
+        char *out = is_key(row) ? text_room(&text, n) : NULL;
+        if (out != NULL) {
+            out = mempcpy(mempcpy(out, &note, sizeof(note)), row->key.at, note.key_len);
+            if (note.value_len > 0) {
+                memcpy(out, row->value.at, note.value_len);
+            }
+            text.n += n;
         }
     }
     if (!blob_add(page->keys, &text)) {

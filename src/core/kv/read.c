@@ -9,6 +9,7 @@
  * noted before its read. Any other revision may be that of a deletion, or of a write that a restore has lost. */
 #include "base/clock.h"
 #include "base/number.h"
+#include "base/prefetch.h"
 #include "core/kv/folder.h"
 #include "core/kv/kv.h"
 #include "core/kv/secret.h"
@@ -321,6 +322,17 @@ static bool rows_judge(struct kv_call *call)
     return call->question.n == 0 || folder_keys_note(call, &answer);
 }
 
+/* The next row's value, and about the place where it goes. */
+static void row_prefetch(const struct kv_row *row, const struct text *text)
+{
+    const size_t n = row->value.n / 3 * 4 + ROW_SYNTAX_BYTES;
+
+    prefetch_bytes(row->value.at, row->value.n);
+    if (text->n + 2 * n <= text->capacity) {
+        prefetch_bytes(text->bytes + text->n + n, n);
+    }
+}
+
 /* Other requests get their turn between the parts. */
 static enum kv_step page_encode(struct kv_call *call)
 {
@@ -338,6 +350,9 @@ static enum kv_step page_encode(struct kv_call *call)
         const bool begins_folded =
             listing->list.folds_last && row->mod_revision == 0 && !page->has_folded;
         page->has_folded |= begins_folded;
+        if (listing->encoded + 1 < page->n) {
+            row_prefetch(row + 1, &text);
+        }
         listing->list.encode(&text, row, listing->encoded == 0 || begins_folded);
     }
     rows_count(call, listing->encoded);
