@@ -7,7 +7,7 @@
 
 #define CROWD_TURN_NS UINT64_C(1000000)
 
-_Noreturn void crowd_fail(const char *what);
+void crowd_fail(const char *what) __attribute__((noreturn));
 
 /* Returns zeroed memory. */
 void *crowd_allocate(size_t n, size_t bytes);

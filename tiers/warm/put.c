@@ -241,11 +241,9 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
         warm_live_count(write, &entry, item, 1);
     }
     if (note != NULL && item != NULL) {
-        *note = entry.is_elsewhere
-                    ? (struct record_note){0}
-                    : (struct record_note){.transaction = (uint32_t)mdb_txn_id(write->view.txn),
-                                           .item_len = (uint16_t)entry.item.mv_size,
-                                           .stored_len = (uint16_t)warm_stored_len(item)};
+        note->transaction = (uint32_t)mdb_txn_id(write->view.txn);
+        note->item_len = entry.is_elsewhere ? 0 : (uint16_t)entry.item.mv_size; /* 0: unknown */
+        note->stored_len = (uint16_t)warm_stored_len(item);
     }
     if (hides) {
         entry.item = warm_val("", 1);

@@ -132,7 +132,7 @@ static uint32_t *slot_find(struct keys keys, const void *key, size_t key_len)
     while (keys.slots[at] != 0 && order_of(&keys.keys[keys.slots[at] - 1], key, key_len) != 0) {
         at = at + 1 < n_slots ? at + 1 : 0;
     }
-    return &keys.slots[at];
+    return keys.slots + at;
 }
 
 static struct entry_key *key_find(struct keys keys, const void *key, size_t key_len)

@@ -422,7 +422,8 @@ static bool entry_insert(struct range_cache *cache, struct cached_range *entry,
         return false;
     }
     entry->page = *page;
-    entry->page.next.at = memcpy(next, page->next.at, page->next.n);
+    memcpy(next, page->next.n > 0 ? page->next.at : "", page->next.n);
+    entry->page.next.at = next;
     page->blob->cache_hash = entry->hash;
     blob_park(page->blob);
     blob_park(page->keys);
