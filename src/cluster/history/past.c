@@ -16,6 +16,8 @@
 #define ARCHIVE_SHARE 4
 /* And they push out no version that was replaced within this time. */
 #define RECENT_MS 600000
+/* More than a version usually takes on a shelf beside its key, value and note. */
+#define VERSION_BYTES 256
 
 static int lacks_write(struct past *past, uint64_t revision)
 {
@@ -38,6 +40,7 @@ int past_open(struct past *past, const struct archive_options *options)
     int error = archive_open(&past->archive, options);
     error = error == 0 ? notes_read(past) : error;
     error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;
+    past->archive.writer.volume.replaced_bytes = shelf_bytes(&past->replaced);
     error = error == 0 ? ends_open(past) : error;
     error = error == 0 ? quiet_open(&past->quiet, &past->archive, QUIET_VALUES) : error;
     return error == 0 ? quiet_open(&past->origins, &past->archive, QUIET_ORIGINS) : error;
@@ -153,13 +156,40 @@ void past_lose(struct past *past, uint64_t revision, uint64_t n)
     past->n_lost += n;
 }
 
+/* Charges the version to the volume whose change has replaced it. */
+static void replaced_count(struct archive *archive, const struct archive_change *version)
+{
+    size_t i = archive->n_volumes;
+    while (i > 0 && archive->volumes[i - 1].last_revision >= version->until) {
+        i--;
+    }
+    archive_volume(archive, i)->replaced_bytes += VERSION_BYTES + 3 * version->key_len +
+                                                  version->entry.op.value_len +
+                                                  version->entry.note_len;
+}
+
+/* A file of the shelf stays while any of its versions is needed. The others take no room from new ones, as long as they
+ * are less than the limit. The volumes count bytes before compression, so their sum may exceed the shelf. */
+static uint64_t needed_bytes(const struct past *past)
+{
+    const struct archive *archive = &past->archive;
+    const uint64_t stored = shelf_bytes(&past->replaced);
+    uint64_t needed = archive->writer.volume.replaced_bytes;
+    for (size_t i = 0; i < archive->n_volumes; i++) {
+        needed += archive->volumes[i].replaced_bytes;
+    }
+    return needed < stored ? stored - number_least(stored - needed, archive->options.bytes_max)
+                           : stored;
+}
+
 static bool is_full(const struct past *past, const void *key, size_t key_len)
 {
-    const uint64_t bytes = shelf_bytes(&past->replaced),
-                   bytes_max = past->archive.options.bytes_max;
-    return bytes > bytes_max || (bytes > bytes_max - bytes_max / RESERVE_SHARE &&
-                                 prefixes_quiet_level(&past->quiet.prefixes, key, key_len,
-                                                      bytes_max / BUSY_SHARE) == PREFIX_LEVELS);
+    const uint64_t bytes_max = past->archive.options.bytes_max,
+                   busy_max = bytes_max - bytes_max / RESERVE_SHARE;
+    const uint64_t bytes = shelf_bytes(&past->replaced) > busy_max ? needed_bytes(past) : 0;
+    return bytes > bytes_max ||
+           (bytes > busy_max && prefixes_quiet_level(&past->quiet.prefixes, key, key_len,
+                                                     bytes_max / BUSY_SHARE) == PREFIX_LEVELS);
 }
 
 /* The last stamp of the oldest volume of replaced versions, if that may make room. Else 0. */
@@ -188,6 +218,7 @@ int past_keep_replaced(struct past *past, const struct archive_change *version)
         error = past_lack(past, stamp);
         error = error == 0 ? shelf_expire(&past->replaced, stamp) : error;
     }
+    replaced_count(&past->archive, version);
     return error == 0 ? shelf_add(&past->replaced, version, version->until, 0) : error;
 }
 
@@ -236,6 +267,9 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
     const uint64_t begin = cuts ? rest.tree.revision : last->last_revision;
     bool is_damaged = false;
     int error = 0;
+    for (size_t i = 0; i < n - cuts; i++) {
+        past->archive.volumes[i].replaced_bytes = 0;
+    }
     for (size_t i = 0; i < n && error == 0; i++) {
         if ((error = sift(past, now_ms, true)) == 0) {
             error = past_retire(past, i, begin, oldest_ms);
@@ -249,6 +283,7 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
     error = error == 0 ? shelf_sync(past->origins.kept, false) : error;
     error = error == 0 ? past_sync(past) : error;
     if (error == 0) {
+        rest.replaced_bytes = last->replaced_bytes;
         error = cuts ? archive_cut(&past->archive, n - 1, &rest)
                      : archive_remove_oldest(&past->archive, n);
     }

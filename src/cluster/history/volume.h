@@ -39,6 +39,7 @@ struct volume {
     uint64_t first_ms, last_ms;  /* Times of the first and the last command */
     uint64_t entries_end, bytes; /* Of the entries and of the file */
     bool is_plain;               /* It is known to have no delete, author or note. Not stored */
+    uint64_t replaced_bytes;     /* What its changes need of the shelf: see past.c. Not stored */
     struct tree tree;
     uint64_t filter, filter_blocks;
     const unsigned char *unsaved; /* The entries from here on are still in memory */
