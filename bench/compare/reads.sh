@@ -87,7 +87,7 @@ reads_kind() {
     fi
     steady_row "    processor time of the server for each, us" "$1_us"
     steady_row "    share $5" "$1_share"
-    if [[ $1 == busy-list ]]; then steady_row "    puts, /s" puts; fi
+    if [[ $1 == busy-list ]]; then compare "    puts, /s, against those offered" "$(kept tierkv puts)" "$rate" 0.95; fi
 }
 
 part_reads() {

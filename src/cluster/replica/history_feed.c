@@ -8,6 +8,7 @@
 #include "runtime/log.h"
 #include "state/command/compression.h"
 #include "state/command/outline.h"
+#include "tiers/backlog.h"
 #include "tiers/kept.h"
 #include "tiers/replaced.h"
 
@@ -34,11 +35,20 @@ struct history_loan {
     struct log_batch *batches[LOAN_ENTRIES_MAX];
 };
 
-/* As the log has them. PIECE_BYTES_MAX also limits the decompressed size: the versions that they replace wait in memory. */
+/* As the log has them. */
 static size_t piece_bytes(const struct replica *replica)
 {
     return number_most(PIECE_BYTES_MIN,
                        number_least(replica->options.log_cache_bytes / 16, PIECE_BYTES_MAX));
+}
+
+/* Decompressed. The engine flushes none of the gathered entries, so they must leave most of its room free, or writes are
+ * slowed. The versions that they replace wait in memory, too. */
+static size_t piece_plain_bytes(const struct replica *replica)
+{
+    struct tiers_backlog backlog;
+    tiers_backlog(replica->tiers, &backlog);
+    return number_least(backlog.bytes_max / 8, PIECE_BYTES_MAX);
 }
 
 /* Takes up to two pieces, from the entry `first` on. NULL: that is not in memory. */
@@ -269,8 +279,8 @@ static bool can_wait(struct replica *replica, const struct log_place *place)
     feed->waits_ms = feed->waits_ms == 0 ? now : feed->waits_ms;
     return !history_hurries(feed->history) && !is_urgent(feed) &&
            place->end - place->offset < piece_bytes(replica) &&
-           feed->waiting_bytes < PIECE_BYTES_MAX && place->last == log_last(replica->backend.log) &&
-           now - feed->waits_ms < PIECE_MS;
+           feed->waiting_bytes < piece_plain_bytes(replica) &&
+           place->last == log_last(replica->backend.log) && now - feed->waits_ms < PIECE_MS;
 }
 
 void history_feed_applied(struct replica *replica, raft_index index, size_t bytes,
