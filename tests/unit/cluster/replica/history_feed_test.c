@@ -7,6 +7,7 @@
 #include "cluster/history/replaced.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
+#include "tiers/backlog.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -143,6 +144,26 @@ static void an_entry_in_memory_is_neither_read_back_nor_decoded_again(void **sta
     log_batch_release(batch);
 }
 
+/* The loop's clock stands still, so that only their size ends the wait. */
+static void entries_are_not_gathered_until_they_slow_writes(void **state)
+{
+    struct replica *replica = *state;
+    struct history_feed *feed = &replica->history_feed;
+    struct tiers_backlog backlog;
+
+    tiers_backlog(replica->tiers, &backlog);
+    replica->driver.committed_seen = replica->driver.raft.last_stored = 1;
+    feed->urgent = 0;
+    feed->waiting_bytes = backlog.bytes_max / 64;
+    history_feed_turn(replica);
+    assert_int_not_equal(feed->waits_ms, 0);
+    feed->looked_ms = 0;
+    feed->waiting_bytes = backlog.bytes_max / 4;
+    history_feed_turn(replica);
+    assert_int_equal(feed->waits_ms, 0);
+    WAIT_UNTIL(history_asks(feed->history) == 2);
+}
+
 static void there_is_no_inventory_while_a_downgrade_is_possible(void **state)
 {
     struct replica *replica = *state;
@@ -259,6 +280,8 @@ int main(void)
             teardown),
         cmocka_unit_test_setup_teardown(an_entry_in_memory_is_neither_read_back_nor_decoded_again,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(entries_are_not_gathered_until_they_slow_writes, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(there_is_no_inventory_while_a_downgrade_is_possible, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
