@@ -380,26 +380,30 @@ static uint64_t resident_bytes(void)
     return process_usage_field(text, "RssAnon") * 1024;
 }
 
-/* The same requests, first without the last byte of their body, then waiting. */
+/* The server's growth for each client that announces a body of this length, and sends none. They stay connected. */
+static double growth_measure(int body_len)
+{
+    const uint64_t before = resident_bytes();
+    char head[128];
+
+    snprintf(
+        head, sizeof(head),
+        "GET /watch?prefix=none&wait=10m HTTP/1.1\r\nHost: bench\r\nContent-Length: %d\r\n\r\n",
+        body_len);
+    for (size_t i = 0; i < load.options.watchers; i++) {
+        send_text(connect_to(load.address), head);
+    }
+    usleep(SETTLE_NS / 1000);
+    return ((double)resident_bytes() - (double)before) / (double)load.options.watchers;
+}
+
+/* What a request that waits takes beyond one that is incomplete. */
 static void memory_measure(void)
 {
-    int *clients = calloc(load.options.watchers, sizeof(*clients));
+    const double incomplete = growth_measure(1);
+    const double waiting = growth_measure(0);
 
-    for (size_t i = 0; i < load.options.watchers; i++) {
-        clients[i] = connect_to(load.address);
-        send_text(clients[i], "GET /watch?prefix=none&wait=10m HTTP/1.1\r\nHost: bench\r\n"
-                              "Content-Length: 1\r\n\r\n");
-    }
-    usleep(SETTLE_NS / 1000);
-    uint64_t before = resident_bytes();
-    for (size_t i = 0; i < load.options.watchers; i++) {
-        send_text(clients[i], " ");
-    }
-    usleep(SETTLE_NS / 1000);
-    uint64_t after = resident_bytes();
-    printf("bytes %.0f\n",
-           after > before ? (double)(after - before) / (double)load.options.watchers : 0);
-    free(clients);
+    printf("bytes %.0f\n", waiting > incomplete ? waiting - incomplete : 0);
 }
 
 int main(int argc, char **argv)
