@@ -87,7 +87,9 @@ reads_kind() {
     fi
     steady_row "    processor time of the server for each, us" "$1_us"
     steady_row "    share $5" "$1_share"
-    if [[ $1 == busy-list ]]; then compare "    puts, /s, against those offered" "$(kept tierkv puts)" "$rate" 0.95; fi
+    [[ $1 == busy-list ]] || return 0
+    steady_row "    puts, /s" puts
+    compare "    the same against the offered rate" "$(kept tierkv puts)" "$rate" 0.95
 }
 
 part_reads() {
