@@ -94,13 +94,29 @@ static json_t *keys_of(const char *address)
     return keys;
 }
 
-static bool is_equal(const char *source)
+static bool has_keys(const json_t *keys)
 {
-    json_t *theirs = keys_of(source), *ours = keys_of(cluster_address(cluster, 0));
-    bool equal = json_equal(theirs, ours) != 0;
-    json_decref(theirs);
+    json_t *ours = keys_of(cluster_address(cluster, 0));
+    bool equal = json_equal(keys, ours) != 0;
     json_decref(ours);
     return equal;
+}
+
+static bool is_equal(const char *source)
+{
+    json_t *theirs = keys_of(source);
+    bool equal = has_keys(theirs);
+    json_decref(theirs);
+    return equal;
+}
+
+/* Fails with the words of an import that has ended. */
+static bool is_running(pid_t import)
+{
+    if (process_wait(import, 0) != -1) {
+        fail_msg("the import has ended: %s", (char *)whole_file_read(output, NULL));
+    }
+    return true;
 }
 
 /* ---- Writes ---- */
@@ -194,8 +210,11 @@ static void the_cluster_equals_an_etcd_that_is_written_whatever_breaks(void **st
     (void)process_wait(import, WAIT_MS_MAX);
     writes_wait(&writer, 100);
     assert_int_equal(truncate(output, 0), 0);
+    json_t *before = keys_of(cluster_address(cluster, 0));
     import = BEGIN("--from-etcd", etcd.address, "--follow");
-    writes_wait(&writer, 50);
+    /* An import waits only for a server that has answered it once. */
+    WAIT_UNTIL(is_running(import) && !has_keys(before));
+    json_decref(before);
     cluster_node_kill(cluster, 0);
     writes_wait(&writer, 100);
     cluster_node_run(cluster, 0);
@@ -210,7 +229,7 @@ static void the_cluster_equals_an_etcd_that_is_written_whatever_breaks(void **st
     writes_wait(&writer, 50);
     atomic_store(&writer.ended, true);
     pthread_join(thread, NULL);
-    WAIT_UNTIL(is_equal(etcd.address));
+    WAIT_UNTIL(is_running(import) && is_equal(etcd.address));
     WAIT_UNTIL(is_told("caught up"));
     end_after_a_last_write(import, etcd.address);
     IMPORT(0, "0 keys set, 0 deleted", "--from-etcd", etcd.address, "--delete");
