@@ -176,7 +176,7 @@ static int entry_outline(struct writer *writer, const struct log_entry *entry,
     int error = command_entry_decompress(writer->decompressor, entry->payload, entry->bytes, &plain,
                                          &bytes);
     if (error != 0 || (error = command_entry_decode(plain, bytes, &view)) != 0) {
-        return error_of(error);
+        return error;
     }
     *ret_outline = outline_make(&writer->outline, view);
     return *ret_outline != NULL ? 0 : -ENOMEM;
@@ -191,7 +191,7 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
     struct rows *rows = &writer->rows;
     int error = outline != NULL ? 0 : entry_outline(writer, entry, &outline);
     if (error != 0 || (outline->needs_outcome && outcome == NULL)) {
-        return error != 0 ? error : -ENODATA;
+        return error != 0 ? error_of(error) : -ENODATA;
     }
     volume->first_ms = volume->first_ms != 0 ? volume->first_ms : outline->first_ms;
     volume->last_ms = number_most(volume->last_ms, outline->last_ms);

@@ -61,7 +61,9 @@ void rivals_free(struct rivals *rivals)
         stage_free(&rivals->list[i].stage);
     }
     free(rivals->list);
-    *rivals = (struct rivals){.cli = rivals->cli, .scope = rivals->scope};
+    rivals->list = NULL;
+    rivals->n = rivals->capacity = 0;
+    rivals->are_hidden = false;
 }
 
 static int rival_add(struct rivals *rivals, const char *prefix)
