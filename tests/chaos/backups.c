@@ -14,6 +14,9 @@
 #include <unistd.h>
 
 #define INTERVAL_MS 4000
+/* A node keeps the snapshot of a sent backup for 10 s, and compacts nothing meanwhile. So some pauses are longer. */
+#define LONG_INTERVAL_MS    14000
+#define LONG_INTERVAL_EVERY 4
 
 static char arrived[1024], path[1024];
 static uint64_t revision; /* Of the file at `path`; 0: there is none */
@@ -51,6 +54,7 @@ static uint64_t file_check(const struct client *client)
 static void turn(struct client *client)
 {
     static uint64_t next_ms; /* Also while the clients hurry */
+    static unsigned n_backups;
     const uint64_t acknowledged = store_acknowledged();
     const bool is_stale = client_one_in(client, 4);
 
@@ -60,7 +64,8 @@ static void turn(struct client *client)
                                                                   : "/backup"}) != 200) {
         return;
     }
-    next_ms = clock_now_ms() + INTERVAL_MS;
+    next_ms =
+        clock_now_ms() + (++n_backups % LONG_INTERVAL_EVERY == 0 ? LONG_INTERVAL_MS : INTERVAL_MS);
     whole_file_write(arrived, client->body, client->body_len);
     const uint64_t of_file = file_check(client);
     if (!is_stale && of_file > 0 && of_file < acknowledged) {

@@ -45,6 +45,8 @@ static const struct {
     {"request-timeout", {"2s"}},
     {"drain-timeout", {"1s"}},
     {"scrub-interval", {"1s"}},
+    /* Until an interrupted backup ends, compaction removes no damaged segment. */
+    {"backup-keep", {"2s"}},
 };
 
 static struct cluster *cluster;
