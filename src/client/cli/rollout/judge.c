@@ -130,7 +130,8 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
     host->is_gone = report->has_left;
     host->away_ms = report->away_ms;
     host->has_applied |= report->has_candidate;
-    host->is_chosen |= report->has_candidate || report->has_rejected;
+    /* It may have taken the candidate, failed and left between two looks. */
+    host->is_chosen |= report->has_candidate || report->has_rejected || report->failed_checks > 0;
     const uint64_t keys = host->effect == JUDGE_EFFECT_NONE          ? 0
                           : report->has_previewed || host->keys == 0 ? ~report->hidden
                                                                      : host->keys;
@@ -272,6 +273,14 @@ static bool is_present(const struct look *look, const struct judge_host *host)
            (host->report.idle_ms != UINT64_MAX || host->silent_ms < look->silence_ms);
 }
 
+/* The keys that need a witness because they reach this host. One that was chosen may have left because of them. */
+static uint64_t keys_wanted(const struct look *look, const struct judge_host *host)
+{
+    return host->effect == JUDGE_EFFECT_CHANGED && (host->is_chosen || is_present(look, host))
+               ? host->keys & ~look->judge->step.proven
+               : 0;
+}
+
 /* Whether a host that may see an unproven key has just left, and may be restarting. */
 static bool is_host_expected(const struct look *look)
 {
@@ -302,10 +311,7 @@ static enum judge_verdict keys_judge(const struct look *look)
     for (size_t i = 0; i < look->n; i++) {
         const struct judge_host *host = look->hosts[i];
         const uint64_t keys = host->keys & ~step->proven;
-        wanted |=
-            host->effect == JUDGE_EFFECT_CHANGED && (host->is_chosen || is_present(look, host))
-                ? keys
-                : 0;
+        wanted |= keys_wanted(look, host);
         on_trial |= host->fault == JUDGE_NO_FAULT && has_place(host) ? keys : 0;
         failed |= host->fault != JUDGE_NO_FAULT ? keys : 0;
         is_preview_due |= keys != 0 && !host->is_gone && !judge->is_surveyed;
@@ -335,7 +341,7 @@ static enum judge_verdict vacancy_judge(const struct look *look)
         n_present += is_present(look, host);
         n_untested +=
             host->effect != JUDGE_EFFECT_NONE &&
-            (is_present(look, host) ||
+            (is_present(look, host) || keys_wanted(look, host) != 0 ||
              (!judge->had_witness && (host->is_chosen || host->effect != JUDGE_EFFECT_UNKNOWN)));
     }
     if (n_present > 0 && n_untested == 0) {

@@ -14,9 +14,12 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
     char rank[STAGE_RANK_BYTES];
     stage_rank(row_text(plan, "id"), host->name, rank);
     rank[RANK_DIGITS] = '\0';
-    const bool has_previewed = row_says(plan, "id", host->previewed);
+    const bool has_previewed = row_says(plan, "id", host->previewed),
+               has_candidate = row_says(plan, "id", host->candidate);
     uint64_t failed_checks = has_previewed ? host->failed_checks : 0;
-    if (host->has_left && host->failed > host->applied) { /* Its return to the base has failed */
+    /* Its return to the base has failed. */
+    if ((has_candidate || host->notes.judged.is_chosen) && host->has_left &&
+        host->failed > host->applied) {
         failed_checks = number_most(failed_checks, host->notes.judged.failed_checks + 1);
     }
     return (struct judge_report){.rank = strtoull(rank, NULL, 16),
@@ -28,7 +31,7 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
                                            : strcmp(host->health, "passing") == 0 ? JUDGE_PASSING
                                            : strcmp(host->health, "failing") == 0 ? JUDGE_FAILING
                                                                                   : JUDGE_STARTING,
-                                 .has_candidate = row_says(plan, "id", host->candidate),
+                                 .has_candidate = has_candidate,
                                  .has_rejected = row_says(plan, "id", host->rejected),
                                  .has_left = host->has_left,
                                  .is_unaffected = host->is_unaffected,

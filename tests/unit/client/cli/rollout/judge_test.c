@@ -352,7 +352,8 @@ static const char *step_play(struct world *world, struct judge_share share,
         *verdict = look(world);
         truth = truth_of(world);
         allowed = share.is_percent ? (truth.n_affected * share.number + 99) / 100 : share.number;
-        const size_t harmed_max = !is_new                  ? 4 * allowed
+        /* In a mixed fleet, the departures that the judge allows old hosts add to those of new ones. */
+        const size_t harmed_max = !is_new                  ? 5 * allowed
                                   : world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1
                                                            : allowed;
         if (is_exact && ((world->judge.threshold != threshold && truth.n_exposed > allowed) ||
@@ -456,6 +457,13 @@ static void no_fleet_misleads_the_judge(void **state)
     }
 }
 
+/* Only one host sees the harmful key, and the change stops it. */
+static void a_key_whose_only_host_has_stopped_does_not_pass(void **state)
+{
+    assert_string_equal(story_play(59041, NO_DEFECT), ""); /* Before the judge has seen it */
+    assert_string_equal(story_play(81170, NO_DEFECT), ""); /* The other key's witness leaves too */
+}
+
 static void each_planted_defect_is_found(void **state)
 {
     static const char *const symptoms[] = {
@@ -496,7 +504,9 @@ static void each_planted_defect_is_found(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(no_fleet_misleads_the_judge),
-                                       cmocka_unit_test(each_planted_defect_is_found)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_fleet_misleads_the_judge),
+        cmocka_unit_test(a_key_whose_only_host_has_stopped_does_not_pass),
+        cmocka_unit_test(each_planted_defect_is_found)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
