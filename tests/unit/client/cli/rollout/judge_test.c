@@ -352,8 +352,7 @@ static const char *step_play(struct world *world, struct judge_share share,
         *verdict = look(world);
         truth = truth_of(world);
         allowed = share.is_percent ? (truth.n_affected * share.number + 99) / 100 : share.number;
-        /* In a mixed fleet, the departures that the judge allows old hosts add to those of new ones. */
-        const size_t harmed_max = !is_new                  ? 5 * allowed
+        const size_t harmed_max = !is_new                  ? 4 * allowed
                                   : world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1
                                                            : allowed;
         if (is_exact && ((world->judge.threshold != threshold && truth.n_exposed > allowed) ||
