@@ -60,27 +60,34 @@ static enum judge_effect effect_of(const struct look *look, const struct judge_h
 
 /* A shutdown looks like a candidate that stops its host. So a host that leaves unhealthy proves nothing, and is replaced:
  * once for each place, and once more. */
-static enum judge_fault departure_judge(const struct look *look, struct judge_host *host)
+static bool may_have_shut_down(const struct look *look, const struct judge_host *host)
 {
-    struct judge *judge = look->judge;
-    const struct judge_report *report = &host->report;
-    judge->step.has_departures = true;
-    judge->n_unproven += (report->health == JUDGE_UNCHECKED || !report->has_previewed) &&
-                         (host->keys & ~judge->step.proven) != 0;
-    if (!host->is_suspect && !report->has_rejected &&
-        report->failed_checks <= host->failed_checks) {
-        return JUDGE_NO_FAULT;
-    }
+    const struct judge *judge = look->judge;
     bool has_hope = host->was_healthy;
     for (size_t i = 0; i < look->n && !has_hope; i++) {
         has_hope = !look->hosts[i]->report.has_left;
     }
     const bool was_sick = host->is_suspect && host->steady_by_ms != 0 &&
                           judge->now_ms + judge->timeout_ms > host->steady_by_ms + SHUTDOWN_MS;
-    host->is_witness = false;
-    return was_sick || !has_hope || ++judge->step.n_fallen > judge->n_tried_max + 1
-               ? JUDGE_STOPPED_UNHEALTHY
-               : JUDGE_NO_FAULT;
+    return has_hope && !was_sick && judge->step.n_fallen <= judge->n_tried_max;
+}
+
+/* Each host that the candidate may have stopped counts towards one limit, whether its last check failed or it had none. */
+static enum judge_fault departure_judge(const struct look *look, struct judge_host *host)
+{
+    struct judge *judge = look->judge;
+    const struct judge_report *report = &host->report;
+    const bool is_unchecked = report->health == JUDGE_UNCHECKED || !report->has_previewed,
+               is_unhealthy = host->is_suspect || report->has_rejected ||
+                              report->failed_checks > host->failed_checks;
+    judge->step.has_departures = true;
+    host->is_witness &= !is_unhealthy;
+    if (is_unhealthy && !may_have_shut_down(look, host)) {
+        return JUDGE_STOPPED_UNHEALTHY;
+    }
+    judge->step.n_fallen += is_unhealthy;
+    judge->n_unproven += (is_unchecked || is_unhealthy) && (host->keys & ~judge->step.proven) != 0;
+    return JUDGE_NO_FAULT;
 }
 
 /* A failed check starts the bake again. A missing report only pauses it, since the host counts its failed checks. */

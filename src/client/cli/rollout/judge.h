@@ -74,7 +74,7 @@ struct judge {
     struct judge_share tolerated;
     uint64_t threshold; /* Hosts up to this rank take the candidate. It never falls */
     uint64_t now_ms;
-    size_t n_tried_max, n_unproven; /* The second: hosts that have left without a last check */
+    size_t n_tried_max, n_unproven; /* The second: hosts that have left without a passed check */
     uint64_t proven;                /* The keys that have passed a step */
     bool had_witness, is_surveyed;
     struct judge_step {

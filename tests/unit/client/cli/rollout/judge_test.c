@@ -463,6 +463,13 @@ static void a_key_whose_only_host_has_stopped_does_not_pass(void **state)
     assert_string_equal(story_play(81170, NO_DEFECT), ""); /* The other key's witness leaves too */
 }
 
+/* The change stops its hosts. Those of release 0.5 leave without a check, the others with a failed one. */
+static void departures_of_both_kinds_share_one_limit(void **state)
+{
+    assert_string_equal(story_play(5382, NO_DEFECT), "");
+    assert_string_equal(story_play(5745, NO_DEFECT), "");
+}
+
 static void each_planted_defect_is_found(void **state)
 {
     static const char *const symptoms[] = {
@@ -506,6 +513,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_fleet_misleads_the_judge),
         cmocka_unit_test(a_key_whose_only_host_has_stopped_does_not_pass),
+        cmocka_unit_test(departures_of_both_kinds_share_one_limit),
         cmocka_unit_test(each_planted_defect_is_found)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
