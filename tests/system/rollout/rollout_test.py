@@ -504,6 +504,23 @@ class Rollouts(Fixture):
             host.process.wait(WAIT_S_MAX)
         self.finish(driver, 1, f"{name}: it has stopped while it was unhealthy")
 
+    def test_a_change_that_stops_its_hosts_reaches_only_three(self) -> None:
+        folder = self.stage.folder / "fall"
+        folder.mkdir()
+        self.tierkv(0, "", "put", "fall/v", "old")
+        hosts = {name: self.start("exec", "fall/", "--follow", "--rollout", f"--instance={name}",
+                                  "--health=true", *QUICK_HEALTH, "--", "sleep", "600", folder=folder)
+                 for name in "abcde"}
+        self.await_hosts("fall", 5, "passing")
+        driver = self.start("put", "fall/v", "new", "--rollout=1", "--bake=1h")
+        for _ in range(3):
+            name = wait(lambda: [report["host"] for report in self.reports("key=.rollout/fall/")
+                                 if "candidate" in report["rollout"] and report["host"] in hosts])[0]
+            host = hosts.pop(name)
+            host.terminate()
+            host.wait(WAIT_S_MAX)
+        self.finish(driver, 1, "too many hosts.*(not back: .: it has stopped.){3}aborted; 0 of 3")
+
     def test_only_affected_hosts_test_a_change(self) -> None:
         plain, = self.fleet("hide", 1)
         self.tierkv(0, "", "put", "over-hide/v", "mine")

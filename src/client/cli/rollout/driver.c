@@ -76,7 +76,7 @@ static struct returns returns_count(struct driver *driver, bool prints)
         judged->is_chosen |= has_candidate || row_says(driver->stage.plan, "id", host->rejected);
         if (!judged->is_chosen || fleet_host_is_replaced(&driver->fleet, host) ||
             (judged->fault == JUDGE_NO_FAULT &&
-             (host->has_left || judged->effect == JUDGE_EFFECT_NONE))) {
+             ((host->has_left && !judged->is_suspect) || judged->effect == JUDGE_EFFECT_NONE))) {
             continue;
         }
         const char *absence = absence_of(host);
@@ -269,7 +269,8 @@ static int round_run(struct driver *driver)
         return abort_for(driver, NULL);
     }
     if (driver->verdict == JUDGE_DESERTED) {
-        return abort_for(driver, "too few healthy hosts have stayed to test the change");
+        return abort_for(driver, "too many hosts have stopped with the change, "
+                                 "or no healthy host is left that uses one of its keys");
     }
     const bool has_passed = is_served && driver->verdict != JUDGE_WAIT,
                was_gated = driver->is_gated;

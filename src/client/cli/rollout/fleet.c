@@ -52,6 +52,7 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_lef
                               .hidden = row_number(rollout, "hidden"),
                               .away_ms = row_number(watcher, "idle_ms"),
                               .has_left = has_left,
+                              .is_exec = row_says(delivery, "command", "exec"),
                               .in_rollouts = rollout != NULL};
     /* Release 0.4 does not tell how far it has read. But it polls only when it has dealt with all earlier changes. */
     if (host.read == 0 && json_object_get(watcher, "idle_ms") == NULL) {

@@ -13,7 +13,7 @@ struct fleet_host {
     char name[STANDING_HOST_BYTES_MAX + 1], run[17];
     uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms, hidden, away_ms;
     char failure[128];
-    bool in_rollouts, is_unaffected;
+    bool in_rollouts, is_unaffected, is_exec;
     bool
         has_left; /* It has signed off. Listed only if the caller follows it, or with `lists_left` */
     char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], previewed[STAGE_ID_BYTES], health[16];

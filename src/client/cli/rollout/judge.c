@@ -86,7 +86,8 @@ static enum judge_fault departure_judge(const struct look *look, struct judge_ho
         return JUDGE_STOPPED_UNHEALTHY;
     }
     judge->step.n_fallen += is_unhealthy;
-    judge->n_unproven += (is_unchecked || is_unhealthy) && (host->keys & ~judge->step.proven) != 0;
+    host->is_suspect = is_unchecked || is_unhealthy;
+    judge->n_unproven += host->is_suspect && (host->keys & ~judge->step.proven) != 0;
     return JUDGE_NO_FAULT;
 }
 

@@ -53,7 +53,7 @@ struct judge_host {
     enum judge_effect effect;
     enum judge_fault fault;
     bool is_known, is_chosen, is_gone, has_applied, was_healthy, is_healthy, is_witness;
-    bool is_suspect; /* A check has failed, and no whole bake has followed */
+    bool is_suspect; /* No whole bake has followed a failed check, or it has left unchecked */
     bool is_awaited; /* It was chosen before the step had enough witnesses */
     bool is_picked;  /* Chosen by name, for a key that the others hide */
     uint64_t keys;   /* The changed ones that reach it */

@@ -22,12 +22,14 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
         host->failed > host->applied) {
         failed_checks = number_most(failed_checks, host->notes.judged.failed_checks + 1);
     }
+    /* The command of exec ends before its host, so there is no last check. An earlier one does not tell why it was stopped. */
+    const bool is_unchecked = *host->health == '\0' || (host->has_left && host->is_exec);
     return (struct judge_report){.rank = strtoull(rank, NULL, 16),
                                  .idle_ms = host->idle_ms,
                                  .away_ms = host->away_ms,
                                  .hidden = has_previewed ? host->hidden : 0,
                                  .serial = host->serial,
-                                 .health = *host->health == '\0'                  ? JUDGE_UNCHECKED
+                                 .health = is_unchecked                           ? JUDGE_UNCHECKED
                                            : strcmp(host->health, "passing") == 0 ? JUDGE_PASSING
                                            : strcmp(host->health, "failing") == 0 ? JUDGE_FAILING
                                                                                   : JUDGE_STARTING,
