@@ -80,7 +80,7 @@ extern "C" {
     X(scrubbed_segments, counter, "Cold segments that the scrubber found intact")                  \
     X(scrubbed_bytes, counter, "Bytes of cold segments read by the scrubber")                      \
     X(scrub_damages, counter, "Cold segments in which the scrubber found damage")                  \
-    X(warm_scrubs, counter, "Times that the scrubber found the whole LMDB file intact")            \
+    X(warm_scrubs, counter, "Times that the scrubber has checked the entire LMDB file")            \
     X(warm_scrubbed_bytes, counter, "Bytes of the LMDB file read by the scrubber")                 \
     X(hints_sent, counter, "Keys in use whose heat was sent to other nodes")                       \
     X(hints_received, counter, "Keys in use whose heat came from another node")                    \

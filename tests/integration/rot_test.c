@@ -438,7 +438,10 @@ static void rebuild_await(size_t node, uint64_t rebuilds, enum damage_way way)
         const uint64_t scrubs = metric_of(node, "tierkv_tiers_warm_scrubs_total");
         WAIT_UNTIL(metric_of(node, "tierkv_rebuilds_total") > rebuilds ||
                    healing_metric(answer.body, "tierkv_tiers_warm_scrubs_total") >= scrubs + 2);
-        if (healing_metric(answer.body, "tierkv_rebuilds_total") > rebuilds) {
+        /* The pass that finds the block starts another at once. Both may end before the rebuild begins. */
+        if (metric_of(node, "tierkv_index_damaged") > 0 ||
+            healing_metric(answer.body, "tierkv_rebuilds_total") > rebuilds) {
+            WAIT_UNTIL(metric_of(node, "tierkv_rebuilds_total") > rebuilds);
             return;
         }
         if (!damage_index_is_gone(damage_node_of(cluster, node))) {

@@ -112,7 +112,7 @@ void damage_render(struct text *text, const struct tiers *tiers,
                    const struct replica_status *status)
 {
     metrics_render_one(text, "tierkv_index_damaged", "gauge",
-                       "1 if a read has met damage in this node's index",
+                       "1 if a read or the scrubber has met damage in this node's index",
                        tiers_index_is_damaged(tiers));
     metrics_render_one(text, "tierkv_repair_waiting_values", "gauge",
                        "Damaged values whose repair waits for a member that does not answer",
