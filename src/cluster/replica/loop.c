@@ -27,6 +27,17 @@
 /* Entries that are preloaded together. Each is decompressed for that. */
 #define PRELOAD_BYTES (1u << 20)
 
+void replica_loop_freeze(struct replica *replica)
+{
+    sem_t frozen;
+    sem_init(&frozen, 0, 0);
+    atomic_store(&replica->loop.freezer, &frozen);
+    replica_loop_wake(replica);
+    while (sem_wait(&frozen) != 0) { /* A signal */
+    }
+    sem_destroy(&frozen);
+}
+
 void replica_loop_stop(struct replica *replica)
 {
     atomic_store(&replica->loop.stopping, true);
@@ -294,8 +305,9 @@ static bool apply_ready(void *context)
         loop->yields = true;
         return false;
     }
-    return tiers_apply_ready(replica->tiers) && brake_until_ms(&replica->throttle.applying) == 0 &&
-           !history_feed_is_busy(replica) && entry_is_preloaded(replica);
+    return !loop->is_frozen && tiers_apply_ready(replica->tiers) &&
+           brake_until_ms(&replica->throttle.applying) == 0 && !history_feed_is_busy(replica) &&
+           entry_is_preloaded(replica);
 }
 
 static bool may_stand(void *context)
@@ -674,6 +686,11 @@ static void begin_stop(struct replica *replica)
 static void on_wake(uv_async_t *handle)
 {
     struct replica *replica = handle->data;
+    sem_t *freezer = atomic_exchange(&replica->loop.freezer, NULL);
+    if (freezer != NULL) {
+        replica->loop.is_frozen = true;
+        sem_post(freezer);
+    }
     if (atomic_load(&replica->loop.stopping)) {
         begin_stop(replica);
     } else if (!replica->driver.failed) {

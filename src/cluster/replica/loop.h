@@ -6,6 +6,7 @@
 #include "cluster/raft/driver/driver.h"
 #include "cluster/replica/replica.h"
 
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <uv.h>
 
@@ -25,6 +26,8 @@ struct replica_loop {
     bool has_applied; /* An entry, in this turn */
     bool yields;      /* The turn's time for applying is over, and entries are left */
     bool met_damage;  /* A sound entry could not be applied, since the state is damaged */
+    bool is_frozen;   /* See replica_loop_freeze */
+    sem_t *_Atomic freezer; /* Waits for that; NULL: nobody */
     _Atomic bool stopping;
     _Atomic bool stopped;      /* The node has failed and accepts nothing */
     _Atomic bool watched;      /* See replica_watch */
@@ -54,6 +57,8 @@ void replica_loop_hooks_set(struct replica *replica);
 /* Once the driver has started: entries that the log does not have yet are no replay. Their changes are traced, if
  * there is an access trace. False: out of memory. */
 bool replica_loop_replay_bound(struct replica *replica);
+/* Another thread, before replica_loop_stop. Once it returns, the loop runs on, but applies no more entries. */
+void replica_loop_freeze(struct replica *replica);
 /* Any thread. The loop returns all operations and ends. */
 void replica_loop_stop(struct replica *replica);
 /* Any thread. Why the replica takes no operations: REPLICA_STOPPED or REPLICA_SHUTDOWN. 0: it takes

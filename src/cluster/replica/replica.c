@@ -485,6 +485,8 @@ fail:
 
 void replica_stop(struct replica *replica)
 {
+    /* One entry that is applied after the history has ended would keep the engine from its last flush. */
+    replica_loop_freeze(replica);
     history_feed_stop(replica, HISTORY_FEED_STOP_MS);
     replica_loop_stop(replica);
     thread_join(&replica->thread);
