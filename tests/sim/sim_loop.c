@@ -69,7 +69,7 @@ static void timers_run(struct sim_loop *loop)
     }
 }
 
-static void asyncs_run(struct sim_loop *loop)
+void sim_loop_asyncs_run(struct sim_loop *loop)
 {
     for (size_t i = 0; i < loop->n; i++) {
         struct sim_handle *async = &loop->handles[i];
@@ -132,12 +132,13 @@ static void turn(struct sim_loop *loop, bool wait)
 {
     uv_update_time(loop->uv);
     if (wait) {
-        asyncs_run(loop); /* The code that runs the loop to its end has sent an async for that */
+        /* The code that runs the loop to its end has sent an async for that. */
+        sim_loop_asyncs_run(loop);
     }
     timers_run(loop);
     phase_run(loop, UV_IDLE);
     phase_run(loop, UV_PREPARE);
-    asyncs_run(loop);
+    sim_loop_asyncs_run(loop);
     loop->poll(loop->context, wait);
     descriptors_run(loop); /* The log's disk makes one readable */
     phase_run(loop, UV_CHECK);

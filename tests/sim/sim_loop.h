@@ -50,5 +50,7 @@ uint64_t sim_loop_due_ms(const struct sim_loop *loop);
 /* Runs one turn in libuv's order: timers, prepare, asyncs and descriptors, check, closed
  * handles. */
 void sim_loop_turn(struct sim_loop *loop);
+/* Runs the asyncs that were sent, and nothing else of a turn. */
+void sim_loop_asyncs_run(struct sim_loop *loop);
 
 #endif

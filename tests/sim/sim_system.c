@@ -145,6 +145,8 @@ int cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex)
     pthread_mutex_unlock(mutex);
     if (sim_fiber_runs()) {
         sim_fiber_wait(1);
+    } else if (sim_node_current->stops && sim_node_current->thread != NULL) {
+        sim_loop_asyncs_run(&sim_node_current->loop); /* replica_stop waits for the Raft loop */
     } else { /* A node that closes waits for nothing else */
         sim_node_preload(sim_node_current);
     }

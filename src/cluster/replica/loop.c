@@ -29,13 +29,13 @@
 
 void replica_loop_freeze(struct replica *replica)
 {
-    sem_t frozen;
-    sem_init(&frozen, 0, 0);
-    atomic_store(&replica->loop.freezer, &frozen);
+    atomic_store(&replica->loop.freezing, true);
     replica_loop_wake(replica);
-    while (sem_wait(&frozen) != 0) { /* A signal */
+    thread_lock(&replica->thread);
+    while (!replica->loop.is_frozen) {
+        thread_wait(&replica->thread, NULL);
     }
-    sem_destroy(&frozen);
+    thread_unlock(&replica->thread);
 }
 
 void replica_loop_stop(struct replica *replica)
@@ -686,13 +686,13 @@ static void begin_stop(struct replica *replica)
 static void on_wake(uv_async_t *handle)
 {
     struct replica *replica = handle->data;
-    sem_t *freezer = atomic_exchange(&replica->loop.freezer, NULL);
-    if (freezer != NULL) {
-        replica->loop.is_frozen = true;
-        sem_post(freezer);
-    }
     if (atomic_load(&replica->loop.stopping)) {
         begin_stop(replica);
+    } else if (atomic_load(&replica->loop.freezing)) {
+        thread_lock(&replica->thread);
+        replica->loop.is_frozen = true;
+        thread_notify(&replica->thread);
+        thread_unlock(&replica->thread);
     } else if (!replica->driver.failed) {
         if (replica->leases.is_preloading || replica->leases.is_reading) {
             leases_turn(replica);

@@ -6,7 +6,6 @@
 #include "cluster/raft/driver/driver.h"
 #include "cluster/replica/replica.h"
 
-#include <semaphore.h>
 #include <stdatomic.h>
 #include <uv.h>
 
@@ -26,8 +25,8 @@ struct replica_loop {
     bool has_applied; /* An entry, in this turn */
     bool yields;      /* The turn's time for applying is over, and entries are left */
     bool met_damage;  /* A sound entry could not be applied, since the state is damaged */
-    bool is_frozen;   /* See replica_loop_freeze */
-    sem_t *_Atomic freezer; /* Waits for that; NULL: nobody */
+    bool is_frozen;   /* The answer to `freezing`. Changes under the thread's lock */
+    _Atomic bool freezing; /* See replica_loop_freeze */
     _Atomic bool stopping;
     _Atomic bool stopped;      /* The node has failed and accepts nothing */
     _Atomic bool watched;      /* See replica_watch */
