@@ -209,13 +209,13 @@ struct tiers_placement_control {
 /* The name of placement policy number `i`, a constant string; NULL behind the last. Any thread. */
 const char *tiers_placement_rule_at(size_t i);
 
-/* The rule that decides which values stay in the warm tier. The strings are constants. */
+/* The placement policy, which decides what values stay in the warm tier. The strings are constants. */
 struct tiers_placement_rule {
     const char *name;
     bool automatic;
     const char *reason; /* Why it is in use */
     uint64_t switches;
-    /* For each rule, the predicted share of cold reads among the recent reads that the hot tier did not
+    /* For each policy, the predicted share of cold reads among the recent reads that the hot tier did not
      * answer. `n_predicted` is 0 without a prediction. */
     size_t n_predicted;
     double cold_shares[TIERS_PLACEMENT_RULES_MAX];

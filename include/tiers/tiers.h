@@ -265,7 +265,7 @@ struct tiers_options {
     const struct tiers_key *keep_warm;
     size_t n_keep_warm;
 
-    /* The rule that decides which values stay in the warm tier, by a name of tiers_placement_rule_at.
+    /* The placement policy, which decides what values stay in the warm tier, by a name of tiers_placement_rule_at.
      * NULL: the engine adapts its placement to the load. */
     const char *placement;
 

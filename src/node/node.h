@@ -22,7 +22,7 @@
  *   checking    opening           no                   503 "checking"
  *   rebuilding  opening           no                   503 "rebuilding"
  *   salvaging   opening           for a replay         no connection. A reindexing counts as this, too
- *   serving     opening           yes                  answers; errors for the keys that damage hides
+ *   serving     opening           yes                  answers; errors for unreadable keys
  *   isolated    opening           yes, without peers   503 "wrong_data"
  *   closing     all but closed    one after the other  the answers that are under way */
 enum node_state {

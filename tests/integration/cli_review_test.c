@@ -1,4 +1,4 @@
-/* What a reviewer and an operator read: authors and notes, changed lines, and layers of settings. Each case is a
+/* What a reviewer and an operator read: authors and notes, changed lines, and layers of fields. Each case is a
  * shell script in a common folder. */
 #include "lib/cluster.h"
 #include "lib/http.h"

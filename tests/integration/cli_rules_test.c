@@ -342,7 +342,7 @@ static void a_folder_has_files_and_a_split_file_has_settings(void **state)
            0, "the schema's root is 'ka/'");
 }
 
-/* Puts with tierkv keep a key's hint, and those in Consul's API drop it. */
+/* Puts with tierkv keep a key's format flags, and those in Consul's API drop them. */
 static void an_accepted_put_renders_a_file_that_fits(void **state)
 {
     expect(

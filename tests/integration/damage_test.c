@@ -1,5 +1,5 @@
 /* A node whose files were damaged while it was down refuses to start and names the file; once the
- * file is what it was, the node has all its keys. It mends the head of its index by itself. */
+ * file is what it was, the node has all its keys. It repairs the head of its index by itself. */
 #include "lib/expect.h"
 #include "lib/whole_file.h"
 

@@ -1,4 +1,4 @@
-/* An index or a log that cannot be read for a while costs nothing. A page that stays unreadable is healed. */
+/* An index or a log that cannot be read for a while costs nothing. A page that stays unreadable is replaced. */
 #include "lib/broken/disk.h"
 #include "lib/damage.h"
 #include "lib/expect.h"

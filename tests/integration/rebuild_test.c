@@ -256,7 +256,7 @@ static void a_rebuild_keeps_entries_that_the_sender_lacks(void **state)
     finish(state);
 }
 
-/* Its sources send so slowly that the rebuild outlasts the test. */
+/* Its sources send so slowly that the resync outlasts the test. */
 static void a_rebuilding_node_votes_and_stores_writes(void **state)
 {
     static const char *const slow[] = {"--transfer-bytes-per-second-max=1", NULL};
@@ -276,7 +276,7 @@ static void a_rebuilding_node_votes_and_stores_writes(void **state)
     eventually(NODE(cluster, other), "GET /key/last?raw&level=consistent", 200, "=2");
     assert_int_equal(cluster_logged(cluster, 2, REBUILT), 0);
 
-    /* Of those that return, only the rebuilding node has that write. */
+    /* Of those that return, only the resyncing node has that write. */
     cluster_kill(cluster);
     cluster_node_drop_flags(cluster, leader, "--transfer-bytes");
     cluster_node_start(cluster, 2);
@@ -287,7 +287,7 @@ static void a_rebuilding_node_votes_and_stores_writes(void **state)
     finish(state);
 }
 
-/* The other node applies its log only after an election, which only the rebuilt node can win. */
+/* The other node applies its log only after an election, which only the resynced node can win. */
 static void a_state_from_before_the_join_will_do(void **state)
 {
     for (size_t other = 0; other < 2; other++) {

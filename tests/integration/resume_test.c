@@ -33,7 +33,7 @@ static void fill(struct cluster *cluster, unsigned n, uint64_t seed)
     }
 }
 
-/* Node 1 joins over TLS, or rebuilds its state. The tap lets only a part through, and then the node is killed. It is an
+/* Node 1 joins over TLS, or resyncs. The tap lets only a part through, and then the node is killed. It is an
  * observer, so that the leader stays meanwhile. */
 static struct cluster *interrupted(bool rebuilds)
 {

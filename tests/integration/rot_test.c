@@ -1,6 +1,6 @@
 /* Three nodes on bad disks: 1,000 places are damaged under writes and reads, and two nodes are replaced.
  *
- * The damage comes in waves, and each wave heals before the next. In a wave some nodes are *wild*: anything may hit
+ * The damage comes in waves, and each wave is repaired before the next. In a wave some nodes are *wild*: anything may hit
  * them, so they count as having no copy at all. On the others only single values are hit, and one of them is the
  * *keeper* of each value. So no record is ever damaged on all three.
  *
@@ -331,7 +331,7 @@ static void places_damage(const struct wave *wave, const size_t order[NODES_N], 
     REPEAT_UNTIL((place_damage(wave, order), n_places >= until));
 }
 
-/* ---- Healing ---- */
+/* ---- Repair and resync ---- */
 
 static const char *metrics_of(size_t node)
 {
@@ -438,7 +438,7 @@ static void rebuild_await(size_t node, uint64_t rebuilds, enum damage_way way)
         const uint64_t scrubs = metric_of(node, "tierkv_tiers_warm_scrubs_total");
         WAIT_UNTIL(metric_of(node, "tierkv_rebuilds_total") > rebuilds ||
                    healing_metric(answer.body, "tierkv_tiers_warm_scrubs_total") >= scrubs + 2);
-        /* The pass that finds the block starts another at once. Both may end before the rebuild begins. */
+        /* The pass that finds the block starts another at once. Both may end before the resync begins. */
         if (metric_of(node, "tierkv_index_damaged") > 0 ||
             healing_metric(answer.body, "tierkv_rebuilds_total") > rebuilds) {
             WAIT_UNTIL(metric_of(node, "tierkv_rebuilds_total") > rebuilds);

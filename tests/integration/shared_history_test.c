@@ -205,7 +205,7 @@ static void a_replaced_leader_answers_before_its_copy_has_ended(void **state)
     eventually(NODE(cluster, 2), "GET /key/app/db?level=stale&revision=%" PRIu64, 410, "", good);
     assert_true(answered_number("oldest") > good);
 
-    /* A member that rebuilds its state will have the answer. */
+    /* A member that resyncs will have the answer. */
     glob_t index;
     assert_int_equal(
         glob(textf("%s/state/*/warm/data.mdb", cluster_directory(cluster, 1)), 0, NULL, &index), 0);

@@ -447,7 +447,7 @@ int init_watched(struct driver *driver, struct raft_io *io, const struct driver_
     node->io = io;
     node->endpoint.id = options->id;
     sim_disk_loaded(&node->disk, (const struct backend *)io);
-    if (node->tiers == NULL) { /* The voter of a rebuild neither applies nor leads */
+    if (node->tiers == NULL) { /* The voter of a resync neither applies nor leads */
         return init_really(driver, io, options, callbacks, context);
     }
     node->replica = context; /* It may lead before its start is complete */

@@ -570,7 +570,7 @@ void sim_node_turn(struct sim_node *node)
 
     node->woken = false;
     node->turned_ms = now;
-    if (node->loop.uv != NULL) { /* A rebuild goes on without its voter */
+    if (node->loop.uv != NULL) { /* A resync goes on without its voter */
         sim_loop_turn(&node->loop);
     }
     sim_fibers_run(node);

@@ -83,7 +83,7 @@ extern struct sim_node *sim_node_current;
 void sim_node_init(struct sim_node *node, struct sim_world *world, size_t place);
 void sim_node_free(struct sim_node *node);
 
-/* Whether it runs or rebuilds, and so can crash or stop. */
+/* Whether it runs or resyncs, and so can crash or stop. */
 static inline bool sim_node_is_up(const struct sim_node *node)
 {
     return node->running || node->rebuild != NULL;

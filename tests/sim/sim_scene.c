@@ -116,7 +116,7 @@ static void cluster_form(struct sim_world *world, struct sim_node *unflushed)
     assert(sim_node_is_leader(world->nodes[0]));
 }
 
-/* ---- A rebuild beside an election ---- */
+/* ---- A resync beside an election ---- */
 
 /* The damaged node has the longer log, so only it can lead, and it needs a state first.
  * Or it has no room for a state, and the other needs its vote and its log. */

@@ -161,7 +161,7 @@ int cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex, const struct ti
     return ETIMEDOUT;
 }
 
-/* A rebuild may ask in vain for long, so its pauses take their time. */
+/* A resync may ask in vain for long, so its pauses take their time. */
 int cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
                    const struct timespec *until)
 {

@@ -50,7 +50,7 @@ enum sim_defect {
     SIM_DEFECT_END_IS_PROOF,          /* An ended connection counts as a closed port */
     SIM_DEFECT_REFUSAL_IGNORED, /* Followers wait for their timeout although the port is closed */
     /* In the scenes */
-    SIM_DEFECT_EARLY_STATE_REFUSED,   /* A rebuild refuses a state from before its node joined */
+    SIM_DEFECT_EARLY_STATE_REFUSED,   /* A resync refuses a state from before its node joined */
     SIM_DEFECT_UNREADABLE_IS_DAMAGED, /* An index that cannot be read now counts as damaged */
     SIM_DEFECT_DAMAGED_IS_TORN, /* A node votes as if it had never had its damaged last entry */
     SIM_DEFECT_STATE_NOT_COMPARED, /* A node lets a leader replace entries that its state has applied */

@@ -109,7 +109,7 @@ void warm_close(struct warm *warm);
 /* Whether the digests of all items added up to the state hash at opening. If not, keys are lost.
  * True if the file was too large to check. */
 bool warm_adds_up(const struct warm *warm);
-/* Any thread. Whether a user key may be changed although damage hides its old item. The index then keeps twins, too (warm/twins.h). */
+/* Any thread. Whether a user key may be changed although its old item is unreadable. The index then keeps twins, too (warm/twins.h). */
 void warm_overwrite_allow(struct warm *warm, bool is_allowed);
 /* Any thread. After a look-up has failed with `error`: whether the change goes on. The index is then inexact. */
 bool warm_overwrites(struct warm *warm, enum tiers_space space, int error);

@@ -20,7 +20,7 @@ struct form_key {
     uint64_t flags;
 };
 
-/* An import of a file leaves a format hint in the flags of each setting. Its two layouts begin with these marks, and
+/* An import of a file leaves format flags on each field. Their two layouts begin with these marks, and
  * end with the bits of SHAPE_QUOTED and SHAPE_BARE. Only the wide one has SHAPE_REFERENCES. */
 #define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
 #define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)

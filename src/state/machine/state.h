@@ -32,7 +32,7 @@ enum state_status {
     STATE_FORGOTTEN,    /* An earlier command with its id may have been carried out: see once.h */
     STATE_TOO_MANY_IDS, /* Its id could not be remembered */
     STATE_IMPORTING,    /* Only the import may write keys: see state_import */
-    STATE_HIDDEN,       /* Its condition needs a key that damage hides: see state_replay_set */
+    STATE_HIDDEN,       /* Its condition needs an unreadable key: see state_replay_set */
 };
 
 struct state_result {
@@ -172,7 +172,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
                       struct state_effects *ret_effects);
 /* Tells whether the next entries may have been answered before a restart.
  *
- * A sole member goes on beside damage in its index: it puts and deletes the keys that this hides, and refuses conditions on
+ * A sole member goes on beside damage in its index: it puts and deletes the unreadable keys, and refuses conditions on
  * them. In a replay such a refusal could take back an acknowledged write, so it goes by doubts.h. */
 void state_replay_set(struct state *state, bool replays);
 /* Before a replay on a state from which a salvage has just dropped keys. It then doubts each key that is absent or new. */

@@ -35,7 +35,7 @@ struct store {
     /* The cluster has no other member. Applying depends on it, so it follows from the log alone. */
     bool is_only_state;
     bool replays;     /* See state_replay_set */
-    bool is_doubtful; /* The present command: its changes hide their keys */
+    bool is_doubtful; /* The present command: its changes make their keys unreadable */
     struct doubts doubts;
     bool entry_is_doubtful;      /* It has guessed */
     bool has_swept;              /* The present entry has removed the lock delays that are over */

@@ -1,4 +1,4 @@
-"""Checks a folder's table of values, the services, and rollouts with a real driver and hosts. See `run`."""
+"""Checks a folder's table of values, the services, and rollouts with a real import and hosts. See `run`."""
 import http.client
 import json
 import re
@@ -51,7 +51,7 @@ class FleetTest(KeysCase):
         self.put("app/empty", b"filled", "flags=7")
         self.see("empty filled", ".values")
         self.click("http/port", ".values")
-        self.see("Flags Format hint", ".facts")
+        self.see("Flags Format flags", ".facts")
         self.go("keys/app/empty")
         self.see("Flags 7", ".facts")
 

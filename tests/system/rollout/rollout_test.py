@@ -161,7 +161,7 @@ class Fixture(unittest.TestCase):
         return f"--gate=touch {waits}; while [ -e {waits} ]; do sleep 0.02; done"
 
     def gates(self, prefix: str, driver: subprocess.Popen[str]) -> Iterator[None]:
-        """Yields while the driver waits in its gate: before the start, after each step, and every 10 s."""
+        """Yields while the import waits in its gate: before the start, after each step, and every 10 s."""
         waits = self.stage.folder / prefix / "waits"
         while wait(lambda: waits.exists() or driver.poll() is not None) and driver.poll() is None:
             yield

@@ -22,7 +22,7 @@ struct input {
     const char *doubt; /* Why keys that it lacks must not be deleted; NULL: they may */
     bool is_export;    /* Of tierkv export */
     bool may_be_page;  /* It may be the last page of a list, which nothing marks */
-    bool has_flags;    /* Else its rows get notes as flags: notes.h */
+    bool has_flags;    /* Else its rows get format flags: notes.h */
     bool has_shapes;   /* They replace the stored shapes */
     bool is_env, is_folder;
     struct input_origin *origins; /* With has_shapes: one for each row */
@@ -47,7 +47,7 @@ uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
 /* Gets a key that differs. One of the two is NULL if the key is absent there. Returns an exit code. */
 typedef int input_differs(void *context, const struct tierkv_row *own,
                           const struct tierkv_row *stored);
-/* Compares with the cluster. Before that it gives the rows their notes, which depend on the stored ones. */
+/* Compares with the cluster. Before that it gives the rows their format flags, which depend on the stored ones. */
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
                   void *context);
 /* As row_difference_print(), or one line with ~ if only shapes or places differ. */

@@ -66,7 +66,7 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
 
     (void)n;
     int code = cli_file_read(arguments[1], CLI_VALUE_BYTES_MAX, &value, &put.value_len);
-    /* As put does, it keeps the format hint, which makes the key a setting. */
+    /* As put does, it keeps the format flags, which make the key a field. */
     char query[40] = "";
     const struct cli_key_write write = {
         .key = arguments[0], .body = value, .body_len = put.value_len};

@@ -1,4 +1,4 @@
-/* Which keys are documents and which are settings, and how each is judged. Schemas here have ' for ". */
+/* Which keys are documents and which are fields, and how each is judged. Schemas here have ' for ". */
 #include "base/form/rule.h"
 
 #include "base/syntax/settings.h"
@@ -112,7 +112,7 @@ static void a_folder_named_like_a_section_has_documents(void **state)
             "'auth':{'properties':{'user':{}}},'map':{'additionalProperties':{'type':'string'}}}}");
         for (size_t k = 0; k < 4; k++) {
             fits(keys[k], values[0]);
-            /* Only the extension tells the last three from a setting. */
+            /* Only the extension tells the last three from a field. */
             for (size_t i = 0; i < (k == 0 ? 8 : 5); i++) {
                 const struct form_key put = {.key = keys[k],
                                              .key_len = strlen(keys[k]),

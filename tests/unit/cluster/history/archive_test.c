@@ -744,7 +744,7 @@ static void damage_is_found(void **unused)
         past.archive.reader.volume = 0;
     }
     assert_true(n_found > 5 * n_missed);
-    /* One whose last block is damaged stays at the next start, to be mended. */
+    /* One whose last block is damaged stays at the next start, to be repaired. */
     uint64_t begin = archive_begin(&past.archive);
     damage(volume->number, (off_t)volume->bytes - 1);
     eras_close(&past);

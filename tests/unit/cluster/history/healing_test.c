@@ -1,4 +1,4 @@
-/* Damage in a history, beside a model: it is found, mended from another history, or costs little. */
+/* Damage in a history, beside a model: it is found, repaired from another history, or costs little. */
 #include "lib/test.h"
 
 #include "base/file.h"

@@ -615,7 +615,7 @@ static unsigned lowest_rank(const struct tiers_key_use *use)
     return 0;
 }
 
-/* Returns the values that a rule promotes while each key is read once. */
+/* Returns the values that a policy promotes while each key is read once. */
 static uint64_t promoted_under(struct load *load, const struct tiers_rule *rule)
 {
     load->f->options.placement_rule = rule;
@@ -635,7 +635,7 @@ static void a_rule_of_ones_own_may_promote_and_rank_too_high(void **state)
     assert_true(promoted_under(*state, &rule) > KEYS / 2);
 }
 
-/* Values that enter the empty memory return under any rule. */
+/* Values that enter the empty memory return under any policy. */
 static void a_rule_of_ones_own_may_refuse_promotions(void **state)
 {
     static const struct tiers_rule rule = {.name = "none", .rank = lowest_rank, .eager = true};

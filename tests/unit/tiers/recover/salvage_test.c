@@ -1,4 +1,4 @@
-/* A salvage gives up what damage hides, never brings an older version back, and keeps all the rest. */
+/* A salvage gives up what is unreadable, never brings an older version back, and keeps all the rest. */
 #include "lib/test.h"
 
 #include "base/key.h"

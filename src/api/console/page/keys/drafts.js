@@ -12,7 +12,7 @@ import {endOf} from './store.js';
  * @property {number} revision that the key must still have; 0 if it must not exist
  * @property {string | null} [base] the value at that revision, if it was read
  * @property {string | null} value null deletes the key
- * @property {string} [baseFlags] at that revision. A rule sees a format hint only in the request
+ * @property {string} [baseFlags] at that revision. A rule sees format flags only in the request
  * @property {string} [flags] of a key that is restored without keeping its end
  * @property {number} [expires_ms] when the TTL of that key ends
  * @property {boolean} [dropsTtl] the key exists, and loses its present TTL

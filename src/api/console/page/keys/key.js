@@ -40,7 +40,7 @@ function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_
     fact('Size', bytes(size)),
     fact('Revision', count(revision)),
     flags && (isFormatHint(BigInt(flags))
-      ? fact('Flags', h('span', {title: `Its place and type in the imported file (${flags})`}, 'Format hint'))
+      ? fact('Flags', h('span', {title: `Its place and type in the imported file (${flags})`}, 'Format flags'))
       : fact('Flags', flags)),
     lease && fact(lock ? 'Locked by lease' : 'Lease', lease),
     expires_ms && fact('Expires', `in ${duration(expires_ms - Date.now())}`),

@@ -1,5 +1,5 @@
 // The hosts that take part in the rollouts of a prefix. They poll the plan's key, so the members list them as its
-// watchers. As for the driver, a host is one process. All of it is the hosts' own claim.
+// watchers. As for the import, a host is one process. All of it is the hosts' own claim.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, duration, plural} from '../format.js';

@@ -1,4 +1,4 @@
-/* Placement rules that the real tierbench must load or refuse. One library has all the defects. */
+/* Placement policies that the real tierbench must load or refuse. One library has all the defects. */
 #include "broken_fixture.h"
 
 #include "lib/temp_folder.h"
