@@ -521,6 +521,24 @@ class Rollouts(Fixture):
             host.wait(WAIT_S_MAX)
         self.finish(driver, 1, "too many hosts.*(not back: .: it has stopped.){3}aborted; 0 of 3")
 
+    def test_the_hosts_that_a_change_leaves_running_do_not_hide_the_others(self) -> None:
+        for prefix, n_stopped, code, pattern in (
+                ("few", 1, 0, "step 1: 3 of 3.*warning: h0: it has stopped with the change"),
+                ("most", 3, 1, "too many hosts.*(not back: h.: it has stopped.){3}aborted; 1 of 4")):
+            self.tierkv(0, "", "put", f"{prefix}/v", "old")
+            # A host without a passed check holds the step up.
+            hosts = [Host(self, prefix, f"h{i}", "--rollout", "--health=! [ -e down ]",
+                          *(["--health-interval=1h"] if i < n_stopped else QUICK_HEALTH)) for i in range(4)]
+            self.await_hosts(prefix, n_stopped, "starting")
+            self.await_hosts(prefix, 4 - n_stopped, "passing")
+            driver = self.start("put", f"{prefix}/v", "new", "--rollout=100%", "--bake=1s")
+            wait(lambda: sum("candidate" in report["rollout"]
+                             for report in self.reports(f"key=.rollout/{prefix}/")) == 4)
+            for host in hosts[:n_stopped]:
+                (host.folder / "down").touch()
+                host.process.terminate()
+            self.finish(driver, code, pattern)
+
     def test_only_affected_hosts_test_a_change(self) -> None:
         plain, = self.fleet("hide", 1)
         self.tierkv(0, "", "put", "over-hide/v", "mine")

@@ -223,6 +223,21 @@ static void step_print(const struct driver *driver)
     }
 }
 
+/* The judge cannot tell a shutdown from a host that the change has stopped, but the user can. */
+static void departures_print(const struct driver *driver)
+{
+    for (size_t i = 0; i < driver->fleet.n; i++) {
+        const struct fleet_host *host = &driver->fleet.hosts[i];
+        const struct judge_host *judged = &host->notes.judged;
+        if (judged->is_gone && judged->is_suspect && judged->fault == JUDGE_NO_FAULT &&
+            !fleet_host_is_replaced(&driver->fleet, host)) {
+            fputs("tierkv: warning: ", stderr);
+            fleet_host_print(stderr, host,
+                             "it has stopped with the change, without a passed last check");
+        }
+    }
+}
+
 static int step_end(struct driver *driver)
 {
     if (!driver->may_be_promoted) {
@@ -231,6 +246,9 @@ static int step_end(struct driver *driver)
     if (driver->step + 1 < driver->options->n_steps) {
         driver->step++;
         return driver_step_choose(driver) ? RUNNING : abort_for(driver, "out of memory");
+    }
+    if (!driver->may_be_promoted) {
+        departures_print(driver);
     }
     driver->may_be_promoted = true;
     const int status = stage_promote(driver->cli, driver->prefix, &driver->stage, driver->changes,

@@ -362,6 +362,15 @@ static enum judge_verdict vacancy_judge(const struct look *look)
                : JUDGE_WAIT;
 }
 
+/* A step that has run out of replacements must not pass by the few hosts that the candidate has left running. */
+static enum judge_verdict survivors_judge(const struct judge_step *step, enum judge_verdict verdict)
+{
+    return (verdict == JUDGE_PASSED || verdict == JUDGE_UNAFFECTED) &&
+                   step->n_fallen > step->n_witnesses + 1
+               ? JUDGE_DESERTED
+               : verdict;
+}
+
 enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hosts, size_t n,
                               uint64_t ms, bool is_partial)
 {
@@ -408,7 +417,7 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
         return JUDGE_FAILED;
     }
     if (n_tried == 0) {
-        return vacancy_judge(&look);
+        return survivors_judge(step, vacancy_judge(&look));
     }
     step->vacant_ms = 0;
     const bool has_enough = is_filled && step->n_witnesses > 0 &&
@@ -417,7 +426,7 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     const enum judge_verdict verdict =
         has_enough && n_doubtful == 0 ? keys_judge(&look) : JUDGE_WAIT;
     if (verdict != JUDGE_WAIT) {
-        return verdict;
+        return survivors_judge(step, verdict);
     }
     return step->churned_ms >= CHURN_ROUNDS * (judge->bake_ms + judge->timeout_ms) ? JUDGE_DESERTED
                                                                                    : JUDGE_WAIT;

@@ -91,7 +91,7 @@ enum judge_verdict {
     JUDGE_PASSED,
     JUDGE_UNAFFECTED, /* The candidate changes the output of no host */
     JUDGE_FAILED,     /* Too many hosts have a fault */
-    JUDGE_DESERTED    /* No host can test the candidate, or none stays for a whole bake */
+    JUDGE_DESERTED    /* No host can test the candidate, or too few stay for a whole bake */
 };
 
 /* Whether the host has the candidate, or would take it now. */

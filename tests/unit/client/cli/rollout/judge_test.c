@@ -470,6 +470,42 @@ static void departures_of_both_kinds_share_one_limit(void **state)
     assert_string_equal(story_play(5745, NO_DEFECT), "");
 }
 
+/* Seven healthy hosts have the candidate, beside an unaffected one. Then some of them stop, with this many failed checks. */
+static enum judge_verdict whole_fleet_play(size_t n_stopped, uint64_t failed_checks)
+{
+    struct judge judge = {.bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS};
+    struct judge_host hosts[8], *ranked[8];
+    for (size_t i = 0; i < 8; i++) {
+        hosts[i] = (struct judge_host){.report = {.rank = i,
+                                                  .health = JUDGE_PASSING,
+                                                  .has_candidate = true,
+                                                  .has_previewed = true,
+                                                  .is_unaffected = i == 7,
+                                                  .healthy_ms = BAKE_MS}};
+        ranked[i] = &hosts[i];
+    }
+    enum judge_verdict verdict = JUDGE_WAIT;
+    for (size_t step = 0; step < 2; step++) {
+        judge_step_begin(&judge, (struct judge_share){100, true}, ranked, 8);
+        for (verdict = JUDGE_WAIT; verdict == JUDGE_WAIT && judge.now_ms < STORY_MS;) {
+            verdict = judge_look(&judge, ranked, 8, TICK_MS, false);
+            for (size_t i = 0; step == 1 && i < n_stopped; i++) {
+                hosts[i].report.has_left = true;
+                hosts[i].report.failed_checks = failed_checks;
+            }
+        }
+    }
+    return verdict;
+}
+
+static void the_survivors_of_a_change_do_not_pass_it(void **state)
+{
+    assert_int_equal(whole_fleet_play(4, 1), JUDGE_PASSED);
+    assert_int_equal(whole_fleet_play(5, 1), JUDGE_DESERTED);
+    assert_int_equal(whole_fleet_play(7, 1), JUDGE_DESERTED);
+    assert_int_equal(whole_fleet_play(6, 0), JUDGE_PASSED); /* The fleet has scaled in */
+}
+
 static void each_planted_defect_is_found(void **state)
 {
     static const char *const symptoms[] = {
@@ -514,6 +550,7 @@ int main(void)
         cmocka_unit_test(no_fleet_misleads_the_judge),
         cmocka_unit_test(a_key_whose_only_host_has_stopped_does_not_pass),
         cmocka_unit_test(departures_of_both_kinds_share_one_limit),
+        cmocka_unit_test(the_survivors_of_a_change_do_not_pass_it),
         cmocka_unit_test(each_planted_defect_is_found)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
