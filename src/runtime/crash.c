@@ -24,7 +24,7 @@
 #define REPORT_S_MAX      10
 #define FLUSH_S_MAX       2
 
-static struct {
+static struct defect {
     int number;
     const char *name;
     struct sigaction former; /* The default, or a sanitizer's */
@@ -64,20 +64,43 @@ static bool deadline_set(int number, time_t seconds, timer_t *ret_timer)
            timer_settime(*ret_timer, 0, &time, NULL) == 0;
 }
 
+static const struct defect *defect_of(int number)
+{
+    const struct defect *defect = defects;
+    while (defect->number != number) {
+        defect++;
+    }
+    return defect;
+}
+
+static void signal_mask(int how, int number)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    (void)pthread_sigmask(how, &set, NULL);
+}
+
+/* The signal has no effect if the parent had it ignored, or if this is the first process of a container. */
+static _Noreturn void end_by(int number)
+{
+    sigaction(number, &defect_of(number)->former, NULL);
+    signal_mask(SIG_UNBLOCK, number);
+    raise(number);
+    _exit(128 + number);
+}
+
 /* The thread may have been stopped with the log's lock. The process then still ends by its own signal. */
 static void earlier_lines_write(int number)
 {
-    sigset_t set;
     timer_t timer;
-    sigemptyset(&set);
-    sigaddset(&set, number);
-    (void)signal(number, SIG_DFL);
-    (void)pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+    (void)signal(number, end_by);
+    signal_mask(SIG_UNBLOCK, number);
     if (deadline_set(number, FLUSH_S_MAX, &timer)) {
         log_flush();
         timer_delete(timer);
     }
-    (void)pthread_sigmask(SIG_BLOCK, &set, NULL);
+    signal_mask(SIG_BLOCK, number);
 }
 
 /* Whether a line of /proc/self/maps has that address and that inode. */
@@ -120,21 +143,17 @@ static void on_defect(int number, siginfo_t *info, void *context)
     static char trace[3072];
     char thread[16] = "";
     void *frames[FRAMES_MAX];
-    size_t i = 0;
     (void)context;
     while (atomic_flag_test_and_set(&is_reporting)) {
         pause(); /* The first thread ends the process */
     }
     timer_t timer;
     const bool has_deadline = deadline_set(SIGKILL, REPORT_S_MAX, &timer);
-    while (defects[i].number != number) {
-        i++;
-    }
     (void)prctl(PR_GET_NAME, thread);
     const int n = backtrace(frames, FRAMES_MAX);
     frames_print(frames + FRAMES_OF_HANDLER, n - FRAMES_OF_HANDLER, trace, sizeof(trace));
     const bool is_fault = info->si_code > 0 && number != SIGQUIT;
-    const struct log_field fields[] = {LOG_TEXT("signal", defects[i].name),
+    const struct log_field fields[] = {LOG_TEXT("signal", defect_of(number)->name),
                                        LOG_TEXT("version", program_version),
                                        LOG_TEXT("thread", thread),
                                        is_fault ? LOG_HEX("address", (uintptr_t)info->si_addr)
@@ -153,11 +172,11 @@ static void on_defect(int number, siginfo_t *info, void *context)
     }
     earlier_lines_write(number);
 
-    /* A bad access happens again after the return, and so shows in the core dump as it was. */
-    sigaction(number, &defects[i].former, NULL);
     if (!is_fault || number != SIGSEGV) {
-        raise(number);
+        end_by(number);
     }
+    /* A bad access happens again after the return, and so shows in the core dump as it was. */
+    sigaction(number, &defect_of(number)->former, NULL);
 }
 
 void crash_watch(const char *file, const char *note)

@@ -9,6 +9,7 @@
 #include "runtime/log_writer.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -37,6 +38,9 @@ static void crash(void *kind)
         line[page] = '\n';
         mprotect(line, page, PROT_NONE);
         log_writer_put(line + page - 1, 2);
+    } else if (strcmp(kind, "quit") == 0) {
+        raise(SIGQUIT);
+        return;
     }
     abort();
 }
@@ -48,6 +52,7 @@ static int child_run(char *kind)
     int ends[2];
     setrlimit(RLIMIT_CORE, &(struct rlimit){0});
     signal(SIGSEGV, SIG_DFL); /* Instead of a sanitizer's handler */
+    signal(SIGQUIT, SIG_IGN); /* As for a job that a script starts in the background */
     crash_open("1.2.3");
     log_start();
     if (strcmp(kind, "blocked") == 0 && pipe(ends) == 0 && dup2(ends[1], STDERR_FILENO) >= 0) {
@@ -97,6 +102,33 @@ static void a_thread_with_the_lock_of_the_log_ends_by_its_own_signal(void **stat
     process_result_free(&result);
 }
 
+static void a_signal_that_was_ignored_still_ends_the_process(void **state)
+{
+    expect_report("quit", SIGQUIT, "event=crashed signal=SIGQUIT");
+}
+
+/* The kernel spares that process the default action of signals. Each thread's crash would then wait for the first one. */
+static void the_first_process_of_a_container_ends(void **state)
+{
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, "/usr/bin/unshare", "--pid", "--fork", "true", NULL);
+    const bool is_allowed = result.status == 0;
+    process_result_free(&result);
+    if (!is_allowed) {
+        skip();
+    }
+    char self[32];
+    snprintf(self, sizeof(self), "/proc/%d/exe", (int)getpid());
+    result = process_run_list(WAIT_MS_MAX, "/usr/bin/unshare", "--pid", "--kill-child", self,
+                              "abort", NULL);
+    assert_int_equal(result.status, 128 + SIGABRT);
+    process_result_free(&result);
+    result = process_run_list(WAIT_MS_MAX, "/usr/bin/unshare", "--pid", "--kill-child", self,
+                              "locked", NULL);
+    assert_int_equal(result.status, 128 + SIGSEGV);
+    process_result_free(&result);
+}
+
 static void a_log_that_nobody_reads_does_not_keep_the_process_alive(void **state)
 {
     struct process_result result = process_run_list(WAIT_MS_MAX, "/proc/self/exe", "blocked", NULL);
@@ -114,6 +146,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_failed_assertion_is_reported),
         cmocka_unit_test(the_overflow_of_a_threads_stack_is_reported),
         cmocka_unit_test(a_thread_with_the_lock_of_the_log_ends_by_its_own_signal),
+        cmocka_unit_test(a_signal_that_was_ignored_still_ends_the_process),
+        cmocka_unit_test(the_first_process_of_a_container_ends),
         cmocka_unit_test(a_log_that_nobody_reads_does_not_keep_the_process_alive),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
