@@ -226,11 +226,14 @@ static void step_print(const struct driver *driver)
 /* The judge cannot tell a shutdown from a host that the change has stopped, but the user can. */
 static void departures_print(const struct driver *driver)
 {
+    const char *named = NULL; /* The processes of one host are neighbours */
     for (size_t i = 0; i < driver->fleet.n; i++) {
         const struct fleet_host *host = &driver->fleet.hosts[i];
         const struct judge_host *judged = &host->notes.judged;
         if (judged->is_gone && judged->is_suspect && judged->fault == JUDGE_NO_FAULT &&
-            !fleet_host_is_replaced(&driver->fleet, host)) {
+            !fleet_host_is_replaced(&driver->fleet, host) &&
+            (named == NULL || strcmp(named, host->name) != 0)) {
+            named = host->name;
             fputs("tierkv: warning: ", stderr);
             fleet_host_print(stderr, host,
                              "it has stopped with the change, without a passed last check");

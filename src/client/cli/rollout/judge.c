@@ -363,10 +363,11 @@ static enum judge_verdict vacancy_judge(const struct look *look)
 }
 
 /* A step that has run out of replacements must not pass by the few hosts that the candidate has left running. */
-static enum judge_verdict survivors_judge(const struct judge_step *step, enum judge_verdict verdict)
+static enum judge_verdict survivors_judge(const struct judge_step *step, size_t n_tolerated,
+                                          enum judge_verdict verdict)
 {
     return (verdict == JUDGE_PASSED || verdict == JUDGE_UNAFFECTED) &&
-                   step->n_fallen > step->n_witnesses + 1
+                   step->n_fallen > number_most(step->n_witnesses + 1, n_tolerated)
                ? JUDGE_DESERTED
                : verdict;
 }
@@ -411,13 +412,13 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     judge->had_witness |= step->n_witnesses > 0;
     judge->n_tried_max = number_most(judge->n_tried_max, n_tried);
     const struct judge_share tolerated = judge->tolerated;
-    if (n_failed > (tolerated.is_percent ? judge->n_tried_max * tolerated.number / 100
-                                         : tolerated.number) ||
-        (n_failed > 0 && n_failed == n_tried && is_filled)) {
+    const size_t n_tolerated =
+        tolerated.is_percent ? judge->n_tried_max * tolerated.number / 100 : tolerated.number;
+    if (n_failed > n_tolerated || (n_failed > 0 && n_failed == n_tried && is_filled)) {
         return JUDGE_FAILED;
     }
     if (n_tried == 0) {
-        return survivors_judge(step, vacancy_judge(&look));
+        return survivors_judge(step, 0, vacancy_judge(&look));
     }
     step->vacant_ms = 0;
     const bool has_enough = is_filled && step->n_witnesses > 0 &&
@@ -426,7 +427,7 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     const enum judge_verdict verdict =
         has_enough && n_doubtful == 0 ? keys_judge(&look) : JUDGE_WAIT;
     if (verdict != JUDGE_WAIT) {
-        return survivors_judge(step, verdict);
+        return survivors_judge(step, n_tolerated - n_failed, verdict);
     }
     return step->churned_ms >= CHURN_ROUNDS * (judge->bake_ms + judge->timeout_ms) ? JUDGE_DESERTED
                                                                                    : JUDGE_WAIT;

@@ -471,9 +471,11 @@ static void departures_of_both_kinds_share_one_limit(void **state)
 }
 
 /* Seven healthy hosts have the candidate, beside an unaffected one. Then some of them stop, with this many failed checks. */
-static enum judge_verdict whole_fleet_play(size_t n_stopped, uint64_t failed_checks)
+static enum judge_verdict whole_fleet_play(size_t n_stopped, uint64_t failed_checks,
+                                           uint64_t tolerated)
 {
-    struct judge judge = {.bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS};
+    struct judge judge = {
+        .bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS, .tolerated = {tolerated, false}};
     struct judge_host hosts[8], *ranked[8];
     for (size_t i = 0; i < 8; i++) {
         hosts[i] = (struct judge_host){.report = {.rank = i,
@@ -500,10 +502,11 @@ static enum judge_verdict whole_fleet_play(size_t n_stopped, uint64_t failed_che
 
 static void the_survivors_of_a_change_do_not_pass_it(void **state)
 {
-    assert_int_equal(whole_fleet_play(4, 1), JUDGE_PASSED);
-    assert_int_equal(whole_fleet_play(5, 1), JUDGE_DESERTED);
-    assert_int_equal(whole_fleet_play(7, 1), JUDGE_DESERTED);
-    assert_int_equal(whole_fleet_play(6, 0), JUDGE_PASSED); /* The fleet has scaled in */
+    assert_int_equal(whole_fleet_play(4, 1, 0), JUDGE_PASSED);
+    assert_int_equal(whole_fleet_play(5, 1, 4), JUDGE_DESERTED);
+    assert_int_equal(whole_fleet_play(5, 1, 5), JUDGE_PASSED);
+    assert_int_equal(whole_fleet_play(7, 1, 7), JUDGE_DESERTED); /* At least one must succeed */
+    assert_int_equal(whole_fleet_play(6, 0, 0), JUDGE_PASSED);   /* The fleet has scaled in */
 }
 
 static void each_planted_defect_is_found(void **state)
