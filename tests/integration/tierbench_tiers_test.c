@@ -519,6 +519,41 @@ static void a_wrong_word_of_a_list_is_named(void **state)
     }
 }
 
+/* Whether memory answers all reads of a loop over so many keys, in the row `placement`. */
+static bool memory_holds(size_t keys, const char *value_bytes, const char *placement)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/loop.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < 8 * keys; i++) {
+        fprintf(file, "%zu\n", 1 + i % keys);
+    }
+    assert_int_equal(fclose(file), 0);
+    json_t *results = parsed(tiers(trace_path, "--value-bytes", value_bytes, "--placement",
+                                   placement, "--format=json", NULL));
+    bool holds = figure(results, placement, "hot_share") == 1;
+    json_decref(results);
+    return holds;
+}
+
+/* Allocators round these sizes up by different shares. */
+static void the_baseline_holds_as_many_values_in_memory_as_the_engine(void **state)
+{
+    static const char *const sizes[] = {"120", "400", "4000"};
+
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+        size_t held = 0;
+        for (size_t step = 2048; step > held / 200; step /= 2) {
+            if (memory_holds(held + step, sizes[i], "lru")) {
+                held += step;
+            }
+        }
+        print_message("lru holds %zu values of %s bytes\n", held, sizes[i]);
+        assert_true(memory_holds(held * 98 / 100, sizes[i], "recency"));
+        assert_false(memory_holds(held * 102 / 100, sizes[i], "recency"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -542,6 +577,7 @@ int main(void)
         TEST(unread_keys_take_room_in_all_rows),
         TEST(a_row_that_exceeds_its_sizes_has_no_gap),
         TEST(a_wrong_word_of_a_list_is_named),
+        TEST(the_baseline_holds_as_many_values_in_memory_as_the_engine),
 #undef TEST
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,7 +20,9 @@ struct tier {
 struct store {
     const struct placement_case *of;
     struct tier hot, warm;
-    bool *exists; /* By key */
+    uint32_t *hot_charges; /* By the size of a value */
+    uint64_t hot_capacity; /* As the memory's policy knows it */
+    bool *exists;          /* By key */
     uint64_t keys;
     bool is_demoting;
 };
@@ -101,10 +103,28 @@ static void warm_offer(struct store *store, uint64_t key)
     tier_insert(&store->warm, key);
 }
 
+/* Returns the memory's bytes for values, and tells its policy of a change. As in the engine, the policy's
+ * lists of evicted keys take room. The ensemble is exempt: it stands in for `auto`, which needs far less. */
+static uint64_t hot_capacity_update(struct store *store)
+{
+    const struct tier *hot = &store->hot;
+    uint64_t policy_bytes = 0;
+
+    if (hot->type->bytes != NULL && hot->type != &policy_auto) {
+        policy_bytes = hot->type->bytes(hot->policy);
+    }
+    uint64_t capacity = room_in_memory(store->of->hot_bytes, policy_bytes);
+    if (capacity != store->hot_capacity && hot->type->resize != NULL) {
+        hot->type->resize(hot->policy, capacity);
+    }
+    store->hot_capacity = capacity;
+    return capacity;
+}
+
 static void key_use(struct store *store, uint64_t key)
 {
     struct tier *hot = &store->hot, *warm = &store->warm;
-    uint32_t bytes = room_hot_bytes(placement_value_bytes(store->of->trace, key));
+    uint32_t bytes = store->hot_charges[placement_value_bytes(store->of->trace, key)];
 
     store->keys += !store->exists[key];
     store->exists[key] = true;
@@ -113,8 +133,8 @@ static void key_use(struct store *store, uint64_t key)
     }
     if (tier_has(hot, key)) {
         hot->type->hit(hot->policy, &hot->nodes[key]);
-    } else if (tier_prepare(hot, key, bytes, store->of->hot_bytes)) {
-        while (hot->used_bytes + bytes > store->of->hot_bytes) {
+    } else if (tier_prepare(hot, key, bytes, hot_capacity_update(store))) {
+        while (hot->values > 0 && hot->used_bytes + bytes > hot_capacity_update(store)) {
             warm_offer(store, tier_evict(hot));
         }
         tier_insert(hot, key);
@@ -169,10 +189,13 @@ int placement_classical(const struct placement_case *of, const struct placement_
     const uint64_t keys = placement_keys(of->trace);
     const struct policy_type *hot =
         strcmp(row->policy, "auto") == 0 ? &policy_auto : policy_find(row->policy);
-    struct store store = {.of = of, .exists = calloc(keys, sizeof(bool))};
+    struct store store = {.of = of,
+                          .hot_charges = room_hot_charges(&of->trace->source),
+                          .exists = calloc(keys, sizeof(bool))};
     int error = -ENOMEM;
 
-    if (store.exists != NULL && tier_open(&store.hot, hot, of->hot_bytes, keys) &&
+    if (store.hot_charges != NULL && store.exists != NULL &&
+        tier_open(&store.hot, hot, of->hot_bytes, keys) &&
         tier_open(&store.warm, row->classical, room_for_values(of->warm_bytes, keys, true), keys)) {
         *ret_figures = store_play(&store);
         error = 0;
@@ -180,5 +203,6 @@ int placement_classical(const struct placement_case *of, const struct placement_
     tier_close(&store.warm);
     tier_close(&store.hot);
     free(store.exists);
+    free(store.hot_charges);
     return error;
 }

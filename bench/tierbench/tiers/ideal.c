@@ -22,8 +22,9 @@ struct key {
 /* The reads and writes of the second half. Their number is the time. */
 struct future {
     struct key *keys;
-    uint32_t *objects; /* First each key once, as a warm-up */
-    double *costs;     /* Of the reads */
+    uint32_t *objects;     /* First each key once, as a warm-up */
+    double *costs;         /* Of the reads */
+    uint32_t *hot_charges; /* By the size of a value */
     uint32_t n_uses, n_reads;
     uint64_t deleted_max; /* Keys at one time. They leave their room in the index to values */
 };
@@ -99,7 +100,7 @@ static int future_bound(struct future *future, const struct placement_case *of,
         double warm = room_warm_bytes(value_bytes);
         sum += warm;
         least = fmin(least, warm);
-        worth = fmax(worth, warm / room_hot_bytes(value_bytes));
+        worth = fmax(worth, warm / future->hot_charges[value_bytes]);
     }
     double bytes = worth * (double)of->hot_bytes +
                    (double)room_for_values(of->warm_bytes, keys - future->deleted_max, false);
@@ -128,13 +129,16 @@ int placement_belady(const struct placement_case *of, struct placement_figures *
     }
     struct future future = {.keys = calloc(source->keys, sizeof(struct key)),
                             .objects = calloc(source->keys + uses_max, sizeof(uint32_t)),
-                            .costs = calloc(uses_max, sizeof(double))};
+                            .costs = calloc(uses_max, sizeof(double)),
+                            .hot_charges = room_hot_charges(source)};
     int error = -ENOMEM;
 
-    if (future.keys != NULL && future.objects != NULL && future.costs != NULL) {
+    if (future.keys != NULL && future.objects != NULL && future.costs != NULL &&
+        future.hot_charges != NULL) {
         future_read(&future, source);
         error = future_bound(&future, of, ret_figures);
     }
+    free(future.hot_charges);
     free(future.costs);
     free(future.objects);
     free(future.keys);

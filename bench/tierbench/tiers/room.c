@@ -4,18 +4,61 @@
 #include "tierbench/load/workload.h"
 #include "tiers/tiers.h"
 
-#define RECORD_BYTES    96 /* A record's head, its part of the buckets, and the allocator's share */
-#define POINTER_BYTES   8  /* Of a cold key; a value takes their place */
+#include <stdlib.h>
+
+#define BUCKET_BYTES 18 /* A key's part of the hash table, which varies from 16 to 20 */
+#define SHARD_BYTES                                                                                \
+    3072 /* The hot tier's own state. Further shards take too small a share to count */
+#define POINTER_BYTES   8 /* Of a cold key; a value takes their place */
 #define PAGE_BYTES      4096
 #define BLOCK_BYTES     4066 /* Of a page, for entries */
 #define ROW_BYTES       64   /* Beside a value with pages of its own */
 #define BLOCK_BYTES_MAX 1976 /* Of a value in a block of one page */
 #define WIDE_BYTES_MAX  8376 /* Of a value in a wide block */
 
-uint32_t room_hot_bytes(uint32_t value_bytes)
+/* Returns 0 if out of memory. */
+static uint32_t hot_charge(const void *value, uint32_t value_bytes)
 {
-    return RECORD_BYTES + WORKLOAD_KEY_BYTES + value_bytes +
-           (uint32_t)sizeof(struct tiers_record_tail);
+    const char key[WORKLOAD_KEY_BYTES] = {0};
+    const struct tiers_meta meta = {0};
+    const struct tiers_record *record =
+        tiers_record_make(key, sizeof(key), value, value_bytes, &meta, NULL);
+
+    if (record == NULL) {
+        return 0;
+    }
+    uint32_t charge = record->charge + BUCKET_BYTES;
+    tiers_record_release(record);
+    return charge;
+}
+
+uint32_t *room_hot_charges(const struct source *source)
+{
+    const size_t bytes_max = source_value_bytes_max(source);
+    uint32_t *charges = calloc(bytes_max + 1, sizeof(*charges));
+    void *value = calloc(bytes_max, 1);
+    bool has_memory = charges != NULL && value != NULL;
+
+    for (uint64_t key = 0; has_memory && key < source->keys; key++) {
+        uint32_t bytes = source_value_bytes(source, key);
+        if (charges[bytes] == 0) {
+            charges[bytes] = hot_charge(value, bytes);
+            has_memory = charges[bytes] != 0;
+        }
+    }
+    free(value);
+    if (!has_memory) {
+        free(charges);
+        return NULL;
+    }
+    return charges;
+}
+
+uint64_t room_in_memory(uint64_t hot_bytes, uint64_t policy_bytes)
+{
+    uint64_t taken = SHARD_BYTES + policy_bytes;
+
+    return hot_bytes > taken ? hot_bytes - taken : 0;
 }
 
 uint32_t room_warm_bytes(uint32_t value_bytes)
