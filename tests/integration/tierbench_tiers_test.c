@@ -369,6 +369,7 @@ static void compare_and_report_take_a_league(void **state)
     assert_int_equal(result.status, 0);
     process_result_free(&result);
     assert_file_has(page, "The league");
+    assert_file_has(page, "<code>tierkvd --placement recency --policy lru --hot-bytes 1MiB</code>");
     assert_file_has(page, "by the size of the SSD");
 }
 
@@ -554,6 +555,57 @@ static void the_baseline_holds_as_many_values_in_memory_as_the_engine(void **sta
     }
 }
 
+static void assert_ends_with(struct process_result result, const char *end)
+{
+    assert_int_equal(result.status, 0);
+    assert_true(strlen(result.output) > strlen(end));
+    assert_string_equal(strchr(result.output, '\0') - strlen(end), end);
+    process_result_free(&result);
+}
+
+/* On a loop, lirs is good for both tiers, but a server has it for neither. */
+static void the_server_gets_the_best_row_that_it_can_run(void **state)
+{
+    loop_write("r");
+    json_t *results = parsed(tiers(trace_path, "--value-bytes=8000", "--warm-bytes=1700KiB,1MiB",
+                                   "--requests=1600", "--placement=lirs,recency,frequency",
+                                   "--policy=lirs,clock", "--format=json", NULL));
+    const json_t *server = json_object_get(results, "server");
+    const json_t *row = element(results, "rows", 8 + 3);
+
+    assert_string_equal(
+        string(server, "command"),
+        "tierkvd --placement frequency --policy clock --hot-bytes 1MiB --warm-bytes 1700KiB");
+    assert_string_equal(string(server, "name"), string(row, "name"));
+    assert_near(number(server, "cold_share"), number(row, "cold_share"));
+    assert_true(number(element(results, "rows", 8 + 4), "cold_share") < number(row, "cold_share"));
+    json_decref(results);
+    results = parsed(tiers(trace_path, "--placement=arc,default", "--policy=fifo,s3fifo:hits=1",
+                           "--format=json", NULL));
+    assert_true(json_is_null(json_object_get(results, "server")));
+    json_decref(results);
+}
+
+static void a_tie_goes_to_the_default_and_to_the_smaller_sizes(void **state)
+{
+    assert_ends_with(
+        tiers("--generate=zipf:keys=100,requests=1000", "--placement=recency,default",
+              "--hot-bytes=4MiB,2MiB", "--warm-bytes=8MiB,3000001", NULL),
+        "predicts 0.00 % cold reads:\n"
+        "  tierkvd --placement default --policy lru --hot-bytes 2MiB --warm-bytes 3000001\n");
+}
+
+static void the_sizes_for_a_sample_are_scaled_to_all_keys(void **state)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/sample.csv", temp_folder);
+    whole_file_write_text(trace_path, "# tierkv access trace 1 sample=0.01\n"
+                                      "time_us,key,size,op,ttl\n"
+                                      "1798236000000000,00000000000000a1,300,w,0\n"
+                                      "1798236000001000,00000000000000a1,300,r,0\n");
+    assert_ends_with(tiers(trace_path, "--placement=default", NULL),
+                     " --hot-bytes 100MiB --warm-bytes 1600MiB\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +630,9 @@ int main(void)
         TEST(a_row_that_exceeds_its_sizes_has_no_gap),
         TEST(a_wrong_word_of_a_list_is_named),
         TEST(the_baseline_holds_as_many_values_in_memory_as_the_engine),
+        TEST(the_server_gets_the_best_row_that_it_can_run),
+        TEST(a_tie_goes_to_the_default_and_to_the_smaller_sizes),
+        TEST(the_sizes_for_a_sample_are_scaled_to_all_keys),
 #undef TEST
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,27 +17,9 @@
 
 #define SENTENCE_BYTES 1001
 #define LINE_BYTES     256
-#define PLAIN_IN_SHELL "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:=@_"
 
 static char *command_line; /* Lives as long as the process */
 static time_t started;
-
-static void write_quoted(FILE *out, const char *word)
-{
-    if (word[0] != '\0' && word[strspn(word, PLAIN_IN_SHELL)] == '\0') {
-        fputs(word, out);
-        return;
-    }
-    fputc('\'', out);
-    for (const char *c = word; *c != '\0'; c++) {
-        if (*c == '\'') {
-            fputs("'\\''", out);
-        } else {
-            fputc(*c, out);
-        }
-    }
-    fputc('\'', out);
-}
 
 void results_begin(int argc, char **argv)
 {
@@ -54,7 +36,7 @@ void results_begin(int argc, char **argv)
     fputs("tierbench", out);
     for (int i = 1; i < argc; i++) {
         fputc(' ', out);
-        write_quoted(out, argv[i]);
+        text_write_quoted(out, argv[i]);
     }
     fclose(out);
 }

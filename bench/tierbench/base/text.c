@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PLAIN_IN_SHELL "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:=@_"
+
 #define LINE_COLUMNS      80
 #define REPLACEMENT       "\xef\xbf\xbd"
 #define REPLACEMENT_BYTES 3
@@ -156,4 +158,52 @@ void text_wrap(FILE *out, size_t indent, const char *text)
         text += word + (text[word] == ' ');
     }
     fputc('\n', out);
+}
+
+void text_write_quoted(FILE *out, const char *word)
+{
+    if (word[0] != '\0' && word[strspn(word, PLAIN_IN_SHELL)] == '\0') {
+        fputs(word, out);
+        return;
+    }
+    fputc('\'', out);
+    for (const char *c = word; *c != '\0'; c++) {
+        if (*c == '\'') {
+            fputs("'\\''", out);
+        } else {
+            fputc(*c, out);
+        }
+    }
+    fputc('\'', out);
+}
+
+/* False also if out of memory. */
+static bool is_printable_utf8(const char *text)
+{
+    char *copy = text_utf8(text);
+
+    if (copy == NULL) {
+        return false;
+    }
+    text_make_printable(copy);
+    bool is_same = strcmp(copy, text) == 0;
+    free(copy);
+    return is_same;
+}
+
+void text_write_shell_word(FILE *out, const char *word)
+{
+    if (is_printable_utf8(word)) {
+        text_write_quoted(out, word);
+        return;
+    }
+    fputs("$'", out);
+    for (const char *c = word; *c != '\0'; c++) {
+        if (strchr(PLAIN_IN_SHELL, *c) != NULL) {
+            fputc(*c, out);
+        } else {
+            fprintf(out, "\\%03o", (unsigned char)*c);
+        }
+    }
+    fputc('\'', out);
 }

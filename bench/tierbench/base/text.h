@@ -32,4 +32,10 @@ void text_make_printable(char *text);
  * lines as it needs, each of at most 80 columns. Breaks only at blanks, and not before a %. */
 void text_wrap(FILE *out, size_t indent, const char *text);
 
+/* Writes a word for a POSIX shell, in quotes if it needs them. */
+void text_write_quoted(FILE *out, const char *word);
+
+/* The same, but the result is always printable UTF-8: other words get the form $'\012'. */
+void text_write_shell_word(FILE *out, const char *word);
+
 #endif

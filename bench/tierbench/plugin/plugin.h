@@ -32,4 +32,7 @@ void plugin_policies_help(const char *other, FILE *out);
  * after one line on stderr. */
 const struct tiers_rule *plugin_rule(const char *word);
 
+/* The absolute path of the library that a rule came from. NULL for a built-in rule, and for NULL. */
+const char *plugin_rule_path(const struct tiers_rule *rule);
+
 #endif

@@ -9,6 +9,8 @@
 #include "tiers/tiers.h"
 
 #include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct own {
@@ -17,6 +19,7 @@ struct own {
     struct tiers_rule guarded;
     struct watch_site site;
     char subject[PATH_MAX + 64];
+    char absolute_path[PATH_MAX];
 };
 
 /* The one after the last is the library that is being loaded. */
@@ -150,6 +153,10 @@ const struct tiers_rule *plugin_rule(const char *word)
         return NULL;
     }
     if (plugin_is_path(word)) {
+        if (realpath(word, owns[n_owns].absolute_path) == NULL) {
+            library_refuse(word, "%s", strerror(errno));
+            return NULL;
+        }
         return library_load(&owns[n_owns].library, word, own_examine);
     }
     if (rule == NULL) {
@@ -160,4 +167,14 @@ const struct tiers_rule *plugin_rule(const char *word)
         (void)options_refuse("placement", word, why);
     }
     return rule;
+}
+
+const char *plugin_rule_path(const struct tiers_rule *rule)
+{
+    for (size_t i = 0; i < n_owns; i++) {
+        if (&owns[i].guarded == rule) {
+            return owns[i].absolute_path;
+        }
+    }
+    return NULL;
 }

@@ -82,18 +82,13 @@ static int trace_open(const struct placement_options *options, size_t i,
 }
 
 /* Returns the least size in bytes above `below`, or 0. So equal sizes count once. */
-static uint64_t size_above(const struct placement_sizes *sizes, uint64_t value_bytes,
-                           uint64_t fixed_bytes, uint64_t below)
+static uint64_t size_above(const uint64_t *bytes, size_t n, uint64_t below)
 {
     uint64_t least = 0;
 
-    for (const struct placement_size *size = sizes->sizes; size < sizes->sizes + sizes->n; size++) {
-        uint64_t bytes = size->bytes > 0
-                             ? size->bytes
-                             : fixed_bytes + (uint64_t)(size->share * (double)value_bytes);
-        bytes = bytes > PLACEMENT_BYTES_MIN ? bytes : PLACEMENT_BYTES_MIN;
-        if (bytes > below && (least == 0 || bytes < least)) {
-            least = bytes;
+    for (size_t i = 0; i < n; i++) {
+        if (bytes[i] > below && (least == 0 || bytes[i] < least)) {
+            least = bytes[i];
         }
     }
     return least;
@@ -122,13 +117,18 @@ static uint64_t played_value_bytes(struct source *source)
     return bytes;
 }
 
-static void raised_tell(const struct placement_trace *trace, const char *option,
-                        const struct placement_sizes *sizes, uint64_t value_bytes,
-                        uint64_t fixed_bytes)
+/* Turns each size into bytes. A share is one of `value_bytes`, and comes on top of `fixed_bytes`. */
+static void sizes_resolve(const struct placement_trace *trace, const char *option,
+                          const struct placement_sizes *sizes, uint64_t value_bytes,
+                          uint64_t fixed_bytes, uint64_t *ret_bytes)
 {
-    for (const struct placement_size *size = sizes->sizes; size < sizes->sizes + sizes->n; size++) {
-        if (size->bytes == 0 &&
-            (double)fixed_bytes + size->share * (double)value_bytes < PLACEMENT_BYTES_MIN) {
+    for (size_t i = 0; i < sizes->n; i++) {
+        const struct placement_size *size = &sizes->sizes[i];
+        ret_bytes[i] = size->bytes > 0
+                           ? size->bytes
+                           : fixed_bytes + (uint64_t)(size->share * (double)value_bytes);
+        if (ret_bytes[i] < PLACEMENT_BYTES_MIN) {
+            ret_bytes[i] = PLACEMENT_BYTES_MIN;
             fprintf(stderr,
                     "tierbench: --%s %g%% of %s is less than 1MiB, so that is used; a larger "
                     "--value-bytes helps\n",
@@ -172,10 +172,11 @@ static void cases_add(struct placement_result *result, struct placement_trace *t
     uint64_t index =
         trace->source.keys * (INDEX_BYTES_PER_KEY + options->unread_keys * ROOM_INDEX_BYTES);
 
-    raised_tell(trace, "hot-bytes", &options->hot, values, 0);
-    raised_tell(trace, "warm-bytes", &options->warm, values, index);
-    for (uint64_t hot = 0; (hot = size_above(&options->hot, values, 0, hot)) != 0;) {
-        for (uint64_t warm = 0; (warm = size_above(&options->warm, values, index, warm)) != 0;) {
+    sizes_resolve(trace, "hot-bytes", &options->hot, values, 0, trace->hot_bytes);
+    sizes_resolve(trace, "warm-bytes", &options->warm, values, index, trace->warm_bytes);
+    for (uint64_t hot = 0; (hot = size_above(trace->hot_bytes, options->hot.n, hot)) != 0;) {
+        for (uint64_t warm = 0;
+             (warm = size_above(trace->warm_bytes, options->warm.n, warm)) != 0;) {
             struct placement_row *rows = &result->rows[result->n_cases * result->n_rows_each];
             rows_lay_out(options, rows);
             result->cases[result->n_cases++] = (struct placement_case){

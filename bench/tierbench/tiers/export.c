@@ -3,6 +3,7 @@
 #include "tierbench/tiers/export.h"
 
 #include "tierbench/base/results.h"
+#include "tierbench/tiers/best.h"
 #include "tierbench/tiers/league.h"
 
 #include <inttypes.h>
@@ -209,7 +210,12 @@ json_t *placement_json(const struct placement_result *result)
         results, json_pack("{so so so so so}", "latencies_us", devices_json(&options->latencies_us),
                            "prices", devices_json(&options->prices_each), "cases", cases, "rows",
                            rows, "notes", notes_json(result)));
-    return results_unless(error != 0 ? error : placement_league_add(results), results);
+    if (error != 0 || placement_league_add(results) != 0 ||
+        placement_best_add(result, results) != 0) {
+        json_decref(results);
+        return NULL;
+    }
+    return results;
 }
 
 /* Quotes as in RFC 4180. A member that is missing or null is an empty field. */

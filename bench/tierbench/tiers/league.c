@@ -13,7 +13,7 @@ static const char *const averaged[] = {"gap_closed",         "cold_share",    "r
                                        "read_p99_us",        "cost",          "warm_written_bytes",
                                        "cold_written_bytes", "promoted_bytes"};
 
-static double mean_of(const json_t *rows, const char *member)
+double placement_league_mean(const json_t *rows, const char *member)
 {
     double sum = 0, n = 0;
 
@@ -35,8 +35,8 @@ static json_t *entry_of(const json_t *rows)
     int error = 0;
 
     for (size_t i = 0; i < sizeof(averaged) / sizeof(*averaged); i++) {
-        error |=
-            json_object_set_new(entry, averaged[i], results_number(mean_of(rows, averaged[i])));
+        error |= json_object_set_new(entry, averaged[i],
+                                     results_number(placement_league_mean(rows, averaged[i])));
     }
     for (size_t i = 0; i < json_array_size(rows); i++) {
         least = fmin(least, member_number(json_array_get(rows, i), "gap_closed"));
@@ -45,12 +45,15 @@ static json_t *entry_of(const json_t *rows)
     return results_unless(error, entry);
 }
 
-/* Without a gap, fewer cold reads are better. */
+double placement_league_score(double gap_closed, double cold_share)
+{
+    return isnan(gap_closed) ? -cold_share : gap_closed;
+}
+
 static double score_of(const json_t *entry)
 {
-    double gap = member_number(entry, "gap_closed");
-
-    return isnan(gap) ? -member_number(entry, "cold_share") : gap;
+    return placement_league_score(member_number(entry, "gap_closed"),
+                                  member_number(entry, "cold_share"));
 }
 
 /* Takes the entry, which may be NULL. */

@@ -9,4 +9,10 @@
  * memory. */
 int placement_league_add(json_t *results);
 
+/* The mean of a member, over the rows that have it. NAN if none has. */
+double placement_league_mean(const json_t *rows, const char *member);
+
+/* The league ranks by this score, the highest first. If the gap is NAN, fewer cold reads are better. */
+double placement_league_score(double gap_closed, double cold_share);
+
 #endif

@@ -17,6 +17,8 @@ struct placement_trace {
     double rate; /* Requests per second; 0: by the trace's times */
     uint64_t
         stride; /* Key k of the source is key k * stride of the store. Those between are unread */
+    /* What each of the options' sizes comes to on this trace */
+    uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];
 };
 
 /* Of the store. */

@@ -1,6 +1,6 @@
 /* See table.h. Each case has a table of what was measured and one of what follows from it. Several
- * cases end with the league. Scripts find a row of the first table by its first word, so no other
- * line begins with that word. */
+ * cases have a league. The last line is the command for a server. Scripts find a row of the first
+ * table by its first word, so no other line begins with that word. */
 #include "tierbench/tiers/table.h"
 
 #include "tierbench/base/results.h"
@@ -174,5 +174,10 @@ int placement_table(const void *results, FILE *out)
     }
     results_print_sentences(out, json_object_get(results, "findings"));
     results_print_sentences(out, json_object_get(results, "notes"));
+    results_print_sentences(out, json_object_get(results, "server_advice"));
+    const json_t *server = json_object_get(results, "server");
+    if (json_is_object(server)) {
+        fprintf(out, "  %s\n", member_text(server, "command"));
+    }
     return 0;
 }

@@ -342,6 +342,23 @@ static void draw_curves(struct page *page, const json_t *results, size_t first, 
     free(chart);
 }
 
+static void write_server(struct page *page, const json_t *results)
+{
+    const json_t *server = json_object_get(results, "server");
+    const json_t *advice = json_object_get(results, "server_advice");
+
+    if (!json_is_object(server)) {
+        return;
+    }
+    html_element(page, "h2", "Settings for a server");
+    for (size_t i = 0; json_is_string(json_array_get(advice, i)); i++) {
+        html_element(page, "p", json_string_value(json_array_get(advice, i)));
+    }
+    fputs("<p>", page->out);
+    html_element(page, "code", member_text(server, "command"));
+    fputs("</p>\n", page->out);
+}
+
 void page_of_tiers(struct page *page, const json_t *results)
 {
     const json_t *league = json_object_get(results, "league");
@@ -375,4 +392,5 @@ void page_of_tiers(struct page *page, const json_t *results)
     if (n == 1 && league != NULL) {
         write_outcomes(table_begin(page, "Gap, latency and cost", false), league, false);
     }
+    write_server(page, results);
 }

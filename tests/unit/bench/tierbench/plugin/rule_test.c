@@ -125,6 +125,25 @@ static void a_rule_that_breaks_the_contract_is_named(void **state)
     unsetenv("TIERBENCH_POLICY_SECONDS");
 }
 
+static void the_command_for_a_server_has_the_quoted_absolute_path(void **state)
+{
+    static const char *const files[][3] = {{"it's $mine.so", "'", "it'\\''s $mine.so'"},
+                                           {"a\n\xff.so", "$'", "a\\012\\377.so'"}};
+
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char start[64];
+        assert_int_equal(link("mine.so", files[i][0]), 0);
+        setenv("DEFECT", "none", 1);
+        struct process_result result = process_run_list(
+            TIMEOUT_MS, TIERBENCH_PATH, "tiers", SMALL_TRACE, "--placement", files[i][0], NULL);
+        assert_succeeded(&result);
+        snprintf(start, sizeof(start), "\n  tierkvd --placement %s/", files[i][1]);
+        assert_non_null(strstr(result.output, start));
+        assert_non_null(strstr(result.output, files[i][2]));
+        process_result_free(&result);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +151,7 @@ int main(void)
         cmocka_unit_test(a_binary_of_the_first_interface_still_works),
         cmocka_unit_test(wrong_words_and_files_are_refused),
         cmocka_unit_test(a_rule_that_breaks_the_contract_is_named),
+        cmocka_unit_test(the_command_for_a_server_has_the_quoted_absolute_path),
     };
     return cmocka_run_group_tests(tests, folder_enter, folder_leave);
 }
