@@ -606,6 +606,26 @@ static void the_sizes_for_a_sample_are_scaled_to_all_keys(void **state)
                      " --hot-bytes 100MiB --warm-bytes 1600MiB\n");
 }
 
+static void the_start_of_a_trace_gives_the_rows_of_a_file_that_ends_there(void **state)
+{
+    json_t *results[2];
+
+    loop_write("r");
+    for (size_t i = 0; i < 2; i++) {
+        results[i] = parsed(tiers(trace_path, "--requests=9", "--value-bytes=8000",
+                                  "--placement=default", "--format=json", NULL));
+        assert_int_equal(number(results[i], "keys"), 9);
+        assert_int_equal(truncate(trace_path, 9 * (off_t)strlen("1 1 r\n")), 0);
+    }
+    assert_true(
+        json_equal(json_object_get(results[0], "rows"), json_object_get(results[1], "rows")));
+    assert_non_null(
+        strstr(json_string_value(element(results[0], "notes", 1)), "Only the first 9 "));
+    assert_int_equal(json_array_size(json_object_get(results[1], "notes")), 1);
+    json_decref(results[0]);
+    json_decref(results[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -633,6 +653,7 @@ int main(void)
         TEST(the_server_gets_the_best_row_that_it_can_run),
         TEST(a_tie_goes_to_the_default_and_to_the_smaller_sizes),
         TEST(the_sizes_for_a_sample_are_scaled_to_all_keys),
+        TEST(the_start_of_a_trace_gives_the_rows_of_a_file_that_ends_there),
 #undef TEST
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

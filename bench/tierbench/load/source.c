@@ -107,7 +107,8 @@ static int open_trace(struct source *source, const struct source_options *option
         .reader = {.format = options->trace_format, .columns = options->columns},
         .sizing = TRACE_SIZING_BY_KEY,
         .numbered = true,
-        .timed = true};
+        .timed = true,
+        .requests_max = options->cuts_trace ? options->requests : 0};
     int error =
         options->trace != NULL
             ? trace_load(name, &wanted, &source->trace, error_text, error_text_size)

@@ -35,6 +35,7 @@ struct source_options {
     SOURCE_OPTIONS(X)
 #undef X
     const char *trace; /* A file; NULL if none */
+    bool cuts_trace;   /* The trace ends after `requests`, and has only the keys of those */
 };
 
 #define SOURCE_SHARE 64 /* Requests that a cursor takes at a time */

@@ -65,6 +65,7 @@ static int trace_open(const struct placement_options *options, size_t i,
     trace->title = title_of(options, i);
     trace->stride = 1 + options->unread_keys;
     trace->options = options->source;
+    trace->options.cuts_trace = true;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
     trace->options.generate = i < options->n_files ? "" : trace->name;
     if (options->n_files > 1 && i < options->n_files) { /* Warnings do not name their trace */
@@ -92,29 +93,6 @@ static uint64_t size_above(const uint64_t *bytes, size_t n, uint64_t below)
         }
     }
     return least;
-}
-
-/* Of the keys that the played requests name. All other keys are stored too, but nobody misses them. */
-static uint64_t played_value_bytes(struct source *source)
-{
-    bool *is_met = source->requests_max < source->trace.n_requests
-                       ? calloc(source->keys, sizeof(*is_met))
-                       : NULL;
-    struct source_cursor cursor;
-    struct source_request request;
-    uint64_t bytes = 0;
-
-    if (is_met == NULL) {
-        return source_value_bytes_all(source);
-    }
-    source_cursor_init(&cursor, 0);
-    while (source_next(source, &cursor, &request)) {
-        bytes += is_met[request.key] ? 0 : source_value_bytes(source, request.key);
-        is_met[request.key] = true;
-    }
-    source_rewind(source);
-    free(is_met);
-    return bytes;
 }
 
 /* Turns each size into bytes. A share is one of `value_bytes`, and comes on top of `fixed_bytes`. */
@@ -168,7 +146,7 @@ static void rows_lay_out(const struct placement_options *options, struct placeme
 static void cases_add(struct placement_result *result, struct placement_trace *trace)
 {
     const struct placement_options *options = result->options;
-    uint64_t values = played_value_bytes(&trace->source);
+    uint64_t values = source_value_bytes_all(&trace->source);
     uint64_t index =
         trace->source.keys * (INDEX_BYTES_PER_KEY + options->unread_keys * ROOM_INDEX_BYTES);
 

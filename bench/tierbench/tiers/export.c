@@ -168,7 +168,7 @@ static json_t *notes_json(const struct placement_result *result)
             results_say(notes,
                         "%s has fewer requests than --requests asks for, so it was repeated.",
                         result->traces[i].name);
-        } else if (source->requests_max < source->trace.n_requests) {
+        } else if (source->trace.is_cut) {
             results_say(notes, "Only the first %" PRIu64 " requests of %s were played.",
                         source->requests_max, result->traces[i].name);
         }

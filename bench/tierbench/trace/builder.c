@@ -9,6 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -163,8 +165,14 @@ static int add_records(struct trace_builder *builder, const struct trace_record 
 {
     struct trace_block *block = &builder->block;
     size_t at = builder->n;
+    const uint64_t before = builder->trace.n_requests + at;
+    const uint64_t requests_max = builder->options.requests_max;
 
-    if (builder->trace.n_requests + at == 0) {
+    if (requests_max > 0 && before + n > requests_max) {
+        n = (size_t)(requests_max - before);
+        builder->trace.is_cut = true;
+    }
+    if (before == 0) {
         builder->latest_us = records[0].time_us;
     }
     for (size_t i = 0; i < n; i++, at++) {
@@ -249,15 +257,23 @@ int trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace)
     return error;
 }
 
-/* Returns 0, a negative errno, or 1 if the reader has written a sentence. */
-static int read_all(struct trace_reader *reader, struct trace_builder *builder)
+static bool is_regular_file(const char *path)
+{
+    struct stat status;
+
+    return strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+/* Reads a file up to the builder's limit. Reads a pipe to its end, or else its writer would fail.
+ * Returns 0, a negative errno, or 1 if the reader has written a sentence. */
+static int read_all(struct trace_reader *reader, bool is_file, struct trace_builder *builder)
 {
     struct trace_record records[READ_RECORDS];
     uint64_t shown = 0;
     bool shows = isatty(STDERR_FILENO) != 0;
     int error = 0;
 
-    while (error == 0) {
+    while (error == 0 && !(is_file && builder->trace.is_cut)) {
         size_t room = TRACE_BLOCK_REQUESTS - builder->n;
         long n = trace_reader_next(reader, records, room < READ_RECORDS ? room : READ_RECORDS);
         if (n <= 0) {
@@ -286,7 +302,7 @@ int trace_load(const char *path, const struct trace_options *options, struct tra
         return -1;
     }
     struct trace_builder *builder = builder_new(options, trace_reader_traits(reader));
-    int error = builder != NULL ? read_all(reader, builder) : -ENOMEM;
+    int error = builder != NULL ? read_all(reader, is_regular_file(path), builder) : -ENOMEM;
     struct trace_traits traits = *trace_reader_traits(reader);
     trace_reader_close(reader);
     if (error == 0) {

@@ -33,8 +33,9 @@ enum trace_sizing {
 struct trace_options {
     struct trace_reader_options reader;
     enum trace_sizing sizing;
-    bool numbered; /* Keep the number of each key */
-    bool timed;    /* Keep the times even if no TTL needs them */
+    bool numbered;         /* Keep the number of each key */
+    bool timed;            /* Keep the times even if no TTL needs them */
+    uint64_t requests_max; /* Later requests are left out, with their keys. 0: no limit */
     /* For tests; 0: TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS */
     size_t memory_requests, memory_keys;
 };
@@ -42,6 +43,7 @@ struct trace_options {
 struct trace {
     struct trace_traits traits; /* `sizes`, `times` and `ttls` only if some request has one */
     uint64_t n_requests;
+    bool is_cut; /* More requests followed the options' requests_max */
     uint64_t n_keys_all;
     uint64_t n_writes;
     uint64_t n_key_changes; /* Requests for another key than the one before */
