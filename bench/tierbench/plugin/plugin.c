@@ -167,6 +167,16 @@ static const void *own_examine(const struct library *library)
     return own;
 }
 
+const char *plugin_policy_file(const struct policy_type *type)
+{
+    for (size_t i = 0; i < n_owns; i++) {
+        if (owns[i].guarded == type) {
+            return owns[i].library.path;
+        }
+    }
+    return NULL;
+}
+
 /* ---- Words ---- */
 
 /* Where the parameters begin: at a colon, or at the end. A path may have colons too. */
@@ -257,6 +267,29 @@ const struct policy_type *plugin_policy(const char *word)
     snprintf(name, sizeof(name), "%.*s", (int)(parameters - word), word);
     const struct policy_type *base = base_find(name);
     return base == NULL || *parameters == '\0' ? base : variant_find(word, base, parameters);
+}
+
+static const void *accept_any(const struct library *library)
+{
+    return library;
+}
+
+int plugin_is_policy(const char *word, bool *ret_is_policy)
+{
+    static struct library library; /* The watch keeps a pointer to its path */
+    char path[PATH_MAX];
+
+    if (!plugin_is_path(word)) {
+        *ret_is_policy = plugin_unknown(word) == NULL;
+        return 0;
+    }
+    snprintf(path, sizeof(path), "%.*s", (int)(parameters_of(word) - word), word);
+    if (library_load(&library, path, accept_any) == NULL) {
+        return -1;
+    }
+    *ret_is_policy = dlsym(library.handle, LIBRARY_POLICY_SYMBOL) != NULL &&
+                     dlsym(library.handle, LIBRARY_RULE_SYMBOL) == NULL;
+    return 0;
 }
 
 typedef const struct policy_type *policy_lister(size_t i);

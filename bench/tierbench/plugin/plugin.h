@@ -22,8 +22,15 @@ bool plugin_is_path(const char *word);
  * policy for the same word, or NULL after one line on stderr. */
 const struct policy_type *plugin_policy(const char *word);
 
+/* The library of a policy, for messages. NULL for a built-in policy, and for one with parameters. */
+const char *plugin_policy_file(const struct policy_type *type);
+
 /* Why the word names neither a policy nor a file, for a message; or NULL. */
 const char *plugin_unknown(const char *word);
+
+/* Tells whether a word is for plugin_policy() rather than plugin_rule(). Loads its library, if it names
+ * one. A library that exports both counts as a rule. Returns 0, or -1 after one line on stderr. */
+int plugin_is_policy(const char *word, bool *ret_is_policy);
 
 /* Lists the built-in policies and their parameters, for --help. `other` is the last name in the list. */
 void plugin_policies_help(const char *other, FILE *out);

@@ -95,14 +95,10 @@ static const struct tiers_rule *rule_of(const struct library *library)
                        exported->interface_version, TIERS_RULE_INTERFACE_VERSION);
         return NULL;
     }
-    if (exported == NULL && dlsym(library->handle, LIBRARY_POLICY_SYMBOL) != NULL) {
-        library_refuse(library->path,
-                       "exports an eviction policy, not a placement rule; give it to --policy");
-        return NULL;
-    }
     if (exported == NULL || exported->rule == NULL) {
         library_refuse(library->path, "exports no rule; after `const struct tiers_rule mine = "
-                                      "{...};` add the line `TIERS_RULE_EXPORT(mine);`");
+                                      "{...};` add the line `TIERS_RULE_EXPORT(mine);`. An "
+                                      "eviction policy needs TIERS_POLICY_EXPORT");
         return NULL;
     }
     const struct tiers_rule *rule = exported->rule;

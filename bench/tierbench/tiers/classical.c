@@ -14,6 +14,7 @@ struct tier {
     const struct policy_type *type;
     struct policy *policy;
     struct policy_node *nodes; /* By key */
+    bool *holds; /* By key. The nodes cannot tell, since a user's policy may damage them */
     uint64_t used_bytes, values;
 };
 
@@ -33,7 +34,8 @@ static bool tier_open(struct tier *tier, const struct policy_type *type, uint64_
     tier->type = type;
     tier->policy = type->create(bytes);
     tier->nodes = calloc(keys, sizeof(*tier->nodes));
-    return tier->policy != NULL && tier->nodes != NULL;
+    tier->holds = calloc(keys, sizeof(*tier->holds));
+    return tier->policy != NULL && tier->nodes != NULL && tier->holds != NULL;
 }
 
 static void tier_close(struct tier *tier)
@@ -41,12 +43,13 @@ static void tier_close(struct tier *tier)
     if (tier->policy != NULL) {
         tier->type->destroy(tier->policy);
     }
+    free(tier->holds);
     free(tier->nodes);
 }
 
 static bool tier_has(const struct tier *tier, uint64_t key)
 {
-    return tier->nodes[key].list != 0;
+    return tier->holds[key];
 }
 
 static void tier_remove(struct tier *tier, uint64_t key, bool evicted)
@@ -55,6 +58,7 @@ static void tier_remove(struct tier *tier, uint64_t key, bool evicted)
         tier->type->remove(tier->policy, &tier->nodes[key], evicted);
         tier->used_bytes -= tier->nodes[key].size;
         tier->values--;
+        tier->holds[key] = false;
     }
 }
 
@@ -86,6 +90,7 @@ static void tier_insert(struct tier *tier, uint64_t key)
     tier->type->insert(tier->policy, &tier->nodes[key]);
     tier->used_bytes += tier->nodes[key].size;
     tier->values++;
+    tier->holds[key] = true;
 }
 
 static void warm_offer(struct store *store, uint64_t key)

@@ -21,8 +21,8 @@
 static const struct option_entry entries[] = {
     OPTION(list, "placement", placement, "all", 0, 0,
            "Placement policies: default (density), frequency, scan, balanced, recency, all of "
-           "these, or a library such as ./mine.so. Built-in eviction policies can compete for "
-           "the SSD too, such as s3fifo, arc, wtinylfu and lirs."),
+           "these, or a library such as ./mine.so. Eviction policies can compete for "
+           "the SSD too, such as s3fifo, arc, wtinylfu, lirs or a library."),
     OPTION(list, "policy", policy, "lru", 0, 0,
            "Eviction policies of the hot tier: lru, fifo, lfu, lirs, clock, sieve, slru, twoq, "
            "arc, s3fifo, wtinylfu, all of these, auto, or a library such as ./mine.so."),
@@ -171,12 +171,41 @@ static int add_rule(struct placement_options *options, const char *word)
     if (strcmp(word, PLACEMENT_DEFAULT) == 0 || strcmp(word, "auto") == 0) {
         return keep_rule(options, NULL);
     }
-    if (!plugin_is_path(word) && plugin_unknown(word) == NULL) {
+    bool is_policy = false;
+    if (plugin_is_policy(word, &is_policy) != 0) {
+        return -1;
+    }
+    if (is_policy) {
         const struct policy_type *type = plugin_policy(word);
         return type != NULL ? keep_classical(options, type) : -1;
     }
     const struct tiers_rule *rule = plugin_rule(word);
     return rule != NULL ? keep_rule(options, rule) : -1;
+}
+
+static bool is_name_of_other_row(const struct placement_options *options, const char *name)
+{
+    for (size_t i = 0; i < options->n_rules; i++) {
+        if (options->rules[i] != NULL && strcmp(options->rules[i]->name, name) == 0) {
+            return true;
+        }
+    }
+    return tiers_rule_find(name) != NULL || strcmp(name, PLACEMENT_DEFAULT) == 0 ||
+           strcmp(name, "belady") == 0;
+}
+
+/* The reports tell rows apart by name, so an eviction library on the SSD needs a name of its own. */
+static int check_library_names(const struct placement_options *options)
+{
+    for (size_t i = 0; i < options->n_classicals; i++) {
+        const struct policy_type *type = options->classicals[i];
+        const char *file = plugin_policy_file(type);
+        if (file != NULL && is_name_of_other_row(options, type->name)) {
+            return options_refuse("placement", file,
+                                  "its name is taken by another row; change .name");
+        }
+    }
+    return 0;
 }
 
 /* Of several options the last one counts, so that a script can override its default. Libraries run
@@ -295,7 +324,7 @@ static int derive_fields(struct placement_options *options)
     if (format < 0 || derive_traces(options) != 0 || derive_devices(options) != 0 ||
         add_words(options, "hot-bytes", options->hot_bytes, add_hot) != 0 ||
         add_words(options, "warm-bytes", options->warm_bytes, add_warm) != 0 ||
-        derive_rules(options) != 0) {
+        derive_rules(options) != 0 || check_library_names(options) != 0) {
         return -1;
     }
     for (size_t i = 0; i < options->policy.n; i++) {

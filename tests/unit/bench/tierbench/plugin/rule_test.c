@@ -92,7 +92,8 @@ static void wrong_words_and_files_are_refused(void **state)
         {"none", "./mine.so:x=1", "a rule takes no parameters"},
         {"none", "./absent.so", "./absent.so: No such file"},
         {"none", "mine.c", "mine.c: not a shared library"},
-        {"none", BROKEN_PATH, "exports an eviction policy, not a placement rule"},
+        {"none", "belady.so", "its name is taken by another row"},
+        {"name:broken", BROKEN_PATH ",mine.so", "its name is taken by another row"},
         {"none", POLICIES_FOLDER "/unexported.so", "add the line `TIERS_RULE_EXPORT(mine);`"},
         {"version", "mine.so", "mine.so: built for version 2 of the rule interface"},
         {"no rank", "mine.so", "mine.so: rule mine: rank is NULL"},
@@ -103,6 +104,7 @@ static void wrong_words_and_files_are_refused(void **state)
         {"none", "mine.so,twin.so", "twin.so: rule mine: the name is taken by mine.so"}};
 
     library_build("twin", source);
+    assert_int_equal(symlink(BROKEN_PATH, "belady.so"), 0); /* Its policy is named after the file */
     for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++) {
         assert_failed(tiers_with(mistakes[i][0], mistakes[i][1]), 2, mistakes[i][2]);
     }
@@ -144,6 +146,26 @@ static void the_command_for_a_server_has_the_quoted_absolute_path(void **state)
     }
 }
 
+static void an_eviction_library_competes_for_the_ssd_under_its_contract(void **state)
+{
+    library_build("copy", "#include <tiers/policy.h>\n"
+                          "static struct policy_type copy;\n"
+                          "TIERS_POLICY_EXPORT(copy);\n"
+                          "__attribute__((constructor)) static void make(void) {\n"
+                          "    copy = *policy_find(\"arc\");\n"
+                          "    copy.name = \"copy\";\n"
+                          "}\n");
+    struct process_result result = tiers_with("none", "arc,./copy.so");
+
+    assert_succeeded(&result);
+    double cold = placement_number(result.output, "copy", "cold_share");
+    assert_true(cold == placement_number(result.output, "arc", "cold_share"));
+    assert_true(cold != placement_number(result.output, "lru", "cold_share"));
+    assert_null(strstr(result.output, "tierkvd --placement"));
+    process_result_free(&result);
+    assert_failed(tiers_with("victim_null", BROKEN_PATH), 1, SUBJECT "victim returned NULL");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +174,7 @@ int main(void)
         cmocka_unit_test(wrong_words_and_files_are_refused),
         cmocka_unit_test(a_rule_that_breaks_the_contract_is_named),
         cmocka_unit_test(the_command_for_a_server_has_the_quoted_absolute_path),
+        cmocka_unit_test(an_eviction_library_competes_for_the_ssd_under_its_contract),
     };
     return cmocka_run_group_tests(tests, folder_enter, folder_leave);
 }
