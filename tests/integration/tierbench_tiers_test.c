@@ -171,6 +171,7 @@ static void the_table_has_the_rows_and_a_missing_trace_is_refused(void **state)
     assert_int_equal(result.status, 0);
     assert_non_null(strstr(result.output, "\ndefault    100.00   0.00   0.00    100.0 "));
     assert_non_null(strstr(result.output, "\nbelady       0.00 100.00   0.00    100.0\n"));
+    assert_non_null(strstr(result.output, "all,s3fifo,arc,wtinylfu,lirs"));
     process_result_free(&result);
     result = tiers(NULL);
     assert_int_equal(result.status, 2);
@@ -267,6 +268,8 @@ static void gap_latency_and_cost_follow_from_the_stated_devices(void **state)
     assert_near(number(row, "read_mean_us"),
                 2 * number(row, "hot_share") + 50 * number(row, "warm_share") + 4000 * cold);
     assert_near(number(row, "read_p99_us"), 4000);
+    assert_near(number(row, "warm_written_bytes_per_read"),
+                number(row, "warm_written_bytes") / number(row, "reads"));
     assert_near(number(row, "hdd_busy"), number(row, "seeks") * 4 / 14990);
     assert_near(number(row, "cost"),
                 (1000 * number(row, "hot_used_bytes") + 100 * number(row, "warm_used_bytes") +

@@ -100,6 +100,10 @@ static int set_engine_members(json_t *object, const struct placement_options *op
     for (size_t i = 0; i < PLACEMENT_CAUSES_N; i++) {
         error |= set_count(object, placement_causes[i].member, figures->warm_pages[i]);
     }
+    double reads = (double)reads_of(figures);
+    error |= json_object_set_new(
+        object, "warm_written_bytes_per_read",
+        results_number(reads > 0 ? (double)figures->warm_written_bytes / reads : NAN));
     return error;
 }
 
@@ -214,6 +218,12 @@ json_t *placement_json(const struct placement_result *result)
         placement_best_add(result, results) != 0) {
         json_decref(results);
         return NULL;
+    }
+    if (options->has_all_rules && options->n_classicals == 0) {
+        results_say(json_object_get(results, "findings"),
+                    "Classical eviction policies were left out, and may do better. To compare them "
+                    "too, give "
+                    "--placement all,s3fifo,arc,wtinylfu,lirs.");
     }
     return results;
 }

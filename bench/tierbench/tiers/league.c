@@ -9,9 +9,10 @@
 #include <math.h>
 #include <string.h>
 
-static const char *const averaged[] = {"gap_closed",         "cold_share",    "read_mean_us",
-                                       "read_p99_us",        "cost",          "warm_written_bytes",
-                                       "cold_written_bytes", "promoted_bytes"};
+static const char *const averaged[] = {
+    "gap_closed",         "cold_share",     "read_mean_us",
+    "read_p99_us",        "cost",           "warm_written_bytes",
+    "cold_written_bytes", "promoted_bytes", "warm_written_bytes_per_read"};
 
 double placement_league_mean(const json_t *rows, const char *member)
 {

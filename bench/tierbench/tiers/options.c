@@ -161,6 +161,7 @@ static int keep_classical(struct placement_options *options, const struct policy
 static int add_rule(struct placement_options *options, const char *word)
 {
     if (strcmp(word, "all") == 0) {
+        options->has_all_rules = true;
         int error = keep_rule(options, NULL);
         for (size_t i = 0; error == 0 && tiers_placement_rule_at(i) != NULL; i++) {
             const char *name = tiers_placement_rule_at(i);

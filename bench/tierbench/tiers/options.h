@@ -39,6 +39,7 @@ struct placement_options {
     size_t n_policies;
     const struct tiers_rule *rules[PLACEMENT_LIST_MAX]; /* NULL: PLACEMENT_DEFAULT */
     size_t n_rules;
+    bool has_all_rules;                                       /* --placement has the word `all` */
     const struct policy_type *classicals[PLACEMENT_LIST_MAX]; /* Policies for the SSD */
     size_t n_classicals;
     struct placement_sizes hot, warm;

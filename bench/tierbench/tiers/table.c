@@ -65,9 +65,10 @@ static void print_head(const json_t *one, const json_t *rows, FILE *out)
 static void print_measured(const json_t *one, const json_t *rows, int width, FILE *out)
 {
     fprintf(out,
-            "%*s     %% of the reads   %% values                  MiB moved         MiB written\n"
+            "%*s     %% of the reads   %% values                  MiB moved         MiB written   "
+            "SSD bytes\n"
             "%-*s    hot   warm   cold   on SSD     seeks        up      down       SSD       "
-            "HDD\n",
+            "HDD  for a read\n",
             width, "", width, "placement");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
@@ -82,6 +83,7 @@ static void print_measured(const json_t *one, const json_t *rows, int width, FIL
                     member_number(row, "demoted_bytes") / MIB,
                     member_number(row, "warm_written_bytes") / MIB,
                     member_number(row, "cold_written_bytes") / MIB);
+            print_number(out, 11, 0, member_number(row, "warm_written_bytes_per_read"));
         }
         fputc('\n', out);
     }
@@ -134,8 +136,10 @@ static void print_league(const json_t *results, int width, FILE *out)
 
     fprintf(out,
             "\nThe league: means of %zu cases\n\n"
-            "%*s      %% of gap closed  %% cold     us of a read       MiB written    cost a\n"
-            "%*s         mean   worst   reads     mean     p99       SSD     HDD     month\n",
+            "%*s      %% of gap closed  %% cold     us of a read       MiB written    cost a   SSD "
+            "bytes\n"
+            "%*s         mean   worst   reads     mean     p99       SSD     HDD     month  for a "
+            "read\n",
             placement_n_cases(results), width, "", width, "");
     for (size_t i = 0; i < json_array_size(league); i++) {
         const json_t *entry = json_array_get(league, i);
@@ -148,6 +152,7 @@ static void print_league(const json_t *results, int width, FILE *out)
         if (!isnan(member_number(entry, "cost"))) {
             fprintf(out, " %9.1f %7.1f %9.4g", member_number(entry, "warm_written_bytes") / MIB,
                     member_number(entry, "cold_written_bytes") / MIB, member_number(entry, "cost"));
+            print_number(out, 11, 0, member_number(entry, "warm_written_bytes_per_read"));
         }
         fputc('\n', out);
     }

@@ -48,6 +48,7 @@ static const struct column outcomes[] = {
     {"warm_written_bytes", "Written to the SSD", NUMBER_BYTES, false},
     {"cold_written_bytes", "Written to the hard disk", NUMBER_BYTES, false},
     {"cost", "Cost", NUMBER_PLAIN, false},
+    {"warm_written_bytes_per_read", "SSD writes for a read", NUMBER_BYTES, false},
 };
 
 #define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
