@@ -103,6 +103,9 @@ endif()
 
 add_executable(tierkvd main.c)
 target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_server tierkv_replica ${allocator})
+# The library of a placement policy may call the same functions as in tierbench.
+target_link_options(tierkvd PRIVATE "LINKER:--export-dynamic-symbol=tiers_policy_*"
+                    "LINKER:--export-dynamic-symbol=tiers_rule_find")
 
 tierkv_module(client/cli/formats tierkv_json tierkv_syntax)
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)

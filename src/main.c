@@ -24,6 +24,7 @@
 #include "node/dns_service.h"
 #include "node/huge_pages.h"
 #include "node/lookout.h"
+#include "node/placement.h"
 #include "node/triage.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/crash.h"
@@ -376,12 +377,25 @@ static int node_run(struct node *node, int argc, char **argv)
 __attribute__((section(".preinit_array"),
                used)) static void (*const first_step)(void) = huge_pages_open;
 
+/* Reads and checks the settings, with the library that they may name. Changes no file. */
+static int settings_load(struct node *node, int argc, char **argv, enum config_action *ret_action,
+                         char *error_text, size_t error_text_size)
+{
+    if (config_load(&node->config, argc, argv, ret_action, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (*ret_action != CONFIG_RUN && *ret_action != CONFIG_PRINT) {
+        return 0;
+    }
+    return placement_load(node->config.placement, &node->placement, error_text, error_text_size);
+}
+
 int main(int argc, char **argv)
 {
     static struct node node = NODE_INITIALIZER;
     enum config_action action;
     char error_text[ERROR_TEXT_BYTES] = "";
-    if (config_load(&node.config, argc, argv, &action, error_text, sizeof(error_text)) != 0) {
+    if (settings_load(&node, argc, argv, &action, error_text, sizeof(error_text)) != 0) {
         fprintf(stderr, "%stierkvd: %s\n", service_logs_to_journal() ? "<3>" : "", error_text);
         config_close(&node.config);
         return EXIT_USAGE;

@@ -20,6 +20,9 @@ data_dir: /var/lib/tierkv
 # SSD space above which values move to the cold tier.
 #warm_bytes: 4GiB
 
+# Which values stay on the SSD: a policy that `tierbench tiers` names, or a library such as /etc/tierkv/mine.so.
+#placement: default
+
 # This node's name, and its addresses for clients and for other nodes.
 #node_id: node1
 #http_listen: 10.0.0.1:8091

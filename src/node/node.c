@@ -331,6 +331,7 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                                         .cold_path = node->datadir.cold_path,
                                         .hot_bytes = node->memory.hot.bytes,
                                         .dirty_bytes_max = dirty_bytes_max(node),
+                                        .placement = node->placement,
                                         .cold_chore = directory_sign_later,
                                         .on_stopped = on_tiers_stopped,
                                         .context = node};

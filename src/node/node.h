@@ -40,6 +40,7 @@ enum node_state {
 struct node {
     enum node_state state; /* Only node_enter changes it */
     struct config config;
+    const struct tiers_rule *placement; /* NULL: the default policy */
     struct capacity capacity;
     struct memory_budget memory;
     struct protection protection;

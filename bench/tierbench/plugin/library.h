@@ -2,12 +2,14 @@
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_LIBRARY_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_LIBRARY_H
 
+#include "tiers/library.h"
+
 #include <limits.h>
 #include <stdbool.h>
 
-#define LIBRARY_POLICY_SYMBOL "tiers_policy_exported"
-#define LIBRARY_RULE_SYMBOL   "tiers_rule_exported"
-#define LIBRARY_NAME_LETTERS  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define LIBRARY_POLICY_SYMBOL TIERS_LIBRARY_POLICY_SYMBOL
+#define LIBRARY_RULE_SYMBOL   TIERS_LIBRARY_RULE_SYMBOL
+#define LIBRARY_NAME_LETTERS  TIERS_LIBRARY_NAME_LETTERS
 
 struct library {
     void *handle;

@@ -24,3 +24,22 @@ spec:
           {{- include "tierkv.container" . | nindent 10 }}
           {{- include "tierkv.settings" . | indent 10 }}
           resources: {{ toJson .Values.jobResources }}
+      {{- /* Only the volume with the library of a placement policy: a running node may hold the others. */}}
+      {{- $library := (.Values.settings).placement | default "" | toString | clean }}
+      {{- $mounts := list }}
+      {{- $names := list }}
+      {{- range .Values.extraVolumeMounts }}
+        {{- if hasPrefix (printf "%s/" (clean .mountPath)) (printf "%s/" $library) }}
+          {{- $mounts = append $mounts . }}
+          {{- $names = append $names .name }}
+        {{- end }}
+      {{- end }}
+      {{- if $mounts }}
+          volumeMounts: {{ toJson $mounts }}
+      volumes:
+        {{- range .Values.extraVolumes }}
+          {{- if has .name $names }}
+        - {{ toJson . }}
+          {{- end }}
+        {{- end }}
+      {{- end }}

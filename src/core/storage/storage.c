@@ -173,6 +173,7 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.scrub_bytes_per_second_max = config->scrub_bytes_per_second_max;
     options.scrub_interval_ms = config->scrub_interval;
     options.policy = config->policy;
+    options.placement_rule = place->placement;
     options.curve_off = !config->curve;
     options.long_keys = true;
     options.compression_deferred =

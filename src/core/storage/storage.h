@@ -13,7 +13,8 @@
 struct storage_place {
     const char *warm_path, *cold_path; /* Valid until storage_close */
     uint64_t hot_bytes, dirty_bytes_max;
-    bool (*cold_chore)(void *context); /* See cold_watch_options.chore */
+    const struct tiers_rule *placement; /* NULL: the default policy */
+    bool (*cold_chore)(void *context);  /* See cold_watch_options.chore */
     /* Any thread. The engine has stopped. */
     void (*on_stopped)(void *context, enum tiers_finding found, const char *reason);
     void *context;

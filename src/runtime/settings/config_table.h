@@ -191,7 +191,8 @@
       "Set it if you want a fixed size whatever memory the machine has. GET /tiers/curve "         \
       "predicts the hit rate for other sizes.")                                                    \
     X(bytes, warm_bytes, "4GiB", 1048576, 1125899906842624, MEMORY, MAIN,                          \
-      "Space of the warm tier; beyond it, values move to the cold tier.",                          \
+      "Space of the warm tier; beyond it, values move to the cold tier. Unless you set it, "       \
+      "less on a small disk.",                                                                     \
       "Raise it to the space that the SSD has for values.")                                        \
     X(prefixes, keep_warm, "", 0, 16384, MEMORY, MORE,                                             \
       "Key prefixes whose values never move to the cold tier, such as config/,/registry/leases/.", \
@@ -201,6 +202,10 @@
       "{lru,clock,slru,twoq,arc,s3fifo,sieve,wtinylfu,auto} Eviction policy of the hot tier; "     \
       "auto picks the best one for the load.",                                                     \
       "GET /tiers/curve predicts the hit rate of each policy.")                                    \
+    X(text, placement, "default", 0, 4096, MEMORY, MORE,                                           \
+      "Placement policy of the warm tier: default, density, frequency, scan, balanced, recency, "  \
+      "or the path of a library.",                                                                 \
+      "tierbench tiers finds the best one for a recording of your load.")                          \
     X(flag, curve, "true", 0, 0, MEMORY, MORE,                                                     \
       "Samples keys to predict hit rates for GET /tiers/curve.",                                   \
       "Turn it off to save the work. The policy auto needs it.")                                   \

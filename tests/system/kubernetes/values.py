@@ -50,6 +50,16 @@ def the_usual_values_reach_their_objects(machine: Machine) -> None:
     machine.say("the usual values reach their objects")
 
 
+def the_check_of_the_settings_mounts_only_the_placement_library(machine: Machine) -> None:
+    volumes = [{"name": name, "configMap": {"name": name}} for name in ("pol", "policy")]
+    mounts = [{"name": name, "mountPath": f"/{name}"} for name in ("pol", "policy")]
+    values = machine.write("library.json", {"extraVolumes": volumes, "extraVolumeMounts": mounts,
+                                            "settings": {"placement": "/policy/mine.so"}})
+    text = machine.run("helm", "template", "kv", CHART, "--values", values, "-s", "templates/preflight.yaml")
+    pod = yaml.safe_load(text)["spec"]["template"]["spec"]
+    expect("the volumes", (pod["volumes"], pod["containers"][0]["volumeMounts"]), (volumes[1:], mounts[1:]))
+
+
 def a_mistyped_setting_restarts_no_pod(release: Release) -> None:
     pods = release.pods()
     result = release.machine.attempt("helm", "upgrade", "kv", CHART, f"--namespace={release.name}",
@@ -96,5 +106,6 @@ def it_runs_from_a_template_with_given_secrets(machine: Machine) -> None:
 def run(machine: Machine) -> None:
     wrong_values_are_refused(machine)
     the_usual_values_reach_their_objects(machine)
+    the_check_of_the_settings_mounts_only_the_placement_library(machine)
     it_runs_without_tls(machine)
     it_runs_from_a_template_with_given_secrets(machine)

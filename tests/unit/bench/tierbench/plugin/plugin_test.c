@@ -88,7 +88,7 @@ static void a_library_that_is_cut_short_is_named(void **state)
 {
     library_copy("cut.so", 0, 0);
     assert_int_equal(truncate("cut.so", 2000), 0);
-    assert_failed(tierbench_with(SIMULATE, "cut.so"), 1, "cut.so: loading the library crashed");
+    assert_failed(tierbench_with(SIMULATE, "cut.so"), 2, "cut.so: the file is incomplete");
 }
 
 static void mistakes_in_building_are_named(void **state)

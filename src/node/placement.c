@@ -1,0 +1,123 @@
+/* See placement.h. */
+#include "node/placement.h"
+
+#include "base/file.h"
+#include "tiers/library.h"
+#include "tiers/policy.h"
+#include "tiers/tiers.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define DEFAULT_NAME   "default"
+#define REASON_BYTES   384
+#define COPY_BYTES_MAX (64 << 20)
+
+static const struct tiers_rule *built_in_find(const char *name, char ret_reason[REASON_BYTES])
+{
+    const struct tiers_rule *rule = tiers_rule_find(name);
+    if (rule != NULL) {
+        return rule;
+    }
+    snprintf(ret_reason, REASON_BYTES,
+             "%s; give a library such as ./mine.so, or one of: " DEFAULT_NAME,
+             tiers_policy_find(name) != NULL
+                 ? "this is an eviction policy, which only tierbench can try on the SSD"
+                 : "no such placement policy");
+    for (size_t i = 0; tiers_placement_rule_at(i) != NULL; i++) {
+        const size_t used = strlen(ret_reason);
+        snprintf(ret_reason + used, REASON_BYTES - used, ", %s", tiers_placement_rule_at(i));
+    }
+    return NULL;
+}
+
+/* Loads a copy of the library from memory. A process that maps the file itself crashes when an operator
+ * overwrites it with the next version. Returns NULL if that fails, or if the volume forbids running code. */
+static void *copy_open(const char *path)
+{
+    const int file_fd = file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
+    if (file_fd < 0) {
+        return NULL;
+    }
+    void *handle = NULL;
+    char process[16] = "", copy_path[48];
+    struct stat status;
+    struct statvfs volume;
+    const int copy_fd = memfd_create("placement", MFD_CLOEXEC);
+    if (copy_fd < 0 || fstatvfs(file_fd, &volume) != 0 || (volume.f_flag & ST_NOEXEC) != 0) {
+        goto done;
+    }
+    if (fstat(file_fd, &status) != 0 || status.st_size > COPY_BYTES_MAX ||
+        sendfile(copy_fd, file_fd, NULL, (size_t)status.st_size) != status.st_size) {
+        goto done;
+    }
+    /* With "self" in the path, a debugger would read a descriptor of its own. The number may differ from
+     * getpid() in a container. */
+    if (readlink("/proc/self", process, sizeof(process) - 1) < 0) {
+        goto done;
+    }
+    snprintf(copy_path, sizeof(copy_path), "/proc/%s/fd/%d", process, copy_fd);
+    handle = tiers_library_open(copy_path, NULL, 0);
+
+done:
+    /* The descriptor of a loaded copy stays open, since it is the library's name. */
+    if (handle == NULL && copy_fd >= 0) {
+        close(copy_fd);
+    }
+    close(file_fd);
+    return handle;
+}
+
+static const struct tiers_rule *library_load(const char *path, char ret_reason[REASON_BYTES])
+{
+    void *handle = copy_open(path);
+    if (handle == NULL) {
+        handle = tiers_library_open(path, ret_reason, REASON_BYTES);
+    }
+    if (handle == NULL) {
+        return NULL;
+    }
+    const struct tiers_rule *rule = tiers_library_rule(handle, ret_reason, REASON_BYTES);
+    if (rule == NULL) {
+        return NULL;
+    }
+    if (tiers_rule_find(rule->name) != NULL || strcmp(rule->name, DEFAULT_NAME) == 0) {
+        snprintf(ret_reason, REASON_BYTES,
+                 "rule %s: the name is taken by a built-in policy; change .name", rule->name);
+        return NULL;
+    }
+    return rule;
+}
+
+int placement_load(const char *setting, const struct tiers_rule **ret_rule, char *error_text,
+                   size_t error_text_size)
+{
+    if (*setting == '\0' || strcmp(setting, DEFAULT_NAME) == 0) {
+        *ret_rule = NULL;
+        return 0;
+    }
+    char reason[REASON_BYTES];
+    const struct tiers_rule *rule;
+    if (strpbrk(setting, "/.") != NULL) {
+        rule = library_load(setting, reason);
+    } else {
+        rule = built_in_find(setting, reason);
+    }
+    if (rule != NULL) {
+        *ret_rule = rule;
+        return 0;
+    }
+    snprintf(error_text, error_text_size, "placement \"%.256s\": %s", setting, reason);
+    for (char *at = error_text; *at != '\0'; at++) {
+        if (iscntrl((unsigned char)*at)) {
+            *at = '?';
+        }
+    }
+    return -1;
+}
