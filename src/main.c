@@ -406,6 +406,8 @@ int main(int argc, char **argv)
         } else if (action == CONFIG_VERSION) {
             puts("tierkvd " TIERKV_VERSION);
         } else {
+            const struct warm_volume volume = warm_volume_measure(&node.config);
+            node.config.warm_bytes = warm_size_choose(&node.config, &volume);
             config_print(&node.config, stdout);
         }
         config_close(&node.config);

@@ -17,7 +17,7 @@ data_dir: /var/lib/tierkv
 # Memory of the whole process, by default a quarter of the machine's.
 #memory_bytes: 2GiB
 
-# SSD space above which values move to the cold tier.
+# SSD space above which values move to the cold tier. By default 4 GiB, or less on a small SSD.
 #warm_bytes: 4GiB
 
 # Which values stay on the SSD: a policy that `tierbench tiers` names, or a library such as /etc/tierkv/mine.so.

@@ -123,6 +123,17 @@ static uint64_t dirty_bytes_max(const struct node *node)
     return node->memory.hot.bytes / 2 < most ? node->memory.hot.bytes / 2 : most;
 }
 
+/* Returns the size of the warm tier, and logs it if the volume has lowered it. */
+static uint64_t warm_bytes_fit(const struct node *node)
+{
+    const uint64_t bytes = warm_size_choose(&node->config, &node->volume);
+    if (bytes < node->config.warm_bytes) {
+        log_info("warm_bytes fitted to the disk of data_dir", LOG_U64("warm_bytes", bytes),
+                 LOG_U64("room_bytes", node->volume.room_bytes));
+    }
+    return bytes;
+}
+
 int node_resize(void *context, char *error_text, size_t error_text_size)
 {
     struct node *node = context;
@@ -137,6 +148,7 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
         return -1;
     }
     const struct storage_place place = {.hot_bytes = node->memory.hot.bytes,
+                                        .warm_bytes = warm_bytes_fit(node),
                                         .dirty_bytes_max = dirty_bytes_max(node)};
     if (storage_resize(&node->storage, config, &place, error_text, error_text_size) != 0) {
         node->memory = before;
@@ -231,6 +243,7 @@ struct replica_options node_replica_options(struct node *node)
         .log_compression = config->log_compression,
         .log_cache_bytes = node->memory.log_cache.bytes,
         .disk_free_bytes_min = config->disk_free_bytes_min,
+        .cold_is_apart = node->volume.cold_is_apart,
         .history_directory = node->datadir.history_path,
         .history_bytes = config->history_bytes,
         .history_age_ms = config->history_age,
@@ -289,6 +302,7 @@ static int directory_open(struct node *node)
         return node_fail("data directory not opened", error_text);
     }
     node->datadir_opened = true;
+    node->volume = warm_volume_measure(config);
     const struct replica_options options = node_replica_options(node);
     if (rebuild_lacks_identity(&options) != 0) {
         snprintf(
@@ -330,6 +344,7 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
     const struct storage_place place = {.warm_path = node->datadir.warm_path,
                                         .cold_path = node->datadir.cold_path,
                                         .hot_bytes = node->memory.hot.bytes,
+                                        .warm_bytes = warm_bytes_fit(node),
                                         .dirty_bytes_max = dirty_bytes_max(node),
                                         .placement = node->placement,
                                         .cold_chore = directory_sign_later,

@@ -11,6 +11,7 @@
 #include "node/joining.h"
 #include "node/memory.h"
 #include "node/protection.h"
+#include "node/warm_size.h"
 
 #include <stdatomic.h>
 
@@ -46,7 +47,8 @@ struct node {
     struct protection protection;
     struct datadir datadir;
     bool datadir_opened;
-    atomic_bool signs_later; /* The node was in no cluster when its replica started */
+    struct warm_volume volume; /* Measured when the directories open */
+    atomic_bool signs_later;   /* The node was in no cluster when its replica started */
     bool restored; /* This process has looked after the setting `restore`, and need not again */
     uint64_t restored_cluster_id;
     struct addresses addresses;

@@ -1,18 +1,16 @@
 /* See rejoin.h. */
 #include "node/rejoin.h"
 
-#include "base/disk.h"
 #include "base/file.h"
 #include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica.h"
 #include "node/datadir.h"
 #include "node/neighbour.h"
 #include "node/owner.h"
+#include "node/room.h"
 #include "runtime/log.h"
 
-#include <fts.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
@@ -69,44 +67,11 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
     }
 }
 
-struct room {
-    dev_t device;
-    uint64_t free_bytes;
-    uint64_t used_bytes; /* By the directory */
-};
-
-/* A directory that is yet to be made has the room of its parent. False: the disk cannot tell. */
-static bool room_find(const char *directory, struct room *ret_room)
-{
-    char path[PATH_MAX];
-    struct statvfs fs;
-    struct stat status;
-    snprintf(path, sizeof(path), "%s", directory);
-    const bool is_there = file_exists(path, NULL, 0) != 0;
-    const char *place = is_there ? path : dirname(path);
-    if (stat(place, &status) != 0 || statvfs(place, &fs) != 0 ||
-        disk_free_bytes(&fs) == DISK_BYTES_UNKNOWN) {
-        return false;
-    }
-    *ret_room = (struct room){.device = status.st_dev, .free_bytes = disk_free_bytes(&fs)};
-    FTS *walk = is_there ? fts_open((char *[]){path, NULL},
-                                    FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_XDEV, NULL)
-                         : NULL;
-    if (walk == NULL) {
-        return true;
-    }
-    for (const FTSENT *entry; (entry = fts_read(walk)) != NULL;) {
-        ret_room->used_bytes +=
-            entry->fts_info == FTS_F ? (uint64_t)entry->fts_statp->st_blocks * S_BLKSIZE : 0;
-    }
-    fts_close(walk);
-    return true;
-}
-
+/* The directory's files count as room, since the node gives them up. */
 static int room_compare(const char *directory, const struct room *room, uint64_t needed_bytes,
                         char *ret_reason, size_t size)
 {
-    const uint64_t bytes = room->free_bytes + room->used_bytes;
+    const uint64_t bytes = room->free_bytes + room_used_bytes(directory, room->device);
     if (bytes >= needed_bytes) {
         return 0;
     }
@@ -129,7 +94,9 @@ int rejoin_room_check(const struct config *config, uint64_t warm_bytes, uint64_t
     }
     const bool knows_cold = room_find(cold_dir, &cold);
     if (knows_cold ? cold.device == data.device : cold_dir == inside) {
-        data.used_bytes += cold_dir != inside ? cold.used_bytes : 0;
+        if (cold_dir != inside) {
+            data.free_bytes += room_used_bytes(cold_dir, data.device);
+        }
         return room_compare(config->data_dir, &data, data_bytes + cold_bytes, ret_reason, size);
     }
     if (knows_cold && room_compare(cold_dir, &cold, cold_bytes, ret_reason, size) != 0) {

@@ -73,6 +73,7 @@ struct replica_options {
     uint64_t log_cache_bytes; /* The log in memory is truncated to stay below about this size */
     /* Writes are refused when the log's disk has less space left than this, or less than 48 MiB. */
     uint64_t disk_free_bytes_min;
+    bool cold_is_apart; /* The cold tier is on another file system than the log */
     uint64_t transfer_bytes_per_second_max; /* Rate limit for sending a state; 0: no limit */
     /* Disk space for old log entries kept for members that are away. A member that needs older
      * entries receives a full copy of the state. */

@@ -147,7 +147,7 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.warm_dir = place->warm_path;
     options.cold_dir = place->cold_path;
     options.hot_bytes = place->hot_bytes;
-    options.warm_bytes = config->warm_bytes;
+    options.warm_bytes = place->warm_bytes;
     /* With the default, the engine may choose a smaller map if address space is short. */
     if (config->sources[CONFIG_SETTING_warm_map_bytes] != CONFIG_FROM_DEFAULT) {
         options.warm_map_bytes = config->warm_map_bytes;
@@ -221,7 +221,7 @@ bool storage_lacks_index(const char *warm_path, char *ret_reason, size_t size)
 int storage_resize(struct storage *storage, const struct config *config,
                    const struct storage_place *place, char *error_text, size_t error_text_size)
 {
-    if (config->warm_bytes > config->warm_map_bytes) {
+    if (place->warm_bytes > config->warm_map_bytes) {
         snprintf(error_text, error_text_size,
                  "warm_bytes exceeds warm_map_bytes, which stays at %llu until a restart",
                  (unsigned long long)config->warm_map_bytes);

@@ -12,7 +12,7 @@
 /* Values that do not come from the settings alone. */
 struct storage_place {
     const char *warm_path, *cold_path; /* Valid until storage_close */
-    uint64_t hot_bytes, dirty_bytes_max;
+    uint64_t hot_bytes, warm_bytes, dirty_bytes_max;
     const struct tiers_rule *placement; /* NULL: the default policy */
     bool (*cold_chore)(void *context);  /* See cold_watch_options.chore */
     /* Any thread. The engine has stopped. */

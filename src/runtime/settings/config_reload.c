@@ -25,8 +25,21 @@ static void reloadables_swap(struct config *a, struct config *b)
     for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
         if (config_is_reloadable((enum config_setting)i)) {
             config_value_swap(a, b, &config_rows[i]);
+            const enum config_source source = a->sources[i];
+            a->sources[i] = b->sources[i];
+            b->sources[i] = source;
         }
     }
+}
+
+static bool setting_is_same(const struct config *a, const struct config *b,
+                            enum config_setting setting)
+{
+    /* The default of warm_bytes shrinks on a small disk. The same number does not if the user sets it. */
+    if (setting == CONFIG_SETTING_warm_bytes && a->sources[setting] != b->sources[setting]) {
+        return false;
+    }
+    return config_value_is_same(a, b, &config_rows[setting]);
 }
 
 int config_reload(struct config *config, int argc, char **argv, config_apply *apply, void *context,
@@ -41,7 +54,7 @@ int config_reload(struct config *config, int argc, char **argv, config_apply *ap
     memset(ret_changes, 0, sizeof(*ret_changes));
     for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
         const struct config_row *row = &config_rows[i];
-        if (config_value_is_same(config, &fresh, row)) {
+        if (setting_is_same(config, &fresh, (enum config_setting)i)) {
             continue;
         }
         if (config_is_reloadable((enum config_setting)i)) {

@@ -329,6 +329,25 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
     }
 }
 
+/* Adds the advice to shrink the warm tier to a refusal, if the values that may leave it would make enough room. */
+static void warm_advice_add(const struct replica *replica, char text[REPLICA_REFUSAL_BYTES])
+{
+    const struct disk_room *room = &replica->health.room;
+    struct tiers_stats stats;
+    if (!replica->options.cold_is_apart || replica->health.cold_disk.state != REPLICA_COLD_WORKS) {
+        return;
+    }
+    tiers_stats(replica->tiers, &stats);
+    if (room->usable_bytes + stats.warm_stored_bytes <= room->least_bytes + stats.keep_warm_bytes) {
+        return;
+    }
+    const size_t used = strlen(text);
+    snprintf(text + used, REPLICA_REFUSAL_BYTES - used,
+             "; or lower warm-bytes (%" PRIu64 " MiB, with %" PRIu64
+             " MiB in use), so that values move to cold-dir",
+             stats.warm_budget_bytes / MIB, stats.warm_used_bytes / MIB);
+}
+
 /* A voter that has lacked this entry for an election timeout is not waited for. */
 static raft_index index_overdue(struct replica *replica)
 {
@@ -348,6 +367,7 @@ static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_
     *ret_text = '\0';
     if (room->is_short) {
         disk_refusal(replica, ret_text);
+        warm_advice_add(replica, ret_text);
         return;
     }
     if (tiers_no_space(replica->tiers)) {

@@ -1,0 +1,51 @@
+/* See warm_size.h. The figures are those of the sizing guide in docs/operating/tiers.md. */
+#include "node/warm_size.h"
+
+#include "base/number.h"
+#include "node/room.h"
+
+#include <limits.h>
+
+#define MIB (UINT64_C(1) << 20)
+
+/* The log gets half of a small volume. It keeps less for absent members when space is short. */
+#define LOG_BYTES_MAX UINT64_C(2000000000)
+/* The values themselves, overwritten values, and a second copy during a state transfer. */
+#define COPIES 3
+/* The room is rounded to the nearest step, since the file system's own use of space varies a little. */
+#define ROOM_STEP_BYTES (8 * MIB)
+#define WARM_BYTES_MIN  MIB
+
+struct warm_volume warm_volume_measure(const struct config *config)
+{
+    static const char *const own_folders[] = {"log", "raft", "state"};
+    char path[PATH_MAX];
+    struct room data, cold;
+
+    snprintf(path, sizeof(path), "%s/cold", config->data_dir);
+    const char *cold_dir = *config->cold_dir != '\0' ? config->cold_dir : path;
+    if (*config->data_dir == '\0' || !room_find(config->data_dir, &data) ||
+        !room_find(cold_dir, &cold) || data.device == cold.device) {
+        return (struct warm_volume){.cold_is_apart = false};
+    }
+    uint64_t bytes = data.free_bytes;
+    for (size_t i = 0; i < sizeof(own_folders) / sizeof(*own_folders); i++) {
+        snprintf(path, sizeof(path), "%s/%s", config->data_dir, own_folders[i]);
+        bytes += room_used_bytes(path, data.device);
+    }
+    const uint64_t steps = (bytes + ROOM_STEP_BYTES / 2) / ROOM_STEP_BYTES;
+    return (struct warm_volume){.cold_is_apart = true, .room_bytes = steps * ROOM_STEP_BYTES};
+}
+
+uint64_t warm_size_choose(const struct config *config, const struct warm_volume *volume)
+{
+    if (config->sources[CONFIG_SETTING_warm_bytes] != CONFIG_FROM_DEFAULT ||
+        !volume->cold_is_apart) {
+        return config->warm_bytes;
+    }
+    uint64_t bytes = volume->room_bytes;
+    bytes -= number_least(bytes, config->disk_free_bytes_min);
+    bytes -= number_least(bytes / 2, LOG_BYTES_MAX);
+    const uint64_t fitting_bytes = bytes / COPIES / MIB * MIB;
+    return number_least(config->warm_bytes, number_most(fitting_bytes, WARM_BYTES_MIN));
+}
