@@ -121,6 +121,7 @@ tierkv_test(bench/simulate "integration;concurrent" 1
 
 set(checks ${PROJECT_SOURCE_DIR}/tests/system/bench)
 tierkv_test(bench/report bench 1 ${checks}/report)
+tierkv_test(bench/league_traces "integration;unsanitized" 1 ${checks}/league_traces_test.py)
 
 # The parts of bench/server that have most peers, small.
 foreach(part random folder fleet steady growth reads cost hard-disk past)
