@@ -143,9 +143,9 @@ static void size_include(struct server_size *size, uint64_t bytes, double sample
     double scaled = round((double)bytes / sample_share);
 
     if (scaled > (double)SERVER_BYTES_MAX) {
-        size->why_left_out = "it is above 1 TiB";
+        size->why_left_out = "a server would need more than 1 TiB";
     } else if (size->bytes != 0 && size->bytes != (uint64_t)scaled) {
-        size->why_left_out = "it differs between the traces";
+        size->why_left_out = "the bytes differ between the traces";
     } else {
         size->bytes = (uint64_t)scaled;
     }
@@ -185,7 +185,7 @@ static void size_explain(const struct server_size *size, const struct placement_
     }
     struct number word = number_text(given->bytes > 0 ? (double)given->bytes : given->share,
                                      given->bytes > 0 ? NUMBER_BYTES : NUMBER_SHARE);
-    results_say(advice, "The best row has %s %s. The command leaves that size out: in a server %s.",
+    results_say(advice, "The best row has %s %s. The command leaves it out, because %s.",
                 size->option, word.text, size->why_left_out);
 }
 
