@@ -220,9 +220,10 @@ static json_t *server_json(const struct placement_result *result, const struct c
     bool is_scaled = false;
 
     if (best->row == NULL) {
-        results_say(advice,
-                    "There are no settings for a server. They need a row with reads, a placement "
-                    "policy, and an eviction policy that `tierkvd --help` lists.");
+        results_say(
+            advice,
+            "There are no settings for a server. They need a row with reads, and with policies "
+            "that a server has, such as those of --placement default --policy lru.");
         return json_null();
     }
     for (size_t i = 0; i < result->n_traces; i++) {
