@@ -121,6 +121,27 @@ static void a_large_index_is_reported_until_the_advice_is_followed(void **state)
     cluster_stop(cluster);
 }
 
+static void the_command_line_says_while_nothing_has_to_move(void **state)
+{
+    struct cluster *cluster = node_with(MEMORY "hot_bytes: 16MiB\nwarm_bytes: 32MiB\n");
+    keys_put(cluster, 8, 400);
+    TIERKV(0,
+           "\n\nPlacement policy: density\nAll data fits into memory, so nothing has to move.\n"
+           "Values begin to leave memory at about 14.0 MiB;",
+           cluster, "tiers");
+
+    WAIT_UNTIL(figure(cluster, 0, "dirty_bytes") == 0);
+    reload(cluster, MEMORY "hot_bytes: 2MiB\nwarm_bytes: 32MiB\n", "taken=hot_bytes ");
+    TIERKV(0,
+           "All data fits on the SSD, so nothing has to move to the hard disk.\n"
+           "Values begin to leave the SSD at about 32.0 MiB;",
+           cluster, "tiers");
+
+    reload(cluster, MEMORY "hot_bytes: 2MiB\nwarm_bytes: 1MiB\n", "taken=warm_bytes ");
+    expect(NODE(cluster, 0), "GET /tiers", 200, "~'fits': {}");
+    cluster_stop(cluster);
+}
+
 /* ---- Defragmentation ---- */
 
 static void values_make_cold(struct cluster *cluster, size_t nodes)
@@ -227,6 +248,7 @@ int main(void)
         TEST(a_reload_resizes_the_tiers),
         TEST(a_refused_reload_changes_nothing),
         TEST(a_large_index_is_reported_until_the_advice_is_followed),
+        TEST(the_command_line_says_while_nothing_has_to_move),
         TEST(each_node_has_given_space_back_when_it_answers),
         TEST(callers_wait_without_a_timeout_until_they_leave_or_the_node_stops),
     };

@@ -7,6 +7,7 @@
 #include "runtime/metrics_system.h"
 
 #include "tiers/cost.h"
+#include "tiers/fit.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -180,6 +181,31 @@ static json_t *index_warning_json(const struct tiers_stats *stats)
         (unsigned long long)(2 * stats->warm_index_bytes + MIB - 1) / MIB);
 }
 
+static json_t *fit_tier_json(const struct tiers_fit_tier *tier)
+{
+    json_t *object = json_object();
+
+    json_object_set_new(object, "bytes", json_integer(tier->bytes));
+    json_object_set_new(object, "moves_from_bytes", json_integer(tier->moves_from_bytes));
+    return object;
+}
+
+/* Has a field for each of the two fast tiers that has room for all data. */
+static json_t *fits_json(struct tiers *tiers)
+{
+    json_t *object = json_object();
+    struct tiers_fit fit;
+
+    tiers_fit_measure(tiers, &fit);
+    if (fit.tier == TIERS_TIER_HOT) {
+        json_object_set_new(object, "hot", fit_tier_json(&fit.hot));
+    }
+    if (fit.tier != TIERS_TIER_COLD) {
+        json_object_set_new(object, "warm", fit_tier_json(&fit.warm));
+    }
+    return object;
+}
+
 void tiers_report(struct report *report)
 {
     const struct totals totals = totals_now(report->loop->server->options.tiers);
@@ -192,6 +218,7 @@ void tiers_report(struct report *report)
     json_object_set_new(object, "keep_warm", keep_warm_json(&stats));
     json_object_set_new(json_object_get(object, "warm"), "index_bytes",
                         json_integer(stats.warm_index_bytes));
+    json_object_set_new(object, "fits", fits_json(report->loop->server->options.tiers));
     if (stats.warm_index_over_budget) {
         json_object_set_new(object, "warning", index_warning_json(&stats));
     }

@@ -70,6 +70,46 @@ static void warning_print(const json_t *object)
     }
 }
 
+static void placement_print(const json_t *page)
+{
+    const char *name = row_text(page, "placement_policy");
+
+    /* An older node has the name only here, or not at all. */
+    if (*name == '\0') {
+        name = row_text(json_object_get(page, "placement"), "rule");
+    }
+    if (*name == '\0') {
+        return;
+    }
+    fputs("\nPlacement policy: ", stdout);
+    cli_print_line(name, strlen(name), SIZE_MAX);
+    putchar('\n');
+}
+
+static void limit_print(const char *medium, const json_t *fit)
+{
+    printf("Values begin to leave %s at about %s; the data takes %s there.\n", medium,
+           cli_size(row_number(fit, "moves_from_bytes")).text,
+           cli_size(row_number(fit, "bytes")).text);
+}
+
+/* These lines avoid the words hot, warm and cold, by which scripts find the rows of the table. */
+static void fits_print(const json_t *fits)
+{
+    const json_t *hot = json_object_get(fits, "hot"), *warm = json_object_get(fits, "warm");
+
+    if (warm == NULL) {
+        return;
+    }
+    if (hot != NULL) {
+        puts("All data fits into memory, so nothing has to move.");
+        limit_print("memory", hot);
+    } else {
+        puts("All data fits on the SSD, so nothing has to move to the hard disk.");
+    }
+    limit_print("the SSD", warm);
+}
+
 static void tiers_print(const json_t *page)
 {
     const json_t *reads =
@@ -91,6 +131,8 @@ static void tiers_print(const json_t *page)
             printf("  %11s\n", "-");
         }
     }
+    placement_print(page);
+    fits_print(json_object_get(page, "fits"));
     warning_print(page);
     warning_print(json_object_get(page, "keep_warm"));
 }

@@ -10,7 +10,7 @@ from contextlib import closing
 from typing import Any
 
 from console import NARROW, ConsoleCase, main
-from harness import ROOT, ROOT_TOKEN, wait
+from harness import PATIENT, ROOT, ROOT_TOKEN, Cluster, wait
 
 PAGE = ROOT / "src/api/console/page"
 LIBRARIES = ("codemirror.js", "codemirror.css", "javascript.js", "yaml.js", "properties.js", "diff.js")
@@ -248,6 +248,38 @@ class OperationsTest(ConsoleCase):
         self.confirm("Close")
         self.choose("select", self.entry.name)
         self.see("Too few reads")
+
+    def test_the_overview_names_the_placement_policy_and_says_while_nothing_has_to_move(self) -> None:
+        def show(report: dict[str, Any]) -> None:
+            """Gives the page this response to each further GET /tiers."""
+            self.browser.evaluate(f"""window.realFetch ??= fetch;
+                window.fetch = async (url, options) => new URL(url, location).pathname === '/tiers'
+                    ? Response.json({json.dumps(report)}) : realFetch(url, options)""")
+
+        self.open("overview")
+        self.see("Placement policy: density", ".stack")
+        self.gone(".fits")
+
+        [roomy] = Cluster(self.cluster.stage, self.tierkvd, *PATIENT, "--hot-bytes=1MiB", "--warm-bytes=8MiB",
+                          names=["roomy"]).nodes
+        self.addCleanup(roomy.kill)
+        roomy.api("POST", "/key", {"greeting": "hello"})
+        show(roomy.api("GET", "/tiers"))
+        self.see("so nothing has to move. Values begin to leave memory at about 896 KiB", ".fits")
+        self.keep("overview-fits")
+
+        for batch in range(4):
+            roomy.api("POST", "/key", {f"{batch}/{i}": "v" * VALUE_BYTES for i in range(100)})
+        wait(lambda: roomy.api("GET", "/tiers")["warm"]["keys"] > 400)
+        report = roomy.api("GET", "/tiers")
+        show({**report, "placement_policy": "<i>mine"})
+        self.see("nothing has to move to the hard disk. Values begin to leave the SSD at about 8 MiB", ".fits")
+        self.see("Placement policy: <i>mine", ".stack")
+
+        # Older nodes lack these fields.
+        show({name: part for name, part in report.items() if not name.startswith(("fits", "placement"))})
+        self.gone(".fits, .stack .title span")
+        self.see("What moves", ".stack")
 
     def test_the_chart_of_the_last_hour_has_the_steps_of_the_series(self) -> None:
         self.open("cluster")

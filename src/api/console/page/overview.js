@@ -7,7 +7,7 @@ import {Chart} from './ops/chart.js';
 import {hourCard, hourSource} from './ops/hour.js';
 import {lead} from './ops/lead.js';
 import {nodeChoice} from './ops/node_choice.js';
-import {finding, keysOf, ribbons, stack} from './ops/tiers.js';
+import {finding, fitNote, keysOf, ribbons, stack} from './ops/tiers.js';
 import {whatIf} from './ops/what_if.js';
 import {empty, panel, Source} from './panel.js';
 import {rolloutNotice} from './rollouts/plans.js';
@@ -79,6 +79,7 @@ export default function overview(signal) {
       stack(data, span),
       keysOf(data) ? h('div.shares', null, ribbons(chart, data, span), chart.tableButton)
         : empty('Write a key to see where it lies and which tier answers its reads.', firstWrite()),
+      fitNote(data),
     ])),
     prediction.element,
     top.element,

@@ -1,7 +1,7 @@
 // The measured part of the Overview: what each tier holds, what moves, and each tier's share of reads and waiting.
 import {h} from '../dom.js';
 import {bytes, micros, percent, plural, sampled, sentence, short} from '../format.js';
-import {icon, mark, MEDIUM, table, TIERS, warning} from '../widgets.js';
+import {icon, mark, MEDIUM, table, TIERS, visible, warning} from '../widgets.js';
 import {shares, sum} from './chart.js';
 
 /**
@@ -10,8 +10,9 @@ import {shares, sum} from './chart.js';
  * @typedef {Record<Tier | 'seconds', number> & {read_us: Partial<Record<Tier, number>>}} Reads
  * @typedef {Record<'seconds' | 'writes' | 'admitted_keys' | `${'flushed' | 'demoted' | 'promoted'}_bytes`, number>}
  *   Moves
+ * @typedef {{bytes: number, moves_from_bytes: number}} Fit
  * @typedef {Record<Tier, Fill> & {reads: {recent: Reads[]}, moves: Moves[], policy: {name: string},
- *   warning?: string}} Tiers
+ *   placement_policy?: string, placement?: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
  * @typedef {{title: string, brief: string, amounts: number[], notes: string[]}} Column
  */
 
@@ -58,14 +59,29 @@ function level(tier, fill) {
     h('div.gauge', null, fill.bytes > 0 && h(`i.${tier}`, {'--w': room ? fill.bytes / room : 0})));
 }
 
+/** @param {string} medium @param {Fit} fit */
+const limit = (medium, fit) =>
+  ` Values begin to leave ${medium} at about ${bytes(fit.moves_from_bytes)}; the data takes ${bytes(fit.bytes)} there.`;
+
+/** Explains idle tiers, if the node reports that all data fits into one. @param {Tiers} tiers */
+export function fitNote({fits}) {
+  if (!fits?.warm) return null;
+  const verdict = fits.hot ? 'All data fits into memory, so nothing has to move.'
+    : 'All data fits on the SSD, so nothing has to move to the hard disk.';
+  return h('p.fits', null, h('b', null, verdict), fits.hot && limit('memory', fits.hot), limit('the SSD', fits.warm));
+}
+
 /** @param {Tiers} tiers @param {number} span */
 export function stack(tiers, span) {
+  // An older node has the name only in `placement`, or not at all.
+  const placement = tiers.placement_policy ?? tiers.placement?.rule;
   const moves = tiers.moves[span];
   /** @param {'up' | 'down'} way @param {number} total @param {string} verb */
   const move = (way, total, verb, format = bytes) => h(total ? 'span.moving' : 'span', null,
     icon(way), h('b', null, `${format(total / (moves.seconds || 1))}/s`), verb);
   return h('div.stack', null,
-    h('h2', null, 'What moves'),
+    h('div.title', null, h('h2', null, 'What moves'),
+      placement && h('span.muted', null, 'Placement policy: ', h('b', null, visible(placement)))),
     level('hot', tiers.hot),
     h('div.flow', null, move('down', moves.flushed_bytes, 'flushed'),
       move('up', moves.admitted_keys, 'admitted', keys => `${short(keys)} keys`)),

@@ -1,0 +1,65 @@
+/* See tiers/fit.h. Compares the engine's counters with the limits at which eviction and demotion
+ * begin. It reads no key or value, and cannot fail. */
+#include "tiers/fit.h"
+
+#include "base/number.h"
+#include "engine.h"
+#include "mover/demote.h"
+
+/* A value that nobody reads stays in memory only while this part of the hot tier is free. */
+#define HOT_FREE_DIVISOR 8
+/* What a record with a usual key takes in memory beside its value. */
+#define RECORD_OVERHEAD_BYTES 200
+
+static bool memory_holds_all(const struct hot_stats *hot, const struct warm_usage *warm)
+{
+    return hot->user_keys >= warm->keys - warm->system_keys;
+}
+
+static uint64_t memory_needed_bytes(const struct hot_stats *hot, const struct warm_usage *warm)
+{
+    if (memory_holds_all(hot, warm)) {
+        return hot->bytes;
+    }
+    const uint64_t value_bytes = warm->sums.value_bytes + warm->sums.cold_value_bytes;
+    return number_most(hot->bytes, value_bytes + warm->keys * RECORD_OVERHEAD_BYTES);
+}
+
+static bool memory_has_room(const struct tiers_fit_tier *fit, const struct hot_stats *hot,
+                            const struct warm_usage *warm)
+{
+    /* Evictions outweigh the estimate, since one shard may be full before the others. They count
+     * until deletes or a larger budget have made plenty of room. */
+    if (hot->evictions > 0 && !memory_holds_all(hot, warm)) {
+        return fit->bytes <= fit->moves_from_bytes / 4;
+    }
+    return fit->bytes <= fit->moves_from_bytes;
+}
+
+static bool warm_has_room(const struct tiers_fit_tier *fit, const struct warm_usage *warm)
+{
+    /* An index beyond its share moves no value, but makes the tier outgrow its budget. */
+    return warm->cold_keys == 0 && fit->bytes <= fit->moves_from_bytes &&
+           warm->index_bytes <= engine_index_room(fit->moves_from_bytes);
+}
+
+void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit)
+{
+    const uint64_t hot_budget_bytes = tiers->budgets.hot_bytes;
+    struct hot_stats hot;
+    struct warm_usage warm;
+
+    warm_usage(tiers->warm, &warm);
+    hot_stats(tiers->hot, &hot);
+    struct tiers_fit fit = {
+        .tier = TIERS_TIER_COLD,
+        .hot = {.bytes = memory_needed_bytes(&hot, &warm),
+                .moves_from_bytes = hot_budget_bytes - hot_budget_bytes / HOT_FREE_DIVISOR},
+        .warm = {.bytes = mover_warm_load(tiers->mover, &warm),
+                 .moves_from_bytes = mover_warm_budget(tiers->mover)},
+    };
+    if (warm_has_room(&fit.warm, &warm)) {
+        fit.tier = memory_has_room(&fit.hot, &hot, &warm) ? TIERS_TIER_HOT : TIERS_TIER_WARM;
+    }
+    *ret_fit = fit;
+}
