@@ -1,8 +1,8 @@
 # What a release offers keeps working. A folder for each release; `gather` makes most of it from the release's
 # own programs.
-set(releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0)
+set(releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0)
 
-foreach(test data exposure offer workflow)
+foreach(test data exposure offer plugin workflow)
   add_executable(release_${test}_test ${test}_test.c)
   target_include_directories(release_${test}_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_compile_definitions(release_${test}_test PRIVATE RELEASES_FOLDER="${CMAKE_CURRENT_SOURCE_DIR}"
@@ -11,7 +11,8 @@ foreach(test data exposure offer workflow)
   target_link_libraries(release_${test}_test PRIVATE testlib)
   add_dependencies(release_${test}_test tierkvd tierkv)
 endforeach()
-foreach(test data exposure)
+target_link_libraries(release_data_test PRIVATE tierkv_tiers)
+foreach(test data exposure plugin)
   tierkv_test(release/${test} integration 1 $<TARGET_FILE:release_${test}_test>)
 endforeach()
 foreach(release ${releases})
@@ -21,6 +22,25 @@ foreach(release ${releases})
 endforeach()
 target_compile_definitions(release_offer_test PRIVATE BUILD_TREE="${PROJECT_BINARY_DIR}")
 add_dependencies(release_offer_test tierbench)
+
+# Plug-ins see only the headers of their release, so they are the binaries that its users have built.
+target_compile_definitions(release_plugin_test PRIVATE TIERBENCH_PATH="$<TARGET_FILE:tierbench>"
+                           PLUGINS_FOLDER="${CMAKE_CURRENT_BINARY_DIR}")
+add_dependencies(release_plugin_test tierbench)
+foreach(release ${releases})
+  if(release VERSION_LESS 0.5.0)
+    continue()
+  endif()
+  string(REGEX REPLACE "^0\\.([0-9]+).*" "\\1" minor ${release})
+  foreach(kind eviction placement)
+    set(plugin release_${release}_${kind})
+    add_library(${plugin} MODULE plugins/${kind}.c)
+    set_target_properties(${plugin} PROPERTIES PREFIX "" INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/${release}/include)
+    target_compile_definitions(${plugin} PRIVATE RELEASE_MINOR=${minor})
+    target_compile_options(${plugin} PRIVATE -Wall -Wextra -Werror)
+    add_dependencies(release_plugin_test ${plugin})
+  endforeach()
+endforeach()
 
 # Only tests/release/upgrade starts it, with the program of a former release.
 add_executable(release_upgrade upgrade.c)

@@ -20,9 +20,14 @@
  *   0.3.0    f51c21b0  2        2, 3      1          2 to 5  2        1 to 4      1        1        1     1
  *   0.4.0    f65ae474  3        2 to 4    1          2 to 6  2        1 to 5      1        1        1     1, 2
  *   0.5.0    fdb1ebc3  4        2 to 5    1          2 to 8  2        1 to 6      1        1        1     1, 2
+ *   0.6.0    48069144  4        2 to 5    1          2 to 8  2        1 to 6      1        1        0     1, 2
  *
  * 0.4.0 adds the copy of a history. 0.5.0 adds the history's inventory, the file `vital` and the plan of a rollout.
- * Each has version 1. Format flags have the mark 0x544b in 0.3.0, 0x6b in 0.4.0, and either in 0.5.0. */
+ * Each has version 1. Format flags have the mark 0x544b in 0.3.0, 0x6b in 0.4.0, and either from 0.5.0 on.
+ *
+ * 0.6.0 gives the heat a version byte, whose 0 stands for the layout of 0.5.0. It adds the progress of a transfer and the
+ * history's away marks, each with version 1, the receipts in log/vote, and the file node.differs. Only a special event
+ * makes a node depend on these. RELEASE/events has the directories for that, and events.workflow tests most of them. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
@@ -30,6 +35,7 @@
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
+#include "tiers/checkpoint.h"
 
 #include <glob.h>
 #include <inttypes.h>
@@ -398,11 +404,46 @@ static void the_inventory_of_a_release_reveals_a_missing_file(void **state)
     cluster_stop(cluster);
 }
 
+static int stream_read(void *stream, void *bytes, size_t n)
+{
+    return fread(bytes, 1, n, stream) == n ? 0 : TIERS_IO;
+}
+
+/* 0.6.0/checkpoint.c has written the stream, and installed a part of it. The installation checks the state hash. */
+static void a_transfer_that_a_release_has_begun_resumes(void **state)
+{
+    char folder[TEMP_FOLDER_PATH_BYTES];
+    char warm[PATH_BYTES], cold[PATH_BYTES], path[PATH_BYTES], error[256];
+    struct tiers_checkpoint_place place;
+    struct tiers_position position;
+
+    (void)state;
+    temp_folder_make(folder);
+    unpack(RELEASES_FOLDER "/0.6.0/events/transfer.tar.zst", folder);
+    snprintf(warm, sizeof(warm), "%s/n0/unfinished-warm", folder);
+    snprintf(cold, sizeof(cold), "%s/n0/unfinished-cold", folder);
+    snprintf(path, sizeof(path), "%s/n0/stream", folder);
+    tiers_checkpoint_installed(warm, &place);
+    assert_true(place.sender == 7 && place.ticket == 9 && place.offset > 0);
+
+    FILE *stream = fopen(path, "re");
+    assert_non_null(stream);
+    assert_int_equal(fseek(stream, (long)place.offset, SEEK_SET), 0);
+    if (tiers_checkpoint_install_from(warm, cold, &place, stream_read, NULL, NULL, stream,
+                                      &position, error, sizeof(error)) != 0) {
+        fail_msg("%s", error);
+    }
+    assert_int_equal(position.revision, 80);
+    fclose(stream);
+    temp_folder_remove(folder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(data_of_each_release_is_opened_whole, cluster_teardown),
         cmocka_unit_test_teardown(a_backup_of_each_release_is_restored_whole, cluster_teardown),
+        cmocka_unit_test(a_transfer_that_a_release_has_begun_resumes),
         cmocka_unit_test_teardown(the_vital_pages_of_a_release_mend_its_index, cluster_teardown),
         cmocka_unit_test_teardown(the_inventory_of_a_release_reveals_a_missing_file,
                                   cluster_teardown)};

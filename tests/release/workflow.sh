@@ -34,7 +34,7 @@ serve() {
 }
 
 # unpack RELEASE/NAME: the data directory of that archive, as NAME
-unpack() { tar --zstd --no-same-owner -xf "$releases/$1.tar.zst" ./n0 && mv n0 "${1#*/}"; }
+unpack() { tar --zstd --no-same-owner -xf "$releases/$1.tar.zst" ./n0 && mv n0 "${1##*/}"; }
 
 # host NAME PREFIX [OPTION…]: starts a host that keeps NAME.yaml and takes part in rollouts
 host() {
@@ -47,6 +47,15 @@ reports() {
     curl -sf "$node/watchers?prefix=$2" ${TIERKV_TOKEN_FILE:+-H "Authorization: Bearer $(<"$TIERKV_TOKEN_FILE")"} |
         jq -ne "input | any(.watchers[].delivery; .host == \"$1\" and ($3))"
 }
+
+# has_candidate NAME PREFIX: whether the host reports the candidate of the rollout that runs there
+has_candidate() {
+    local id
+    id=$(tierkv get ".rollout/$2" | jq -ne input.id) && reports "$1" ".rollout/$2" ".rollout.candidate == $id"
+}
+
+# publish PREFIX YAML [OPTION…]: imports that text
+publish() { tierkv import - --format yaml --into "$1" "${@:3}" <<<"$2"; }
 
 # revision: prints the one that a write has printed
 revision() { grep -oP 'revision \K[0-9]+'; }
