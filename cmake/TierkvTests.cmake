@@ -11,7 +11,7 @@ foreach(level quick gate all)
 endforeach()
 
 # What the gate runs under ThreadSanitizer, if it has the label concurrent.
-set(tsan_sample "^unit/tiers/(engine|flush_limit|resize|hot/latch|.*race|reader/reader|heat/heat|profiler/sampler)_test$")
+set(tsan_sample "^unit/tiers/(engine|flush_limit|resize|hot/latch|.*race|mover/passing|reader/reader|heat/heat|profiler/sampler)_test$")
 
 set(test_environment "")
 if(TIERKV_SANITIZE MATCHES thread)

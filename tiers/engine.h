@@ -10,6 +10,9 @@
  *   5. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
  *      and warm
  *
+ * An eviction may take the mover's mutex (mover/passing.h). So no lock from 3 on is held around a call
+ * that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
+ *
  * The turn of the mover and its deputy (mover/deputy.h) comes before all of these. No other lock is
  * held while a disk is read or written, with one exception: a look-up of the applier
  * holds apply_mutex, and may have to load a page of the LMDB file unless it was preloaded.

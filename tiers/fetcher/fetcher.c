@@ -14,6 +14,7 @@
 #include "fetcher/keep_warm.h"
 #include "heat/heat_file.h"
 #include "mover/mover.h"
+#include "mover/passing.h"
 #include "reader/private.h"
 #include "tiers/room.h"
 
@@ -311,7 +312,7 @@ static void in_memory_add(void *context, uint64_t hash, const struct tiers_recor
                           bool was_read)
 {
     struct in_memory *found = context;
-    if (was_read && !record->tombstone && found->n < found->n_max) {
+    if (was_read && !passing_is_unproven(record) && !record->tombstone && found->n < found->n_max) {
         found->hashes[found->n++] = hash;
     }
 }

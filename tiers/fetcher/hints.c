@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "engine.h"
 #include "fetcher/fetcher.h"
+#include "mover/passing.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -188,6 +189,9 @@ static void hot_found(void *context, uint64_t hash, const struct tiers_record *r
                       bool was_read)
 {
     struct found *found = context;
+    if (passing_is_unproven(record)) {
+        return;
+    }
     const unsigned heat = heat_estimate(found->heat, hash);
     /* A new key may stay in the hot tier although nobody reads it. */
     if ((was_read || heat > 0) && record->space == TIERS_SPACE_USER && !record->tombstone) {

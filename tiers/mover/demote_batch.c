@@ -426,7 +426,12 @@ int demote_batch_point(const struct demote_batch *batch)
     }
     warm_write_cause_set(write, WARM_CAUSE_DEMOTION);
     for (size_t i = 0; i < batch->n && error == 0; i++) {
-        error = batch->candidates[i].chosen ? candidate_point(write, &batch->candidates[i]) : 0;
+        const struct demote_candidate *candidate = &batch->candidates[i];
+        if (!candidate->chosen) {
+            continue;
+        }
+        mover_passing_demoted(batch->mover, candidate->key, candidate->key_len, &candidate->item);
+        error = candidate_point(write, candidate);
     }
     return mover_copies_commit(batch->mover, write, error);
 }

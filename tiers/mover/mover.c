@@ -11,6 +11,8 @@
 #include "fetcher/fill.h"
 #include "fetcher/keep_warm.h"
 #include "profiler/profiler.h"
+#include "tiers/repair.h"
+#include "tiers/room.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -43,14 +45,26 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     mover_scrub_warm_open(mover);
     mover_control_open(mover);
     mover_purge_open(mover);
+    mover_passing_open(mover);
     *ret_mover = mover;
     return 0;
+}
+
+/* Whether a closing engine may spend writes and room on promotions. */
+static bool warm_takes_promotions(struct tiers *tiers)
+{
+    return atomic_load(&tiers->stopped) == 0 && !tiers_no_space(tiers) &&
+           !tiers_room_is_short(tiers) && !tiers_index_is_damaged(tiers);
 }
 
 void mover_close(struct mover *mover)
 {
     mover_deputy_stop(mover);
     thread_stop(&mover->thread);
+    if (warm_takes_promotions(mover->tiers)) {
+        mover_passing_finish(mover);
+    }
+    mover_passing_close(mover);
     mover_promote_close(mover);
     mover_compact_abandon(mover);
     mover_order_end(mover);

@@ -18,6 +18,7 @@
 #include "mover/kept.h"
 #include "mover/merge.h"
 #include "mover/mover.h"
+#include "mover/passing.h"
 #include "mover/placer.h"
 #include "mover/promote.h"
 #include "mover/purge.h"
@@ -49,6 +50,7 @@ struct mover {
     struct mover_promotion promotion;
     struct mover_control control;
     struct mover_placer placer;
+    struct mover_passing passing;
     struct mover_copies copies;
     struct mover_compaction compaction;
     struct mover_defragment defragment;

@@ -52,6 +52,7 @@ enum scenario_kind {
     SCENARIO_FLUSH,     /* Puts, overwrites and deletes of keys in all tiers */
     SCENARIO_DEMOTION,  /* New values beyond the warm tier's budget */
     SCENARIO_PROMOTION, /* Cold values that are read often. At the end, filling empties a segment */
+    SCENARIO_PASSING,   /* Cold values pass through memory, and the closing engine promotes them */
     SCENARIO_COMPACTION, /* Overwrites until segments are mostly dead. Some kept versions are released */
     SCENARIO_SCRUB,      /* A damaged record is found, and the rest of its segment saved */
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
@@ -447,8 +448,9 @@ static inline int scenario_open(struct scenario *scenario)
     f->options.on_ready = NULL;
     f->options.on_event = NULL;
     /* All values may return, and no demotion makes room for them. */
-    f->options.warm_map_bytes =
-        SCENARIO_MAP_BYTES + (scenario->kind == SCENARIO_PROMOTION ? SCENARIO_MAP_BYTES / 4 : 0);
+    const bool promotes =
+        scenario->kind == SCENARIO_PROMOTION || scenario->kind == SCENARIO_PASSING;
+    f->options.warm_map_bytes = SCENARIO_MAP_BYTES + (promotes ? SCENARIO_MAP_BYTES / 4 : 0);
     f->options.cold_segment_bytes = 64u << 10;
     f->options.scrub_interval_ms = scenario->damaged != SIZE_MAX ? 3600000 : 0;
     const int error = engine_open(&f->options, false, &f->tiers, f->text, sizeof(f->text));
@@ -473,6 +475,23 @@ static inline void scenario_work(struct scenario *scenario)
     f->clock_ms += 5000; /* Every pause is over */
     for (int i = 0; i < SCENARIO_STEPS_MAX && mover_step(f->tiers->mover); i++) {
     }
+}
+
+/* Lets the cold values enter a memory that counts as full, and hits each once. */
+static inline void scenario_pass(struct scenario *scenario)
+{
+    struct tiers *tiers = scenario->f->tiers;
+    struct tiers_reader *reader = NULL;
+    if (tiers_reader_open(tiers, &reader) != 0) {
+        return;
+    }
+    tiers->hot_has_room = false;
+    tiers->mover->placer.mean_bytes = 11000;
+    tiers->mover->passing.entered_max = SCENARIO_KEYS;
+    for (size_t i = 0; i < (size_t)2 * SCENARIO_KEYS; i++) {
+        scenario_key_check(scenario, reader, i / 2);
+    }
+    tiers_reader_close(reader);
 }
 
 /* Reads cold values until they are offered, and lets the mover take them up. */
@@ -611,6 +630,8 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
     }
     if (kind == SCENARIO_PROMOTION) {
         scenario_promote(scenario);
+    } else if (kind == SCENARIO_PASSING) {
+        scenario_pass(scenario);
     }
     while (scenario->model->index < scenario_end(kind)) {
         if (!scenario_went_well(scenario, scenario_group_apply(scenario, kind), "apply")) {

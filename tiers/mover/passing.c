@@ -1,0 +1,283 @@
+/* Cold values that pass through memory: see passing.h.
+ *
+ * A mark is atomic, and needs no lock. If two threads offer the same value, the queue takes it once. If
+ * the queue is full, the value keeps its mark, and may be offered again while it is in memory.
+ */
+#include "base/number.h"
+#include "cold/record.h"
+#include "fetcher/hints.h"
+#include "mover/private.h"
+
+/* A passing value with this heat is promoted while it is in memory. That takes about 24 hits, since
+ * only a sample of them adds heat. */
+#define POPULAR_HEAT 4
+
+/* A value above this many mean sizes would evict too many others for the chance of a second read. */
+#define MEAN_SIZES_MAX 16
+
+/* Passing values may replace one part in UNJUSTIFIED_SHARE of memory. Beyond that, each second read
+ * of a cold value lets PASSES_PER_REPEAT more pass, from the next window on. A scan has no second
+ * reads, so it leaves the rest of memory alone, however long it takes. */
+#define UNJUSTIFIED_SHARE 4
+#define PASSES_PER_REPEAT 16
+
+/* The review runs after this many calm windows in a row, so a lull between two bursts does not start
+ * it. A window without any cold read counts as IDLE_WINDOW_WEIGHT calm ones. */
+#define CALM_WINDOWS_MIN   30
+#define IDLE_WINDOW_WEIGHT 6
+/* One step of the review looks at this many buckets at most, which hold about 16,000 keys. */
+#define REVIEW_BUCKETS 4096
+/* The review takes this many records of a bucket. Others wait for its next round. */
+#define BUCKET_RECORDS_MAX 32
+
+/* The review of a closing engine promotes up to this part of the warm tier's budget, since nothing is
+ * demoted in return. The limit on its batches keeps a stop short. */
+#define FINISH_BUDGET_SHARE 8
+#define FINISH_BATCHES_MAX  32
+
+/* ---- Marks ---- */
+
+static uint8_t mark_of(const struct tiers_record *record, uint32_t stored_bytes)
+{
+    return (uint8_t)(1 + (uint64_t)stored_bytes * PASSING_SIZE / (record->value_len + 1u));
+}
+
+static uint32_t stored_bytes_of(const struct tiers_record *record, unsigned mark)
+{
+    return (uint32_t)((uint64_t)(mark & PASSING_SIZE) * record->value_len / PASSING_SIZE);
+}
+
+/* Whether a value with this mark may be promoted while it is in memory. A demoted one would only be
+ * demoted again. */
+static bool may_return_early(unsigned mark)
+{
+    return mark != 0 && (mark & PASSING_DEMOTED) == 0;
+}
+
+static uint64_t key_hash_of(const struct tiers_record *record)
+{
+    return hot_entry_of(record)->node.key_hash;
+}
+
+/* Whether the rank of a passing value is high enough for the SSD. */
+static bool has_earned_promotion(struct mover *mover, const struct tiers_record *record,
+                                 unsigned mark)
+{
+    return placer_would_return(mover->tiers, key_hash_of(record), stored_bytes_of(record, mark),
+                               record->value_len);
+}
+
+/* Queues a passing value for promotion, takes its mark off, and tells the other nodes. */
+static void offer(struct mover *mover, const struct tiers_record *record, unsigned mark)
+{
+    const uint32_t cold_bytes =
+        COLD_RECORD_HEADER_BYTES + record->key_len + stored_bytes_of(record, mark);
+    if (!mover_offer(mover, record, cold_bytes)) {
+        return;
+    }
+    atomic_store(&hot_entry_of(record)->passing, 0);
+    atomic_fetch_add(&mover->passing.offered, 1);
+    if (hints_wanted(mover->tiers->hints, HINT_PROMOTED)) {
+        hints_add(mover->tiers, HINT_PROMOTED, record);
+    }
+}
+
+/* ---- Entering, hits and leaving ---- */
+
+bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
+                   const struct tiers_record *record, const struct cold_location *location)
+{
+    struct tiers *tiers = mover->tiers;
+    struct mover_passing *passing = &mover->passing;
+    /* A memory with room evicts nothing, so the value would not be judged. */
+    if (tiers->placement_rule != placement_rule_default || atomic_load(&tiers->hot_has_room)) {
+        return false;
+    }
+    const struct tiers_key_use use = placer_cold_use(tiers, key_hash, record, location);
+    /* This second read would have been a hit, had the value passed at the first. */
+    if (use.count > 1 && heat_estimate(tiers->heat, key_hash) > 1) {
+        atomic_fetch_add(&passing->repeats, 1);
+    }
+    if (passing->entered >= passing->entered_max || use.density < DENSITY_RETURNS ||
+        use.stored_bytes > (uint64_t)MEAN_SIZES_MAX * use.mean_bytes) {
+        return false;
+    }
+
+    /* The mark comes first, since another thread may evict the record at once. */
+    atomic_store(&hot_entry_of(record)->passing, mark_of(record, use.stored_bytes));
+    if (!hot_admit(tiers->hot, key_hash, record, ticket, false)) {
+        atomic_store(&hot_entry_of(record)->passing, 0);
+        return false;
+    }
+    atomic_fetch_add(&passing->entered, 1);
+    atomic_store(&passing->has_marks, true);
+    return true;
+}
+
+void mover_passing_demoted(struct mover *mover, const void *key, size_t key_len,
+                           const struct warm_item *item)
+{
+    struct tiers *tiers = mover->tiers;
+    if (tiers->placement_rule != placement_rule_default || !mover->placer.memory_rivals) {
+        return;
+    }
+    /* A value that a write or one list has brought into memory has no claim to return. */
+    const uint64_t key_hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
+    const struct tiers_key_use use = tracker_get(heat_tracker(tiers->heat), key_hash);
+    if (use_is_unread(use) || use.listed) {
+        return;
+    }
+    const struct tiers_record *record = NULL;
+    if (hot_peek(tiers->hot, key_hash, TIERS_SPACE_USER, key, key_len, &record) == HOT_MISS) {
+        return;
+    }
+    if (tiers_record_digest(record) == item->digest) {
+        const uint8_t mark = mark_of(record, (uint32_t)warm_stored_len(item));
+        atomic_store(&hot_entry_of(record)->passing, mark | PASSING_DEMOTED | PASSING_HIT);
+    }
+    tiers_record_release(record);
+}
+
+/* Not inlined, so that the code of an ordinary hit stays short under link-time optimization. */
+__attribute__((noinline)) void passing_hit(struct mover *mover, const struct tiers_record *record)
+{
+    uint8_t mark = (uint8_t)passing_mark(record);
+    if (!may_return_early(mark)) {
+        return;
+    }
+    if ((mark & PASSING_HIT) == 0) {
+        if (atomic_compare_exchange_strong(&hot_entry_of(record)->passing, &mark,
+                                           (uint8_t)(mark | PASSING_HIT))) {
+            atomic_fetch_add(&mover->passing.repeats, 1);
+        }
+        return;
+    }
+    if (heat_estimate(mover->tiers->heat, key_hash_of(record)) >= POPULAR_HEAT) {
+        offer(mover, record, mark);
+    }
+}
+
+/* Judges a passing value that has left memory. See hot_evicted. */
+static void on_evicted(void *context, const struct tiers_record *record)
+{
+    struct mover *mover = context;
+    const unsigned mark = passing_mark(record);
+    if (mark == 0) {
+        return;
+    }
+    if ((mark & PASSING_DEMOTED) != 0 || has_earned_promotion(mover, record, mark)) {
+        offer(mover, record, mark);
+    }
+}
+
+void mover_passing_open(struct mover *mover)
+{
+    hot_passing_watch(mover->tiers->hot, on_evicted, mover);
+}
+
+void mover_passing_close(struct mover *mover)
+{
+    hot_passing_watch(mover->tiers->hot, NULL, NULL);
+}
+
+/* ---- The review ---- */
+
+/* The passing records of one bucket, each with a reference. */
+struct bucket_records {
+    const struct tiers_record *records[BUCKET_RECORDS_MAX];
+    size_t n;
+};
+
+static void bucket_record_take(void *context, uint64_t hash, const struct tiers_record *record,
+                               bool was_read)
+{
+    (void)hash;
+    (void)was_read;
+    struct bucket_records *found = context;
+    if (may_return_early(passing_mark(record)) && found->n < BUCKET_RECORDS_MAX) {
+        tiers_record_retain(record);
+        found->records[found->n++] = record;
+    }
+}
+
+static void record_review(struct mover *mover, const struct tiers_record *record)
+{
+    const unsigned mark = passing_mark(record);
+    if (mark == 0) {
+        return;
+    }
+    if ((mark & PASSING_HIT) != 0 || has_earned_promotion(mover, record, mark)) {
+        offer(mover, record, mark);
+    }
+}
+
+/* Reviews the next buckets of the hot tier, until a batch of promotions is full or the round ends. */
+static void review_step(struct mover *mover)
+{
+    struct mover_passing *passing = &mover->passing;
+    for (unsigned step = 0; step < REVIEW_BUCKETS && passing->is_reviewing; step++) {
+        struct bucket_records found = {0};
+        passing->is_reviewing =
+            hot_walk_next(mover->tiers->hot, &passing->review, bucket_record_take, &found);
+        if (found.n == 0) {
+            continue;
+        }
+        atomic_store(&passing->has_marks, true);
+        for (size_t i = 0; i < found.n; i++) {
+            record_review(mover, found.records[i]);
+            tiers_record_release(found.records[i]);
+        }
+        if (mover_promote_is_full(mover)) {
+            return;
+        }
+    }
+}
+
+/* Whether the window had at most half of the cold reads that the operator accepts. Memory then
+ * turns over slowly, and a passing value could wait for its verdict for days. */
+static bool window_is_calm(const struct controller_window *window)
+{
+    return 2 * window->reads_cold * 1000 <= window->reads * window->cold_read_permille_max;
+}
+
+void mover_passing_window_end(struct mover *mover, const struct controller_window *window)
+{
+    struct mover_passing *passing = &mover->passing;
+    const uint64_t earned = atomic_exchange(&passing->repeats, 0) * PASSES_PER_REPEAT;
+    passing->justified = number_least(passing->justified + earned, passing->entered);
+    passing->entered_max = passing->justified + window->hot_keys / UNJUSTIFIED_SHARE;
+
+    if (!window_is_calm(window)) {
+        passing->calm_windows = 0;
+        return;
+    }
+    passing->calm_windows += window->reads_cold == 0 ? IDLE_WINDOW_WEIGHT : 1;
+    if (passing->calm_windows < CALM_WINDOWS_MIN) {
+        return;
+    }
+    if (!passing->is_reviewing) {
+        passing->is_reviewing = atomic_exchange(&passing->has_marks, false);
+    }
+    review_step(mover);
+}
+
+void mover_passing_finish(struct mover *mover)
+{
+    struct mover_passing *passing = &mover->passing;
+    const uint64_t bytes_max = mover_warm_budget(mover) / FINISH_BUDGET_SHARE;
+    uint64_t bytes = 0;
+
+    passing->review = (struct hot_walk){0};
+    passing->is_reviewing = passing->entered > 0;
+    for (unsigned batch = 0; batch < FINISH_BATCHES_MAX && passing->is_reviewing; batch++) {
+        while (passing->is_reviewing && !mover_promote_is_full(mover)) {
+            review_step(mover);
+        }
+        bytes += mover_promote_waiting_bytes(mover);
+        mover_promote_allow(mover, UINT32_MAX);
+        mover_promote_batch(mover);
+        if (bytes >= bytes_max || atomic_load(&mover->tiers->stopped) != 0) {
+            return;
+        }
+    }
+}
