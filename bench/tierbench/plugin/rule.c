@@ -8,7 +8,6 @@
 #include "tierbench/plugin/watch.h"
 #include "tiers/tiers.h"
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,31 +85,14 @@ static bool name_is_free(const struct library *library, const char *name)
 /* The rule that the library exports, or NULL after a message. */
 static const struct tiers_rule *rule_of(const struct library *library)
 {
-    const struct tiers_rule_export *exported = dlsym(library->handle, LIBRARY_RULE_SYMBOL);
+    char reason[256];
+    const struct tiers_rule *rule = tiers_library_rule(library->handle, reason, sizeof(reason));
 
-    if (exported != NULL && exported->interface_version != TIERS_RULE_INTERFACE_VERSION) {
-        library_refuse(library->path,
-                       "built for version %u of the rule interface, but this tierbench has version "
-                       "%d; build it again with the tiers/placement.h of this release",
-                       exported->interface_version, TIERS_RULE_INTERFACE_VERSION);
+    if (rule == NULL) {
+        library_refuse(library->path, "%s", reason);
         return NULL;
     }
-    if (exported == NULL || exported->rule == NULL) {
-        library_refuse(library->path, "exports no rule; after `const struct tiers_rule mine = "
-                                      "{...};` add the line `TIERS_RULE_EXPORT(mine);`. An "
-                                      "eviction policy needs TIERS_POLICY_EXPORT");
-        return NULL;
-    }
-    const struct tiers_rule *rule = exported->rule;
-    if (!library_name_is_fit(library, "rule", rule->name) || !name_is_free(library, rule->name)) {
-        return NULL;
-    }
-    if (rule->rank == NULL) {
-        library_refuse(library->path,
-                       "rule %s: rank is NULL, but every rule must have this function", rule->name);
-        return NULL;
-    }
-    return rule;
+    return name_is_free(library, rule->name) ? rule : NULL;
 }
 
 /* Returns the guarded rule of the library, which may have been loaded before. */
