@@ -341,6 +341,8 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(clients/rollout_return clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Returns)
   tierkv_test(clients/rollout_rivals clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rivals)
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(clients/prediction clients 1 ${system}/prediction/run $<TARGET_FILE:tierkv> ${server}
+              $<TARGET_FILE:tierbench>)
   tierkv_test(clients/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:settings_page>)
   tierkv_test(clients/round_trip clients 1 ${system}/round_trip/run $<TARGET_FILE:tierkv> ${server})
