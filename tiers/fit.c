@@ -4,12 +4,41 @@
 
 #include "base/number.h"
 #include "engine.h"
+#include "hot/shard.h"
 #include "mover/demote.h"
+
+#include <math.h>
 
 /* A value that nobody reads stays in memory only while this part of the hot tier is free. */
 #define HOT_FREE_DIVISOR 8
 /* What a record with a usual key takes in memory beside its value. */
 #define RECORD_OVERHEAD_BYTES 200
+
+static uint64_t records_estimated_bytes(const struct warm_usage *warm)
+{
+    return warm->sums.value_bytes + warm->sums.cold_value_bytes +
+           warm->keys * RECORD_OVERHEAD_BYTES;
+}
+
+/* The size of the hot tier at which its first shard is expected to be full. Keys spread at random, so
+ * with a mean of m records in S shards, the fullest one has about m + sqrt(2 m ln S). This function
+ * solves that for m. The larger the records are, the earlier a shard is full. */
+static uint64_t memory_limit_bytes(const struct tiers *tiers, const struct warm_usage *warm)
+{
+    const uint64_t budget_bytes = tiers->budgets.hot_bytes;
+    const uint64_t room_bytes = budget_bytes - budget_bytes / HOT_FREE_DIVISOR;
+    const uint64_t user_keys = warm->keys - warm->system_keys;
+
+    if (user_keys == 0) {
+        return room_bytes;
+    }
+    const double shards = (double)tiers->hot->n_shards;
+    const double record_bytes = (double)records_estimated_bytes(warm) / (double)user_keys;
+    const double records_max = (double)room_bytes / shards / record_bytes;
+    const double spread = log(shards) / 2;
+    const double mean_records = pow(sqrt(records_max + spread) - sqrt(spread), 2);
+    return (uint64_t)llround(mean_records * shards * record_bytes);
+}
 
 static bool memory_holds_all(const struct hot_stats *hot, const struct warm_usage *warm)
 {
@@ -21,8 +50,7 @@ static uint64_t memory_needed_bytes(const struct hot_stats *hot, const struct wa
     if (memory_holds_all(hot, warm)) {
         return hot->bytes;
     }
-    const uint64_t value_bytes = warm->sums.value_bytes + warm->sums.cold_value_bytes;
-    return number_most(hot->bytes, value_bytes + warm->keys * RECORD_OVERHEAD_BYTES);
+    return number_most(hot->bytes, records_estimated_bytes(warm));
 }
 
 static bool memory_has_room(const struct tiers_fit_tier *fit, const struct hot_stats *hot,
@@ -45,7 +73,6 @@ static bool warm_has_room(const struct tiers_fit_tier *fit, const struct warm_us
 
 void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit)
 {
-    const uint64_t hot_budget_bytes = tiers->budgets.hot_bytes;
     struct hot_stats hot;
     struct warm_usage warm;
 
@@ -54,7 +81,7 @@ void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit)
     struct tiers_fit fit = {
         .tier = TIERS_TIER_COLD,
         .hot = {.bytes = memory_needed_bytes(&hot, &warm),
-                .moves_from_bytes = hot_budget_bytes - hot_budget_bytes / HOT_FREE_DIVISOR},
+                .moves_from_bytes = memory_limit_bytes(tiers, &warm)},
         .warm = {.bytes = mover_warm_load(tiers->mover, &warm),
                  .moves_from_bytes = mover_warm_budget(tiers->mover)},
     };

@@ -18,7 +18,7 @@ struct tiers_fit {
      * that the warm tier has room too. TIERS_TIER_COLD: some values are cold, or will be. */
     enum tiers_tier tier;
     /* `bytes` is an estimate while some values are not in memory, as after opening. Each shard of
-     * the hot tier fills by itself, so large values begin to leave before `moves_from_bytes`. */
+     * the hot tier fills by itself, so `moves_from_bytes` is an expected value. */
     struct tiers_fit_tier hot;
     /* `bytes` leaves out cold values, unflushed writes, and garbage that a merge will remove. */
     struct tiers_fit_tier warm;

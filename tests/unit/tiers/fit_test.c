@@ -62,6 +62,16 @@ static void values_leave_memory_at_the_announced_size(void **state)
     assert_int_equal(fit_of(f).tier, TIERS_TIER_WARM);
 }
 
+/* 16 shards hold about 60 of these values each. The first is full when the mean is near 45. */
+static void large_values_lower_the_announced_size(void **state)
+{
+    struct fixture *f = engine_with(state, 32 * MIB, 64 * MIB);
+
+    assert_int_equal(fit_of(f).hot.moves_from_bytes, 28 * MIB);
+    fixture_fill(f, f->model, 0, 10, 30000);
+    assert_in_range(fit_of(f).hot.moves_from_bytes, 19 * MIB, 23 * MIB);
+}
+
 static void values_leave_the_ssd_at_the_announced_size(void **state)
 {
     struct fixture *f = engine_with(state, MIB, 3 * MIB);
@@ -101,6 +111,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FIT_TEST(values_leave_memory_at_the_announced_size),
+        FIT_TEST(large_values_lower_the_announced_size),
         FIT_TEST(values_leave_the_ssd_at_the_announced_size),
         FIT_TEST(a_large_memory_does_not_hide_a_full_ssd),
         FIT_TEST(the_empty_memory_after_a_restart_is_judged_by_all_data),
