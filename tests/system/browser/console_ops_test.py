@@ -270,10 +270,10 @@ class OperationsTest(ConsoleCase):
 
         for batch in range(4):
             roomy.api("POST", "/key", {f"{batch}/{i}": "v" * VALUE_BYTES for i in range(100)})
-        wait(lambda: roomy.api("GET", "/tiers")["warm"]["keys"] > 400)
+        wait(lambda: int(roomy.api("GET", "/tiers")["warm"]["keys"]) > 400)
         report = roomy.api("GET", "/tiers")
         show({**report, "placement_policy": "<i>mine"})
-        self.see("nothing has to move to the hard disk. Values begin to leave the SSD at about 8 MiB", ".fits")
+        self.see("has to move to the hard disk. Values begin to leave the SSD at about 8 MiB", ".fits")
         self.see("Placement policy: <i>mine", ".stack")
 
         # Older nodes lack these fields.

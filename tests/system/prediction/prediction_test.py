@@ -85,7 +85,8 @@ def main(tierkv: str, tierkvd: str, tierbench: str) -> None:
     print(f"seed {SEED}")
     record, compare, apply, check = page_commands()
     with Stage("prediction") as stage:
-        node = Node(stage, "node1", [tierkvd, *PATIENT], {kind: stage.free_address() for kind in ("http", "raft")})
+        addresses = {kind: stage.free_address() for kind in ("http", "raft")}
+        node = Node(stage, "node1", [tierkvd, *PATIENT], addresses)
         node.start(*record[1:record.index("--access-trace")])
         store(node)
 
@@ -103,7 +104,7 @@ def main(tierkv: str, tierkvd: str, tierbench: str) -> None:
 
         restart(node, advice[1:])
         after = play(node)
-        print(f"cold reads: {before:.1f} % before, {predicted:.1f} % predicted, {after:.1f} % with {placement}")
+        print(f"cold reads: {before:.1f} % before, {predicted:.1f} % predicted, {after:.1f} % after")
         assert abs(after - predicted) <= ERROR_POINTS_MAX, "the prediction is off"
         assert before - after >= GAIN_POINTS_MIN, "the settings gain too little"
         shown = stage.run(tierkv, f"--endpoints={node.address}", f"--timeout={WAIT_S_MAX}s", *check[1:])
