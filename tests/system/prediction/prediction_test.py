@@ -39,7 +39,7 @@ def store(node: Node) -> None:
                  "value": base64.b64encode(chance.randbytes(VALUE_BYTES)).decode()}
                 for number in range(first, first + BATCH_KEYS)]
         node.api("POST", "/v3/kv/txn", {"success": [{"requestPut": put} for put in puts]})
-    wait(lambda: node.api("GET", "/status")["tiers"]["dirty_bytes"] == 0)
+    wait(lambda: int(node.api("GET", "/status")["tiers"]["dirty_bytes"]) == 0)
 
 
 def is_within_budget(node: Node) -> bool:
@@ -113,4 +113,4 @@ def main(tierkv: str, tierkvd: str, tierbench: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*map(os.path.abspath, sys.argv[1:]))
+    main(*[os.path.abspath(program) for program in sys.argv[1:]])
