@@ -1,5 +1,5 @@
 /* See league.h. Each case counts alike, however long its trace is. A figure of the league is the mean
- * of the cases that have it. */
+ * of the cases that have it. Only the SSD's bytes for a read are those of all cases together. */
 #include "tierbench/tiers/league.h"
 
 #include "tierbench/base/results.h"
@@ -9,10 +9,9 @@
 #include <math.h>
 #include <string.h>
 
-static const char *const averaged[] = {
-    "gap_closed",         "cold_share",     "read_mean_us",
-    "read_p99_us",        "cost",           "warm_written_bytes",
-    "cold_written_bytes", "promoted_bytes", "warm_written_bytes_per_read"};
+static const char *const averaged[] = {"gap_closed",         "cold_share",    "read_mean_us",
+                                       "read_p99_us",        "cost",          "warm_written_bytes",
+                                       "cold_written_bytes", "promoted_bytes"};
 
 double placement_league_mean(const json_t *rows, const char *member)
 {
@@ -42,6 +41,11 @@ static json_t *entry_of(const json_t *rows)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         least = fmin(least, member_number(json_array_get(rows, i), "gap_closed"));
     }
+    /* In a mean of ratios, one trace with many writes and few reads would outweigh all others. */
+    const double bytes_per_read =
+        placement_league_mean(rows, "warm_written_bytes") / placement_league_mean(rows, "reads");
+    error |=
+        json_object_set_new(entry, "warm_written_bytes_per_read", results_number(bytes_per_read));
     error |= json_object_set_new(entry, "gap_closed_min", results_number(least));
     return results_unless(error, entry);
 }
