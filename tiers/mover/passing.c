@@ -15,16 +15,21 @@
 /* A value above this many mean sizes would evict too many others for the chance of a second read. */
 #define MEAN_SIZES_MAX 16
 
-/* Passing values may replace one part in UNJUSTIFIED_SHARE of memory. Beyond that, each second read
- * of a cold value lets PASSES_PER_REPEAT more pass, from the next window on. A scan has no second
- * reads, so it leaves the rest of memory alone, however long it takes. */
+/* Passing values may replace one part in UNJUSTIFIED_SHARE of memory. Beyond that, the first hit on
+ * a passing value lets PASSES_PER_HIT more pass, from the next window on. The values of a scan get no
+ * hits, so a scan leaves the rest of memory alone, however long it takes. */
 #define UNJUSTIFIED_SHARE 4
-#define PASSES_PER_REPEAT 16
+#define PASSES_PER_HIT    16
+/* A second cold read of a value lets passing begin again after a scan. It earns little, since a scan
+ * also meets values that others have just read. */
+#define PASSES_PER_MISSED_HIT 2
+/* This many passes in a row without a hit are taken for a scan. */
+#define SCAN_PASSES_MIN 64
 
 /* The review runs after this many calm windows in a row, so a lull between two bursts does not start
  * it. A window without any cold read counts as IDLE_WINDOW_WEIGHT calm ones. */
 #define CALM_WINDOWS_MIN   30
-#define IDLE_WINDOW_WEIGHT 6
+#define IDLE_WINDOW_WEIGHT 10
 /* One step of the review looks at this many buckets at most, which hold about 16,000 keys. */
 #define REVIEW_BUCKETS 4096
 /* The review takes this many records of a bucket. Others wait for its next round. */
@@ -67,6 +72,14 @@ static bool has_earned_promotion(struct mover *mover, const struct tiers_record 
                                record->value_len);
 }
 
+static void hint_send(struct mover *mover, enum hint_source source,
+                      const struct tiers_record *record)
+{
+    if (hints_wanted(mover->tiers->hints, source)) {
+        hints_add(mover->tiers, source, record);
+    }
+}
+
 /* Queues a passing value for promotion, takes its mark off, and tells the other nodes. */
 static void offer(struct mover *mover, const struct tiers_record *record, unsigned mark)
 {
@@ -77,9 +90,7 @@ static void offer(struct mover *mover, const struct tiers_record *record, unsign
     }
     atomic_store(&hot_entry_of(record)->passing, 0);
     atomic_fetch_add(&mover->passing.offered, 1);
-    if (hints_wanted(mover->tiers->hints, HINT_PROMOTED)) {
-        hints_add(mover->tiers, HINT_PROMOTED, record);
-    }
+    hint_send(mover, HINT_PROMOTED, record);
 }
 
 /* ---- Entering, hits and leaving ---- */
@@ -96,7 +107,7 @@ bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
     const struct tiers_key_use use = placer_cold_use(tiers, key_hash, record, location);
     /* This second read would have been a hit, had the value passed at the first. */
     if (use.count > 1 && heat_estimate(tiers->heat, key_hash) > 1) {
-        atomic_fetch_add(&passing->repeats, 1);
+        atomic_fetch_add(&passing->earned, PASSES_PER_MISSED_HIT);
     }
     if (passing->entered >= passing->entered_max || use.density < DENSITY_RETURNS ||
         use.stored_bytes > (uint64_t)MEAN_SIZES_MAX * use.mean_bytes) {
@@ -110,6 +121,7 @@ bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
         return false;
     }
     atomic_fetch_add(&passing->entered, 1);
+    atomic_fetch_add(&passing->entered_since_hit, 1);
     atomic_store(&passing->has_marks, true);
     return true;
 }
@@ -148,7 +160,9 @@ __attribute__((noinline)) void passing_hit(struct mover *mover, const struct tie
     if ((mark & PASSING_HIT) == 0) {
         if (atomic_compare_exchange_strong(&hot_entry_of(record)->passing, &mark,
                                            (uint8_t)(mark | PASSING_HIT))) {
-            atomic_fetch_add(&mover->passing.repeats, 1);
+            atomic_fetch_add(&mover->passing.earned, PASSES_PER_HIT);
+            atomic_store(&mover->passing.entered_since_hit, 0);
+            hint_send(mover, HINT_WARM, record);
         }
         return;
     }
@@ -165,7 +179,11 @@ static void on_evicted(void *context, const struct tiers_record *record)
     if (mark == 0) {
         return;
     }
-    if ((mark & PASSING_DEMOTED) != 0 || has_earned_promotion(mover, record, mark)) {
+    /* A scan must not send a value that is in use back to the hard disk. */
+    const bool is_scan_victim =
+        (mark & PASSING_HIT) != 0 && mover->passing.entered_since_hit >= SCAN_PASSES_MIN;
+    if (is_scan_victim || (mark & PASSING_DEMOTED) != 0 ||
+        has_earned_promotion(mover, record, mark)) {
         offer(mover, record, mark);
     }
 }
@@ -243,7 +261,7 @@ static bool window_is_calm(const struct controller_window *window)
 void mover_passing_window_end(struct mover *mover, const struct controller_window *window)
 {
     struct mover_passing *passing = &mover->passing;
-    const uint64_t earned = atomic_exchange(&passing->repeats, 0) * PASSES_PER_REPEAT;
+    const uint64_t earned = atomic_exchange(&passing->earned, 0);
     passing->justified = number_least(passing->justified + earned, passing->entered);
     passing->entered_max = passing->justified + window->hot_keys / UNJUSTIFIED_SHARE;
 
@@ -258,7 +276,11 @@ void mover_passing_window_end(struct mover *mover, const struct controller_windo
     if (!passing->is_reviewing) {
         passing->is_reviewing = atomic_exchange(&passing->has_marks, false);
     }
+    const uint64_t offered = passing->offered;
     review_step(mover);
+    if (passing->offered != offered) {
+        mover_promote_soon(mover);
+    }
 }
 
 void mover_passing_finish(struct mover *mover)

@@ -5,7 +5,7 @@
  * puts its value into a full memory with a mark, and the value stays cold. The mark ends in one of
  * these ways:
  *
- *   the value is evicted            it is promoted if its rank is high enough by then
+ *   the value is evicted            it is promoted if its rank is high enough, or if it was hit and a scan evicts it
  *   the value proves popular        it is promoted, so that a restart finds it on the SSD
  *   the cold disk has become calm   a review promotes it if it was hit, or its rank is high enough
  *   the engine closes               the same review
@@ -39,9 +39,10 @@ struct mover_passing {
     /* Any thread. */
     _Atomic uint64_t entered;     /* Values that have entered memory with a mark */
     _Atomic uint64_t entered_max; /* The limit for `entered` until the window ends */
-    _Atomic uint64_t repeats;     /* Second reads of cold values in this window */
-    _Atomic uint64_t offered;     /* Passing values that were offered for promotion */
-    atomic_bool has_marks;        /* A review may find a mark */
+    _Atomic uint64_t earned;      /* Further passes that the second reads of this window allow */
+    _Atomic uint64_t entered_since_hit; /* Many: a scan is under way */
+    _Atomic uint64_t offered;           /* Passing values that were offered for promotion */
+    atomic_bool has_marks;              /* A review may find a mark */
 
     /* Mover thread. */
     uint64_t justified;    /* The part of `entered` that second reads have made up for */

@@ -124,6 +124,16 @@ static void an_evicted_value_of_a_low_rank_stays_cold(void **state)
     assert_int_equal(used_cold_count(f), USED);
 }
 
+static void a_value_in_use_that_leaves_during_a_scan_is_promoted(void **state)
+{
+    struct fixture *f = *state;
+    used_read(f, 2);
+    (void)store_read(f, USED, COLD);
+    rank_require(f, HEAT_MAX);
+    memory_clear(f);
+    assert_int_equal(used_cold_count(f), 0);
+}
+
 static void a_popular_value_is_promoted_while_it_is_in_memory(void **state)
 {
     used_read(*state, 200);
@@ -145,7 +155,7 @@ static void values_in_use_reach_the_ssd_when_the_cold_disk_is_calm(void **state)
     struct fixture *f = *state;
     assert_int_equal(store_read(f, 0, MANY), MANY);
     assert_int_equal(store_read(f, 0, MANY), 0);
-    store_pass(f, 30000);
+    store_pass(f, 6000);
     assert_int_equal(store_cold_keys(f, 0, MANY), 0);
 }
 
@@ -185,6 +195,7 @@ static void other_nodes_hear_of_a_passing_value_only_after_a_hit(void **state)
     used_read(f, 1);
     assert_int_equal(used_hints_of_a_round(f), 0);
     assert_int_equal(store_read(f, 0, USED), 0);
+    assert_int_equal(used_hints_take(f), USED);
     assert_int_equal(used_hints_of_a_round(f), USED);
 }
 
@@ -285,6 +296,7 @@ int main(void)
         TEST(a_second_read_costs_neither_a_seek_nor_a_promotion),
         TEST(an_evicted_value_of_a_high_rank_is_promoted_and_hinted),
         TEST(an_evicted_value_of_a_low_rank_stays_cold),
+        TEST(a_value_in_use_that_leaves_during_a_scan_is_promoted),
         TEST(a_popular_value_is_promoted_while_it_is_in_memory),
         TEST(an_overwritten_value_is_not_offered),
         TEST(values_in_use_reach_the_ssd_when_the_cold_disk_is_calm),
