@@ -1,6 +1,7 @@
 /* See node.h. */
 #include "node/node.h"
 
+#include "base/number.h"
 #include "cluster/replica/rebuild.h"
 #include "node/boot_id.h"
 #include "node/restore.h"
@@ -241,7 +242,8 @@ struct replica_options node_replica_options(struct node *node)
         .entry_bytes_max = config->entry_bytes_max,
         .entries_in_flight_max = (uint32_t)config->entries_in_flight_max,
         .log_compression = config->log_compression,
-        .log_cache_bytes = node->memory.log_cache.bytes,
+        .log_cache_bytes = number_least(node->memory.log_cache.bytes,
+                                        warm_volume_log_cache_max(config, &node->volume)),
         .disk_free_bytes_min = config->disk_free_bytes_min,
         .cold_is_apart = node->volume.cold_is_apart,
         .history_directory = node->datadir.history_path,

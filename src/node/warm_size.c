@@ -15,6 +15,10 @@
 /* The room is rounded to the nearest step, since the file system's own use of space varies a little. */
 #define ROOM_STEP_BYTES (8 * MIB)
 #define WARM_BYTES_MIN  MIB
+/* The log's files take up to three times its cache, and one flush adds twice the cache to the warm
+ * tier. The rest is for the warm tier itself, and for values that wait for demotion. */
+#define LOG_CACHE_DIVISOR   24
+#define LOG_CACHE_BYTES_MIN MIB
 
 struct warm_volume warm_volume_measure(const struct config *config)
 {
@@ -37,14 +41,27 @@ struct warm_volume warm_volume_measure(const struct config *config)
     return (struct warm_volume){.cold_is_apart = true, .room_bytes = steps * ROOM_STEP_BYTES};
 }
 
+static uint64_t writable_bytes(const struct config *config, const struct warm_volume *volume)
+{
+    return volume->room_bytes - number_least(volume->room_bytes, config->disk_free_bytes_min);
+}
+
+uint64_t warm_volume_log_cache_max(const struct config *config, const struct warm_volume *volume)
+{
+    if (config->sources[CONFIG_SETTING_log_cache_bytes] != CONFIG_FROM_DEFAULT ||
+        !volume->cold_is_apart) {
+        return UINT64_MAX;
+    }
+    return number_most(writable_bytes(config, volume) / LOG_CACHE_DIVISOR, LOG_CACHE_BYTES_MIN);
+}
+
 uint64_t warm_size_choose(const struct config *config, const struct warm_volume *volume)
 {
     if (config->sources[CONFIG_SETTING_warm_bytes] != CONFIG_FROM_DEFAULT ||
         !volume->cold_is_apart) {
         return config->warm_bytes;
     }
-    uint64_t bytes = volume->room_bytes;
-    bytes -= number_least(bytes, config->disk_free_bytes_min);
+    uint64_t bytes = writable_bytes(config, volume);
     bytes -= number_least(bytes / 2, LOG_BYTES_MAX);
     const uint64_t fitting_bytes = bytes / COPIES / MIB * MIB;
     return number_least(config->warm_bytes, number_most(fitting_bytes, WARM_BYTES_MIN));

@@ -314,7 +314,7 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
                  " MiB of disk space left and lacks writes that others have: free space on the "
                  "disk of %s, or delete keys until the leader's state fits there",
                  name, has_bytes / MIB, directory);
-    } else if (room->enough_ms != 0) {
+    } else if (room->left_bytes > 0) {
         snprintf(ret_text, REPLICA_REFUSAL_BYTES,
                  "node %s has only just enough disk space (disk_free_bytes_min), and takes writes "
                  "if that lasts: "
