@@ -7,6 +7,7 @@
 #include "tiers/tiers.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -74,6 +75,18 @@ done:
     return handle;
 }
 
+/* Tells where a relative path was looked for, if no file is there. */
+static void directory_add(const char *path, char reason[REASON_BYTES])
+{
+    char directory[PATH_MAX];
+    if (*path == '/' || access(path, F_OK) == 0 || getcwd(directory, sizeof(directory)) == NULL) {
+        return;
+    }
+    const size_t used = strlen(reason);
+    snprintf(reason + used, REASON_BYTES - used,
+             "; the path is relative to the working directory %.256s", directory);
+}
+
 static const struct tiers_rule *library_load(const char *path, char ret_reason[REASON_BYTES])
 {
     void *handle = copy_open(path);
@@ -81,6 +94,7 @@ static const struct tiers_rule *library_load(const char *path, char ret_reason[R
         handle = tiers_library_open(path, ret_reason, REASON_BYTES);
     }
     if (handle == NULL) {
+        directory_add(path, ret_reason);
         return NULL;
     }
     const struct tiers_rule *rule = tiers_library_rule(handle, ret_reason, REASON_BYTES);

@@ -77,6 +77,7 @@ static void a_wrong_library_stops_the_start(void **state)
     };
 
     assert_refused("mine.so", "\"mine.so\": No such file");
+    assert_refused("./mine.so", textf("relative to the working directory %s", temp_folder));
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         library_build(cases[i].source);
         assert_refused("mine.so", cases[i].cause);
