@@ -25,6 +25,7 @@
 #include "node/huge_pages.h"
 #include "node/lookout.h"
 #include "node/placement.h"
+#include "node/tracing.h"
 #include "node/triage.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/crash.h"
@@ -77,7 +78,10 @@ static void on_erased(void *context, uint64_t revision, const void *from, size_t
 
 static bool must_reopen(void *context)
 {
-    (void)context;
+    const struct node *node = context;
+    if (node->state == NODE_SERVING) {
+        tracing_describe(node->trace, node->storage.tiers);
+    }
     huge_pages_turn();
     return triage_turn(&program.triage);
 }
@@ -262,6 +266,7 @@ static int services_open(struct node *node)
     if (node->state == NODE_CHECKING || node->state == NODE_REBUILDING) {
         return stand_by_open(node);
     }
+    tracing_describe(node->trace, node->storage.tiers);
     if (backups_open_for(node) != 0 || monitor_open(node) != 0 || http_open(node) != 0) {
         return -1;
     }

@@ -3,6 +3,7 @@
 
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
+#include "tiers/stats.h"
 
 #define PATH_BYTES 4200
 /* The trace pauses this far before a full disk would make the node refuse writes. */
@@ -36,4 +37,17 @@ int tracing_open(const struct config *config, const struct datadir *datadir,
     log_info("reads, writes and deletes are traced", LOG_TEXT("file", options.path),
              LOG_TEXT("keys", keys), LOG_U64("access_trace_bytes_max", options.bytes_max));
     return 0;
+}
+
+void tracing_describe(struct access_trace *trace, struct tiers *tiers)
+{
+    if (trace == NULL) {
+        return;
+    }
+    struct tiers_stats stats;
+    tiers_stats(tiers, &stats);
+    access_trace_describe(trace, (struct access_store){.keys = stats.warm_keys,
+                                                       .index_bytes = stats.warm_index_bytes,
+                                                       .value_bytes = stats.warm_value_bytes,
+                                                       .stored_bytes = stats.warm_stored_bytes});
 }

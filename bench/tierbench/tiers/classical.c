@@ -4,6 +4,7 @@
 #include "tierbench/tiers/classical.h"
 
 #include "tierbench/tiers/room.h"
+#include "tierbench/tiers/shape.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -95,8 +96,9 @@ static void tier_insert(struct tier *tier, uint64_t key)
 
 static void warm_offer(struct store *store, uint64_t key)
 {
-    uint32_t bytes = room_warm_bytes(placement_value_bytes(store->of->trace, key));
-    uint64_t room = room_for_values(store->of->warm_bytes, store->keys, store->is_demoting);
+    const struct placement_trace *trace = store->of->trace;
+    uint32_t bytes = room_warm_bytes(shape_stored_bytes(trace, placement_value_bytes(trace, key)));
+    uint64_t room = room_for_values(store->of->played_warm_bytes, store->keys, store->is_demoting);
 
     if (tier_has(&store->warm, key) || !tier_prepare(&store->warm, key, bytes, room)) {
         return;
@@ -201,7 +203,8 @@ int placement_classical(const struct placement_case *of, const struct placement_
 
     if (store.hot_charges != NULL && store.exists != NULL &&
         tier_open(&store.hot, hot, of->hot_bytes, keys) &&
-        tier_open(&store.warm, row->classical, room_for_values(of->warm_bytes, keys, true), keys)) {
+        tier_open(&store.warm, row->classical, room_for_values(of->played_warm_bytes, keys, true),
+                  keys)) {
         *ret_figures = store_play(&store);
         error = 0;
     }

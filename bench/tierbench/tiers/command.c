@@ -12,6 +12,7 @@
 #include "tierbench/tiers/jobs.h"
 #include "tierbench/tiers/plot.h"
 #include "tierbench/tiers/room.h"
+#include "tierbench/tiers/shape.h"
 #include "tierbench/tiers/table.h"
 
 #include <stdlib.h>
@@ -63,7 +64,6 @@ static int trace_open(const struct placement_options *options, size_t i,
 
     trace->name = options->traces[i];
     trace->title = title_of(options, i);
-    trace->stride = 1 + options->unread_keys;
     trace->options = options->source;
     trace->options.cuts_trace = true;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
@@ -78,6 +78,7 @@ static int trace_open(const struct placement_options *options, size_t i,
     if (source->requests_max == 0) {
         source->requests_max = source->trace.n_requests;
     }
+    shape_choose(options, trace);
     trace->rate = options->rate == 0 && !source->timed ? RATE_DEFAULT : options->rate;
     return 0;
 }
@@ -148,17 +149,22 @@ static void cases_add(struct placement_result *result, struct placement_trace *t
     const struct placement_options *options = result->options;
     uint64_t values = source_value_bytes_all(&trace->source);
     uint64_t index =
-        trace->source.keys * (INDEX_BYTES_PER_KEY + options->unread_keys * ROOM_INDEX_BYTES);
+        trace->index_bytes + trace->source.keys * (INDEX_BYTES_PER_KEY - ROOM_INDEX_BYTES);
+    uint64_t stored = (uint64_t)((double)values * trace->stored_share);
 
     sizes_resolve(trace, "hot-bytes", &options->hot, values, 0, trace->hot_bytes);
-    sizes_resolve(trace, "warm-bytes", &options->warm, values, index, trace->warm_bytes);
+    sizes_resolve(trace, "warm-bytes", &options->warm, stored, index, trace->warm_bytes);
     for (uint64_t hot = 0; (hot = size_above(trace->hot_bytes, options->hot.n, hot)) != 0;) {
         for (uint64_t warm = 0;
              (warm = size_above(trace->warm_bytes, options->warm.n, warm)) != 0;) {
             struct placement_row *rows = &result->rows[result->n_cases * result->n_rows_each];
             rows_lay_out(options, rows);
-            result->cases[result->n_cases++] = (struct placement_case){
-                .trace = trace, .hot_bytes = hot, .warm_bytes = warm, .rows = rows};
+            result->cases[result->n_cases++] =
+                (struct placement_case){.trace = trace,
+                                        .hot_bytes = hot,
+                                        .warm_bytes = warm,
+                                        .played_warm_bytes = shape_warm_bytes(trace, warm),
+                                        .rows = rows};
         }
     }
 }

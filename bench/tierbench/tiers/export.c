@@ -5,6 +5,7 @@
 #include "tierbench/base/results.h"
 #include "tierbench/tiers/best.h"
 #include "tierbench/tiers/league.h"
+#include "tierbench/tiers/shape.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -168,6 +169,7 @@ static json_t *notes_json(const struct placement_result *result)
                 us->memory, us->ssd, us->hdd, prices->memory, prices->ssd, prices->hdd);
     for (size_t i = 0; i < result->n_traces; i++) {
         const struct source *source = &result->traces[i].source;
+        shape_tell(&result->traces[i], notes);
         if (source->requests_max > source->trace.n_requests) {
             results_say(notes,
                         "%s has fewer requests than --requests asks for, so it was repeated.",

@@ -8,6 +8,7 @@
 
 #include "tierbench/simulate/belady.h"
 #include "tierbench/tiers/room.h"
+#include "tierbench/tiers/shape.h"
 
 #include <errno.h>
 #include <math.h>
@@ -21,6 +22,7 @@ struct key {
 
 /* The reads and writes of the second half. Their number is the time. */
 struct future {
+    const struct placement_trace *trace;
     struct key *keys;
     uint32_t *objects;     /* First each key once, as a warm-up */
     double *costs;         /* Of the reads */
@@ -60,7 +62,8 @@ static void future_read(struct future *future, struct source *source)
         } else {
             future->costs[future->n_reads++] =
                 (double)(future->n_uses - key->used_at) *
-                room_warm_bytes(source_value_bytes(source, request.key));
+                room_warm_bytes(
+                    shape_stored_bytes(future->trace, source_value_bytes(source, request.key)));
         }
         key->used_at = future->n_uses;
         future->objects[at] = key->object;
@@ -97,13 +100,14 @@ static int future_bound(struct future *future, const struct placement_case *of,
 
     for (uint64_t key = 0; key < source->keys; key++) {
         uint32_t value_bytes = source_value_bytes(source, key);
-        double warm = room_warm_bytes(value_bytes);
+        double warm = room_warm_bytes(shape_stored_bytes(of->trace, value_bytes));
         sum += warm;
         least = fmin(least, warm);
         worth = fmax(worth, warm / future->hot_charges[value_bytes]);
     }
-    double bytes = worth * (double)of->hot_bytes +
-                   (double)room_for_values(of->warm_bytes, keys - future->deleted_max, false);
+    double bytes =
+        worth * (double)of->hot_bytes +
+        (double)room_for_values(of->played_warm_bytes, keys - future->deleted_max, false);
     /* One more place, because that algorithm inserts every value, and a placement policy need not. */
     int error = belady_misses(future->objects, source->keys + future->n_uses, source->keys,
                               (uint64_t)(bytes / least) + 1, &misses);
@@ -130,6 +134,7 @@ int placement_belady(const struct placement_case *of, struct placement_figures *
     struct future future = {.keys = calloc(source->keys, sizeof(struct key)),
                             .objects = calloc(source->keys + uses_max, sizeof(uint32_t)),
                             .costs = calloc(uses_max, sizeof(double)),
+                            .trace = of->trace,
                             .hot_charges = room_hot_charges(source)};
     int error = -ENOMEM;
 

@@ -31,8 +31,9 @@ static const struct option_entry entries[] = {
     OPTION(text, "warm_bytes", warm_bytes, "16MiB", 0, 0,
            "Sizes of the warm tier, with the index of all keys. 10% has room for the index and "
            "that share of a trace's values."),
-    OPTION(count, "unread_keys", unread_keys, "0", 0, 1000,
-           "Keys that are stored but never requested, for each key of a trace."),
+    OPTION(text, "unread_keys", unread_keys, "", 0, 0,
+           "Keys that are stored but never requested, for each key of a trace. [0, or as the "
+           "recording of a node tells]"),
     OPTION(real, "rate", rate, "0", 0, 1e9,
            "Requests per second; 0 follows the trace's times, or is 1000 if it has none."),
     OPTION(text, "value_bytes", source.value_bytes, "", 0, 0,
@@ -332,6 +333,11 @@ static int derive_fields(struct placement_options *options)
         if (add_words(options, "policy", options->policy.texts[i], add_policy) != 0) {
             return -1;
         }
+    }
+    if (options->unread_keys[0] != '\0' &&
+        (options_bytes(options->unread_keys, &options->n_unread_keys) != 0 ||
+         options->n_unread_keys > 1000)) {
+        return options_refuse("unread-keys", options->unread_keys, "must be from 0 to 1000");
     }
     if (options->rate > 0 && options->rate < 1e-6) {
         return options_refuse("rate", "", "give at least 0.000001");

@@ -26,12 +26,13 @@ struct placement_options {
     struct source_options source; /* Without a trace. `generate` is a list */
     double rate;                  /* Requests per second; 0: by the trace's times */
     uint64_t threads;
-    uint64_t unread_keys; /* For each key of a trace */
+    const char *unread_keys; /* Empty: as a recording tells */
     struct option_list policy, placement;
     const char *hot_bytes, *warm_bytes, *latencies, *prices;
     const char *dir, *format, *output, *report, *plot;
 
     /* Derived from the options above: */
+    uint64_t n_unread_keys;                 /* For each key of a trace */
     const char *traces[PLACEMENT_LIST_MAX]; /* The files, and then the generated ones */
     size_t n_files, n_traces;
     char *generated; /* Holds the texts of those */

@@ -1,8 +1,9 @@
 /* See play.h. Requests and moves take no time on the clock, and the mover wakes as often as its
- * thread would. Values are random bytes, so that their size is the same in each tier. */
+ * thread would. Values are random bytes, and end with zeros as far as they are to compress. */
 #include "tierbench/tiers/play.h"
 
 #include "tierbench/run/process_usage.h"
+#include "tierbench/tiers/shape.h"
 #include "tiers/testing.h"
 
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #define CLOCK_START_MS 1000
 #define LOAD_GROUP     64  /* Keys in one group while loading */
 #define SIZE_SAMPLES   256 /* Of the sizes of the tiers */
+#define FRAME_BYTES    12  /* What compression adds to the random part of a value */
 
 struct play {
     const struct placement_case *of;
@@ -50,6 +52,15 @@ static void on_event(void *context, enum tiers_event_level level, const char *ev
     }
 }
 
+static void value_fill(struct play *play, uint32_t bytes)
+{
+    uint32_t stored_bytes = shape_stored_bytes(play->of->trace, bytes);
+    uint32_t random_bytes = stored_bytes < bytes ? stored_bytes - FRAME_BYTES : bytes;
+
+    workload_random_fill(&play->random, play->value, (random_bytes + 7) & ~7u);
+    memset(play->value + random_bytes, 0, bytes - random_bytes);
+}
+
 /* Puts or deletes the keys [first, end) in one group. */
 static int write_keys(struct play *play, uint64_t first, uint64_t end, bool put)
 {
@@ -63,7 +74,7 @@ static int write_keys(struct play *play, uint64_t first, uint64_t end, bool put)
         uint32_t bytes = placement_value_bytes(play->of->trace, number);
         workload_key(number, key);
         if (put) {
-            workload_random_fill(&play->random, play->value, (bytes + 7) & ~7u);
+            value_fill(play, bytes);
             error = tiers_put(play->tiers, TIERS_SPACE_USER, key, WORKLOAD_KEY_BYTES, play->value,
                               bytes, 0, 0, revision);
         } else {
@@ -213,7 +224,7 @@ static int play_in(struct play *play, const struct placement_row *row, const cha
     engine.warm_dir = dir;
     engine.cold_dir = dir;
     engine.hot_bytes = play->of->hot_bytes;
-    engine.warm_bytes = play->of->warm_bytes;
+    engine.warm_bytes = play->of->played_warm_bytes;
     engine.policy = row->policy;
     engine.placement_rule = row->rule;
     engine.curve_off = strcmp(row->policy, "auto") != 0;

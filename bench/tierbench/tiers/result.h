@@ -17,6 +17,8 @@ struct placement_trace {
     double rate; /* Requests per second; 0: by the trace's times */
     uint64_t
         stride; /* Key k of the source is key k * stride of the store. Those between are unread */
+    double stored_share;  /* Of a value's bytes, after compression */
+    uint64_t index_bytes; /* Of the store that the trace stands for; see shape.h */
     /* What each of the options' sizes comes to on this trace */
     uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];
 };
@@ -72,6 +74,7 @@ struct placement_row {
 struct placement_case {
     struct placement_trace *trace;
     uint64_t hot_bytes, warm_bytes;
+    uint64_t played_warm_bytes; /* Leaves the played store as much room for values */
     struct placement_row *rows;
 };
 

@@ -86,3 +86,11 @@ uint64_t room_for_values(uint64_t warm_bytes, uint64_t keys, bool is_demoting)
     return warm_bytes - (is_demoting ? warm_bytes / 16 : 0) -
            (index < index_max ? index : index_max);
 }
+
+uint64_t room_budget_for(uint64_t room, uint64_t keys)
+{
+    uint64_t with_whole_index = (room + keys * ROOM_INDEX_BYTES) / 15 * 16;
+    uint64_t with_index_max = room / 3 * 16;
+
+    return with_whole_index < with_index_max ? with_whole_index : with_index_max;
+}

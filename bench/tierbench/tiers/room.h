@@ -24,4 +24,7 @@ uint32_t room_warm_bytes(uint32_t value_bytes);
  * which the engine stays once the SSD has been full. */
 uint64_t room_for_values(uint64_t warm_bytes, uint64_t keys, bool is_demoting);
 
+/* The inverse of room_for_values() while demoting: the SSD's size that has `room` for values. */
+uint64_t room_budget_for(uint64_t room, uint64_t keys);
+
 #endif

@@ -20,6 +20,13 @@ struct trace_record {
     bool sized;        /* The request names a size */
 };
 
+/* The shape of the whole store of the node that recorded a trace. */
+struct trace_store {
+    uint64_t keys; /* 0: the trace does not tell the shape */
+    uint64_t index_bytes;
+    uint64_t value_bytes, stored_bytes; /* Of the warm values, before and after compression */
+};
+
 /* What a trace has. It is known when the reader is open. */
 struct trace_traits {
     const char *format; /* Its name, a constant */
@@ -33,6 +40,7 @@ struct trace_traits {
     uint64_t wide_line; /* The first with more fields than the header, or 0; comes while reading */
     char unused_columns[128]; /* Names in a header that `plain` does not know */
     bool unused_ttls;         /* A plain trace has a column of TTLs, and `plain_ttls` is off */
+    struct trace_store store; /* By the last note; comes while reading */
     char doubt[256]; /* Why this may be no whole plain trace, or empty; may come while reading */
 };
 

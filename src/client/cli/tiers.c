@@ -72,12 +72,9 @@ static void warning_print(const json_t *object)
 
 static void placement_print(const json_t *page)
 {
-    const char *name = row_text(page, "placement_policy");
+    const char *name = row_text(json_object_get(page, "placement"), "rule");
 
-    /* An older node has the name only here, or not at all. */
-    if (*name == '\0') {
-        name = row_text(json_object_get(page, "placement"), "rule");
-    }
+    /* An older node does not tell the name. */
     if (*name == '\0') {
         return;
     }

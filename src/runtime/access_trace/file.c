@@ -41,6 +41,7 @@ struct access_file {
     bool is_full;
     uint64_t bytes; /* Of a regular file */
 
+    struct access_store store, noted_store;
     uint64_t last_us;
     uint64_t n_lost; /* And not noted in the file yet */
     uint64_t loss_warning_ms, failure_warning_ms, rotation_warning_ms; /* Not again before */
@@ -248,6 +249,7 @@ static const char *head_write(struct access_file *file)
     if (!file->needs_head) {
         return NULL;
     }
+    file->noted_store = (struct access_store){0};
     char text[ACCESS_HEAD_BYTES_MAX + sizeof(NOTE_SECRET)];
     const int n =
         snprintf(text, sizeof(text), "%s%s", file->head, file->has_other_secret ? NOTE_SECRET : "");
@@ -270,6 +272,26 @@ static const char *loss_write(struct access_file *file)
     return cause;
 }
 
+static const char *store_write(struct access_file *file)
+{
+    const struct access_store *store = &file->store;
+    if (store->keys == 0 || memcmp(store, &file->noted_store, sizeof(*store)) == 0) {
+        return NULL;
+    }
+    char note[160];
+    const int n =
+        snprintf(note, sizeof(note),
+                 "# store keys=%" PRIu64 " index_bytes=%" PRIu64 " value_bytes=%" PRIu64
+                 " stored_bytes=%" PRIu64 "\n",
+                 store->keys, store->index_bytes, store->value_bytes, store->stored_bytes);
+    size_t written = 0;
+    const char *cause = lines_write(file, note, (size_t)n, &written);
+    if (written > 0) {
+        file->noted_store = *store;
+    }
+    return cause;
+}
+
 /* A node with too little room refuses writes. Its trace must not be the reason. */
 static const char *room_check(const struct access_file *file)
 {
@@ -279,15 +301,33 @@ static const char *room_check(const struct access_file *file)
     return is_short ? "the disk is nearly full, and the node needs the rest" : NULL;
 }
 
+/* Writes what is due before further accesses. */
+static const char *notes_write(struct access_file *file)
+{
+    const char *cause = head_write(file);
+    if (cause != NULL) {
+        return cause;
+    }
+    cause = room_check(file);
+    if (cause != NULL) {
+        return cause;
+    }
+    cause = loss_write(file);
+    if (cause != NULL) {
+        return cause;
+    }
+    return store_write(file);
+}
+
 /* Empties the piece. Lines that the file does not take are lost. */
 static void piece_write(struct access_file *file)
 {
     rotation_follow(file);
     size_t written = 0;
-    const char *cause = head_write(file);
-    cause = cause != NULL ? cause : room_check(file);
-    cause = cause != NULL ? cause : loss_write(file);
-    cause = cause != NULL ? cause : lines_write(file, file->piece, file->piece_bytes, &written);
+    const char *cause = notes_write(file);
+    if (cause == NULL) {
+        cause = lines_write(file, file->piece, file->piece_bytes, &written);
+    }
     if (cause != NULL && warning_is_due(&file->failure_warning_ms)) {
         log_error("access trace not written: requests are missing from it",
                   LOG_TEXT("file", file->path), LOG_TEXT("cause", cause));
@@ -299,6 +339,11 @@ static void piece_write(struct access_file *file)
     metrics_add(METRIC_ACCESS_TRACE_LOST, n_lost);
     file->n_lost += n_lost;
     file->piece_bytes = 0;
+}
+
+void access_file_describe(struct access_file *file, struct access_store store)
+{
+    file->store = store;
 }
 
 void access_file_add(struct access_file *file, const struct access_event *event)

@@ -17,6 +17,9 @@ const char *access_file_open(const struct access_trace_options *options, uint32_
 /* Does not flush. `file` may be NULL. */
 void access_file_close(struct access_file *file);
 
+/* Keeps the shape for a note before the next accesses. Does not wait. */
+void access_file_describe(struct access_file *file, struct access_store store);
+
 /* Both may wait for the disk or the pipe. A flush writes all that was added, and then notes that `n_lost`
  * more accesses were lost. The caller has counted those in the metric. */
 void access_file_add(struct access_file *file, const struct access_event *event);

@@ -9,6 +9,7 @@
 #include "tiers/tiers.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +36,8 @@ struct access_trace {
     struct access_lane *_Atomic lanes;
     struct thread thread;
     struct access_file *file; /* Only for the thread */
+    pthread_mutex_t store_lock;
+    struct access_store store;
 };
 
 /* ---- Lanes ---- */
@@ -158,11 +161,21 @@ static void lanes_write(struct access_trace *trace)
     access_file_flush(trace->file, n_lost);
 }
 
+void access_trace_describe(struct access_trace *trace, struct access_store store)
+{
+    pthread_mutex_lock(&trace->store_lock);
+    trace->store = store;
+    pthread_mutex_unlock(&trace->store_lock);
+}
+
 static void trace_run(void *owner)
 {
     struct access_trace *trace = owner;
     for (bool goes_on = true; goes_on;) {
         goes_on = thread_pause(&trace->thread, PAUSE_MS);
+        pthread_mutex_lock(&trace->store_lock);
+        access_file_describe(trace->file, trace->store);
+        pthread_mutex_unlock(&trace->store_lock);
         lanes_write(trace);
     }
 }
@@ -178,6 +191,7 @@ static void trace_free(void *owner)
         free(lane);
     }
     access_file_close(trace->file);
+    pthread_mutex_destroy(&trace->store_lock);
     free(trace);
 }
 
@@ -222,6 +236,7 @@ int access_trace_open(const struct access_trace_options *options, struct access_
         return -1;
     }
     trace->secret = secret;
+    pthread_mutex_init(&trace->store_lock, NULL);
     trace->sample_millionths = options->sample_millionths;
     const char *cause = trace_start(trace, options);
     if (cause != NULL) {

@@ -33,6 +33,15 @@ int access_trace_open(const struct access_trace_options *options, struct access_
 /* Writes what waits, for a second at most. No lane may be in use. `trace` may be NULL. */
 void access_trace_close(struct access_trace *trace);
 
+/* The shape of the whole store, whatever the sample is. */
+struct access_store {
+    uint64_t keys, index_bytes;
+    uint64_t value_bytes, stored_bytes; /* Of the warm values, before and after compression */
+};
+
+/* Any thread. The file gets a note of the newest shape before its next accesses. */
+void access_trace_describe(struct access_trace *trace, struct access_store store);
+
 /* Any thread. A lane takes 1.5 MiB. NULL: memory is short. */
 struct access_lane *access_lane_open(struct access_trace *trace);
 /* What waits in the lane is still written, and a later access_lane_open() reuses it. `lane` may be NULL. */

@@ -272,7 +272,7 @@ class OperationsTest(ConsoleCase):
             roomy.api("POST", "/key", {f"{batch}/{i}": "v" * VALUE_BYTES for i in range(100)})
         wait(lambda: int(roomy.api("GET", "/tiers")["warm"]["keys"]) > 400)
         report = roomy.api("GET", "/tiers")
-        show({**report, "placement_policy": "<i>mine"})
+        show({**report, "placement": {**report["placement"], "rule": "<i>mine"}})
         self.see("has to move to the hard disk. Values begin to leave the SSD at about 8 MiB", ".fits")
         self.see("Placement policy: <i>mine", ".stack")
 

@@ -6,6 +6,7 @@ reads hardly depends on the speed of the machine.
 """
 import base64
 import http.client
+import json
 import os
 import random
 import re
@@ -17,7 +18,8 @@ from contextlib import closing
 from harness import PATIENT, ROOT, WAIT_S_MAX, Node, Stage, exchange, expect, wait
 
 SEED = 1
-KEYS, POPULAR_KEYS, VALUE_BYTES = 4870, 370, 7000
+KEYS, POPULAR_KEYS, VALUE_BYTES = 4870, 700, 6000
+STORED_KEYS = 2 * KEYS  # Those with an odd number are never read
 READS = 12000
 BATCH_KEYS = 50
 # A node adjusts its thresholds once a second, so the load must last for several seconds.
@@ -31,12 +33,17 @@ def page_commands() -> list[list[str]]:
     return [shlex.split(line) for line in re.findall(r"(?m)^```sh\n(.*)\n```$", section)]
 
 
+def document(chance: random.Random) -> bytes:
+    """Returns JSON that compresses to about half."""
+    return json.dumps({"token": chance.randbytes(VALUE_BYTES // 2).hex()}).encode()
+
+
 def store(node: Node) -> None:
-    """Writes values that do not compress. The gateway of etcd takes binary values in batches."""
+    """Writes all keys, in batches through the gateway of etcd."""
     chance = random.Random(SEED)
-    for first in range(0, KEYS, BATCH_KEYS):
+    for first in range(0, STORED_KEYS, BATCH_KEYS):
         puts = [{"key": base64.b64encode(f"item/{number:04}".encode()).decode(),
-                 "value": base64.b64encode(chance.randbytes(VALUE_BYTES)).decode()}
+                 "value": base64.b64encode(document(chance)).decode()}
                 for number in range(first, first + BATCH_KEYS)]
         node.api("POST", "/v3/kv/txn", {"success": [{"requestPut": put} for put in puts]})
     wait(lambda: int(node.api("GET", "/status")["tiers"]["dirty_bytes"]) == 0)
@@ -64,7 +71,7 @@ def read(node: Node, numbers: list[int]) -> float:
 def play(node: Node) -> float:
     """Returns the percentage of cold reads in the second half of the load, which tierbench measures too."""
     chance = random.Random(SEED)
-    keys = chance.sample(range(KEYS), KEYS)
+    keys = chance.sample(range(0, STORED_KEYS, 2), KEYS)
     popular, archive = keys[:POPULAR_KEYS], sorted(keys[POPULAR_KEYS:])
     numbers = []
     for i in range(READS // 2):

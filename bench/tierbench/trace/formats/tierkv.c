@@ -12,6 +12,9 @@
 #define MAGIC   "# tierkv access trace "
 #define VERSION "1 sample="
 #define HEADER  "time_us,key,size,op,ttl"
+#define STORE   "# store "
+
+#define STORE_NUMBER_MAX (UINT64_C(1) << 56)
 
 enum { TIME, KEY, SIZE, OP, TTL, N_COLUMNS };
 
@@ -90,6 +93,30 @@ static int take_head(struct parser *parser, const char *magic)
     return 0;
 }
 
+static bool named_number_parse(struct text field, const char *name, uint64_t *ret_number)
+{
+    return text_begins(field, name) &&
+           number_parse(text_from(field, field.bytes + strlen(name)), ret_number) &&
+           *ret_number <= STORE_NUMBER_MAX;
+}
+
+/* Takes the note of the store's shape. A line of another form is only a comment. */
+static void take_store(struct parser *parser)
+{
+    struct tierkv *tierkv = parser->state;
+    const struct text *at = tierkv->fields.at;
+    struct trace_store store;
+
+    (void)fields_split(text_from(parser->line, parser->line.bytes + strlen(STORE)), ' ',
+                       &tierkv->fields);
+    if (tierkv->fields.n >= 4 && named_number_parse(at[0], "keys=", &store.keys) &&
+        named_number_parse(at[1], "index_bytes=", &store.index_bytes) &&
+        named_number_parse(at[2], "value_bytes=", &store.value_bytes) &&
+        named_number_parse(at[3], "stored_bytes=", &store.stored_bytes)) {
+        parser->traits.store = store;
+    }
+}
+
 /* Handles a line that is no request. Returns 0 or -1. */
 static int take_other_line(struct parser *parser)
 {
@@ -104,6 +131,9 @@ static int take_other_line(struct parser *parser)
     if (magic != NULL && text_begins(text_from(line, magic), MAGIC)) {
         /* A head that is cut itself is followed by the next one. */
         return text_begins(next, MAGIC) ? 0 : take_head(parser, magic);
+    }
+    if (text_begins(line, STORE)) {
+        take_store(parser);
     }
     parser->traits.n_gaps +=
         text_begins(line, "# lost ") || text_begins(line, "# the file has reached");

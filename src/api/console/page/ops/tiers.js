@@ -12,7 +12,7 @@ import {shares, sum} from './chart.js';
  *   Moves
  * @typedef {{bytes: number, moves_from_bytes: number}} Fit
  * @typedef {Record<Tier, Fill> & {reads: {recent: Reads[]}, moves: Moves[], policy: {name: string},
- *   placement_policy?: string, placement?: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
+ *   placement?: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
  * @typedef {{title: string, brief: string, amounts: number[], notes: string[]}} Column
  */
 
@@ -73,8 +73,8 @@ export function fitNote({fits}) {
 
 /** @param {Tiers} tiers @param {number} span */
 export function stack(tiers, span) {
-  // An older node has the name only in `placement`, or not at all.
-  const placement = tiers.placement_policy ?? tiers.placement?.rule;
+  // An older node does not tell the name.
+  const placement = tiers.placement?.rule;
   const moves = tiers.moves[span];
   /** @param {'up' | 'down'} way @param {number} total @param {string} verb */
   const move = (way, total, verb, format = bytes) => h(total ? 'span.moving' : 'span', null,
