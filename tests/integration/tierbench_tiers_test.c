@@ -498,6 +498,36 @@ static void unread_keys_take_room_in_all_rows(void **state)
     json_decref(results);
 }
 
+/* The index of this huge store takes half of the SSD, and its values compress to a quarter. */
+static void the_recorded_store_shapes_all_rows_unless_options_do(void **state)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/recorded.csv", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    fputs("# tierkv access trace 1 sample=0.5\n"
+          "# store keys=1000000000 index_bytes=4194304 value_bytes=4000 stored_bytes=1000\n"
+          "# store keys=cut\n",
+          file);
+    for (size_t i = 0; i < LOOP_KEYS; i++) {
+        fprintf(file, "%zu,%016zx,16000,r,0\n", 10000 * i, i);
+    }
+    assert_int_equal(fclose(file), 0);
+
+    json_t *results = parsed(
+        tiers(trace_path, "--warm-bytes=4MiB", "--placement=default", "--format=json", NULL));
+    assert_int_equal(number(results, "unread_keys"), 4 * LOOP_KEYS);
+    assert_in_range(figure(results, "default", "warm_values"), 400, 512);
+    assert_in_range(figure(results, "lru", "warm_values"), 400, 512);
+    assert_int_equal(number(json_object_get(results, "server"), "warm_bytes"), 8 << 20);
+    json_decref(results);
+
+    results = parsed(tiers(trace_path, "--warm-bytes=4MiB", "--placement=lru", "--unread-keys=0",
+                           "--value-bytes=trace", "--format=json", NULL));
+    assert_int_equal(number(results, "unread_keys"), 0);
+    assert_in_range(figure(results, "lru", "warm_values"), 200, 256);
+    json_decref(results);
+}
+
 /* At this rate the mover never runs, and its queue answers the reads. */
 static void a_row_that_exceeds_its_sizes_has_no_gap(void **state)
 {
@@ -650,6 +680,7 @@ int main(void)
         TEST(policies_compete_for_the_ssd_and_no_rule_moves_a_baseline),
         TEST(belady_is_a_bound_with_mixed_sizes),
         TEST(unread_keys_take_room_in_all_rows),
+        TEST(the_recorded_store_shapes_all_rows_unless_options_do),
         TEST(a_row_that_exceeds_its_sizes_has_no_gap),
         TEST(a_wrong_word_of_a_list_is_named),
         TEST(the_baseline_holds_as_many_values_in_memory_as_the_engine),

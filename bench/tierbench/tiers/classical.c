@@ -172,7 +172,7 @@ static struct placement_figures store_play(struct store *store)
     source_rewind(&trace->source);
     source_cursor_init(&cursor, 0);
     for (uint64_t i = 0; source_next(&trace->source, &cursor, &request); i++) {
-        uint64_t key = request.key * trace->stride;
+        uint64_t key = placement_key(trace, request.key);
         if (i >= half && request.op == 'r' && store->exists[key]) {
             uint64_t *reads = tier_has(&store->hot, key)    ? &figures.hot_reads
                               : tier_has(&store->warm, key) ? &figures.warm_reads

@@ -142,10 +142,10 @@ static json_t *case_json(const struct placement_case *of)
     source_describe(&trace->source, &trace->options, load, sizeof(load));
     return json_pack("{so so so sI sI sI sf sI sI}", "trace", results_text(trace->name),
                      "trace_title", results_text(trace->title), "load", results_text(load), "keys",
-                     (json_int_t)trace->source.keys, "unread_keys",
-                     (json_int_t)(placement_keys(trace) - trace->source.keys), "requests",
-                     (json_int_t)trace->source.requests_max, "rate", trace->rate, "hot_bytes",
-                     (json_int_t)of->hot_bytes, "warm_bytes", (json_int_t)of->warm_bytes);
+                     (json_int_t)trace->source.keys, "unread_keys", (json_int_t)trace->unread_keys,
+                     "requests", (json_int_t)trace->source.requests_max, "rate", trace->rate,
+                     "hot_bytes", (json_int_t)of->hot_bytes, "warm_bytes",
+                     (json_int_t)of->warm_bytes);
 }
 
 static json_t *devices_json(const struct tiers_cost_tiers *each)

@@ -199,7 +199,7 @@ static int measure(struct play *play, struct placement_figures *figures)
             samples++;
         }
         if (error == 0) {
-            uint64_t key = request.key * play->of->trace->stride;
+            uint64_t key = placement_key(play->of->trace, request.key);
             error = request.op == 'r' ? read_key(play, key)
                                       : write_keys(play, key, key + 1, request.op == 'w');
         }

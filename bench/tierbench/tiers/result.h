@@ -14,9 +14,8 @@ struct placement_trace {
     const char *title; /* Without the folder, unless another trace then has the same */
     struct source_options options;
     struct source source;
-    double rate; /* Requests per second; 0: by the trace's times */
-    uint64_t
-        stride; /* Key k of the source is key k * stride of the store. Those between are unread */
+    double rate;          /* Requests per second; 0: by the trace's times */
+    uint64_t unread_keys; /* They lie evenly between the keys of the source */
     double stored_share;  /* Of a value's bytes, after compression */
     uint64_t index_bytes; /* Of the store that the trace stands for; see shape.h */
     /* What each of the options' sizes comes to on this trace */
@@ -26,12 +25,18 @@ struct placement_trace {
 /* Of the store. */
 static inline uint64_t placement_keys(const struct placement_trace *trace)
 {
-    return trace->source.keys * trace->stride;
+    return trace->source.keys + trace->unread_keys;
+}
+
+/* The store's number for a key of the source. */
+static inline uint64_t placement_key(const struct placement_trace *trace, uint64_t source_key)
+{
+    return (source_key * placement_keys(trace) + trace->source.keys - 1) / trace->source.keys;
 }
 
 static inline uint32_t placement_value_bytes(const struct placement_trace *trace, uint64_t key)
 {
-    return source_value_bytes(&trace->source, key / trace->stride);
+    return source_value_bytes(&trace->source, key * trace->source.keys / placement_keys(trace));
 }
 
 /* X(member of a row in JSON): totals that only the engine has, beside the pages of each cause. */

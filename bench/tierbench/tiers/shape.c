@@ -9,14 +9,15 @@
 #include <inttypes.h>
 #include <math.h>
 
-#define STRIDE_MAX 5 /* So the work depends on the recording, and not on the size of the store */
+/* For each traced key. So the work depends on the recording, and not on the size of the store. */
+#define UNREAD_KEYS_MAX 4
 
 void shape_choose(const struct placement_options *options, struct placement_trace *trace)
 {
     const struct trace_traits *traits = &trace->source.trace.traits;
     const struct trace_store *store = &traits->store;
 
-    trace->stride = 1 + options->n_unread_keys;
+    trace->unread_keys = trace->source.keys * options->n_unread_keys;
     trace->stored_share = 1;
     trace->index_bytes = placement_keys(trace) * ROOM_INDEX_BYTES;
     if (store->keys == 0) {
@@ -29,7 +30,8 @@ void shape_choose(const struct placement_options *options, struct placement_trac
         double keys = (double)store->keys * traits->sample_share;
         double traced_keys = (double)trace->source.keys;
         double further_bytes = fmax(traced_keys - keys, 0) * ROOM_INDEX_BYTES;
-        trace->stride = (uint64_t)fmin(fmax(round(keys / traced_keys), 1), STRIDE_MAX);
+        trace->unread_keys =
+            (uint64_t)fmin(fmax(keys - traced_keys, 0), UNREAD_KEYS_MAX * traced_keys);
         trace->index_bytes =
             (uint64_t)((double)store->index_bytes * traits->sample_share + further_bytes);
     }

@@ -7,7 +7,7 @@
 
 #include "tierbench/tiers/result.h"
 
-/* Sets `stride`, `stored_share` and `index_bytes` of an open trace. The options win over the recording. */
+/* Sets `unread_keys`, `stored_share` and `index_bytes` of an open trace. The options win over the recording. */
 void shape_choose(const struct placement_options *options, struct placement_trace *trace);
 
 /* The size of a value after compression. */
