@@ -18,8 +18,8 @@ from contextlib import closing
 from harness import PATIENT, ROOT, WAIT_S_MAX, Node, Stage, exchange, expect, wait
 
 SEED = 1
-KEYS, POPULAR_KEYS, VALUE_BYTES = 4870, 700, 6000
-STORED_KEYS = 2 * KEYS  # Those with an odd number are never read
+KEYS, POPULAR_KEYS, VALUE_BYTES = 4870, 370, 13500
+STORED_KEYS = 6000  # The load reads only KEYS of them
 READS = 12000
 BATCH_KEYS = 50
 # A node adjusts its thresholds once a second, so the load must last for several seconds.
@@ -71,7 +71,7 @@ def read(node: Node, numbers: list[int]) -> float:
 def play(node: Node) -> float:
     """Returns the percentage of cold reads in the second half of the load, which tierbench measures too."""
     chance = random.Random(SEED)
-    keys = chance.sample(range(0, STORED_KEYS, 2), KEYS)
+    keys = chance.sample(range(STORED_KEYS), KEYS)
     popular, archive = keys[:POPULAR_KEYS], sorted(keys[POPULAR_KEYS:])
     numbers = []
     for i in range(READS // 2):
