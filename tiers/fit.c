@@ -71,6 +71,14 @@ static bool warm_has_room(const struct tiers_fit_tier *fit, const struct warm_us
            warm->index_bytes <= engine_index_room(fit->moves_from_bytes);
 }
 
+static bool disk_fills_first(const struct tiers *tiers, const struct tiers_fit_tier *fit,
+                             const struct warm_usage *warm)
+{
+    const uint64_t needed_bytes = fit->moves_from_bytes + atomic_load(&tiers->kept_free_bytes);
+    const uint64_t own_bytes = warm->used_bytes + warm_free_bytes(tiers->warm);
+    return warm_disk_free_bytes(tiers->warm) < needed_bytes - number_least(needed_bytes, own_bytes);
+}
+
 void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit)
 {
     struct hot_stats hot;
@@ -88,5 +96,6 @@ void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit)
     if (warm_has_room(&fit.warm, &warm)) {
         fit.tier = memory_has_room(&fit.hot, &hot, &warm) ? TIERS_TIER_HOT : TIERS_TIER_WARM;
     }
+    fit.disk_fills_first = disk_fills_first(tiers, &fit.warm, &warm);
     *ret_fit = fit;
 }

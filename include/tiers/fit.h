@@ -22,6 +22,8 @@ struct tiers_fit {
     struct tiers_fit_tier hot;
     /* `bytes` leaves out cold values, unflushed writes, and garbage that a merge will remove. */
     struct tiers_fit_tier warm;
+    /* The disk of warm_dir, less the room of tiers_room_keep, is too small for `warm.moves_from_bytes`. */
+    bool disk_fills_first;
 };
 
 /* Any thread. */

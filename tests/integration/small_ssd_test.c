@@ -28,7 +28,7 @@ static void node_start(bool has_cold_disk)
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0) {
         skip();
     }
-    cluster = cluster_new(1, (const char *[]){"--memory-bytes=256MiB", "--history-bytes=0", NULL});
+    cluster = cluster_new(1, (const char *[]){"--memory-bytes=2GiB", "--history-bytes=0", NULL});
     const char *directory = cluster_directory(cluster, 0);
     assert_int_equal(mkdir(directory, 0700), 0);
     assert_int_equal(mount("tierkv-test", directory, "tmpfs", 0, "size=224m,mode=700"), 0);
@@ -98,6 +98,16 @@ static void a_full_volume_recovers_without_the_setting(void **state)
     node_discard();
 }
 
+static void the_log_stays_small_on_a_small_volume(void **state)
+{
+    node_start(true);
+    for (unsigned key = 0; key < 100; key++) {
+        assert_int_equal(put(key), 200);
+    }
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "raft.log_bytes") < 8 * MIB);
+    node_discard();
+}
+
 static void the_size_follows_reloads_and_the_files_of_others(void **state)
 {
     node_start(true);
@@ -117,6 +127,9 @@ static void one_volume_for_both_tiers_keeps_the_default(void **state)
 {
     node_start(false);
     assert_int_equal(warm_bytes(), DEFAULT_BYTES);
+    expect(NODE(cluster, 0), "GET /tiers", 200, "~'disk_fills_first': true");
+    node_reload("warm_bytes: 16MiB");
+    expect(NODE(cluster, 0), "GET /tiers", 200, "~'disk_fills_first': false");
     node_discard();
 }
 
@@ -124,6 +137,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_volume_recovers_without_the_setting),
+        cmocka_unit_test(the_log_stays_small_on_a_small_volume),
         cmocka_unit_test(the_size_follows_reloads_and_the_files_of_others),
         cmocka_unit_test(one_volume_for_both_tiers_keeps_the_default),
     };

@@ -134,7 +134,7 @@ static void the_command_line_says_while_nothing_has_to_move(void **state)
     reload(cluster, MEMORY "hot_bytes: 2MiB\nwarm_bytes: 32MiB\n", "taken=hot_bytes ");
     TIERKV(0,
            "All data fits on the SSD, so nothing has to move to the hard disk.\n"
-           "Values begin to leave the SSD at about 32.0 MiB;",
+           "Values begin to leave the SSD at about 32.0 MiB; data and overhead take ",
            cluster, "tiers");
 
     reload(cluster, MEMORY "hot_bytes: 2MiB\nwarm_bytes: 1MiB\n", "taken=warm_bytes ");

@@ -201,7 +201,9 @@ static json_t *fits_json(struct tiers *tiers)
         json_object_set_new(object, "hot", fit_tier_json(&fit.hot));
     }
     if (fit.tier != TIERS_TIER_COLD) {
-        json_object_set_new(object, "warm", fit_tier_json(&fit.warm));
+        json_t *warm = fit_tier_json(&fit.warm);
+        json_object_set_new(warm, "disk_fills_first", json_boolean(fit.disk_fills_first));
+        json_object_set_new(object, "warm", warm);
     }
     return object;
 }

@@ -85,7 +85,7 @@ static void placement_print(const json_t *page)
 
 static void limit_print(const char *medium, const json_t *fit)
 {
-    printf("Values begin to leave %s at about %s; the data takes %s there.\n", medium,
+    printf("Values begin to leave %s at about %s; data and overhead take %s there.\n", medium,
            cli_size(row_number(fit, "moves_from_bytes")).text,
            cli_size(row_number(fit, "bytes")).text);
 }
@@ -103,6 +103,10 @@ static void fits_print(const json_t *fits)
         limit_print("memory", hot);
     } else {
         puts("All data fits on the SSD, so nothing has to move to the hard disk.");
+    }
+    if (json_is_true(json_object_get(warm, "disk_fills_first"))) {
+        puts("The SSD will be full before any value leaves it.");
+        return;
     }
     limit_print("the SSD", warm);
 }

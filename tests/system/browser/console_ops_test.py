@@ -275,6 +275,8 @@ class OperationsTest(ConsoleCase):
         show({**report, "placement": {**report["placement"], "rule": "<i>mine"}})
         self.see("has to move to the hard disk. Values begin to leave the SSD at about 8 MiB", ".fits")
         self.see("Placement policy: <i>mine", ".stack")
+        show({**report, "fits": {"warm": {"disk_fills_first": True}}})
+        self.see("The SSD will be full before any value leaves it.", ".fits")
 
         # Older nodes lack these fields.
         show({name: part for name, part in report.items() if not name.startswith(("fits", "placement"))})

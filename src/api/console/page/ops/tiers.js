@@ -10,7 +10,7 @@ import {shares, sum} from './chart.js';
  * @typedef {Record<Tier | 'seconds', number> & {read_us: Partial<Record<Tier, number>>}} Reads
  * @typedef {Record<'seconds' | 'writes' | 'admitted_keys' | `${'flushed' | 'demoted' | 'promoted'}_bytes`, number>}
  *   Moves
- * @typedef {{bytes: number, moves_from_bytes: number}} Fit
+ * @typedef {{bytes: number, moves_from_bytes: number, disk_fills_first?: boolean}} Fit
  * @typedef {Record<Tier, Fill> & {reads: {recent: Reads[]}, moves: Moves[], policy: {name: string},
  *   placement?: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
  * @typedef {{title: string, brief: string, amounts: number[], notes: string[]}} Column
@@ -60,8 +60,9 @@ function level(tier, fill) {
 }
 
 /** @param {string} medium @param {Fit} fit */
-const limit = (medium, fit) =>
-  ` Values begin to leave ${medium} at about ${bytes(fit.moves_from_bytes)}; the data takes ${bytes(fit.bytes)} there.`;
+const limit = (medium, fit) => fit.disk_fills_first ? ' The SSD will be full before any value leaves it.'
+  : ` Values begin to leave ${medium} at about ${bytes(fit.moves_from_bytes)}; `
+    + `data and overhead take ${bytes(fit.bytes)} there.`;
 
 /** Explains idle tiers, if the node reports that all data fits into one. @param {Tiers} tiers */
 export function fitNote({fits}) {
