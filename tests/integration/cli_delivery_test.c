@@ -14,6 +14,8 @@
 #include <string.h>
 
 #define TIERKV  "'" TIERKV_PATH "' -t 60s "
+#define WITH_T  "t() { " TIERKV "\"$@\"; }\n"
+#define HOSTS_N 20
 #define TOKEN   "a-token-of-web-with-more-than-32-bytes"
 #define FILES_N 8
 
@@ -297,13 +299,131 @@ static void exec_restarts_or_signals_its_command(void **state)
     stop(pid, SIGUSR1, 128 + SIGUSR1);
 }
 
+static void no_helper_file_reads_as_configuration(void **state)
+{
+    put("y/a", "1");
+    whole_file_write_text("check",
+                          "test \"$(find etc -name '*.yml' ! -name y.yml)\" = ''\n"
+                          "if grep -rq 'a: 2' etc; then exit 1; fi\n"
+                          "test ${TIERKV_CANDIDATE##*.} = yml; cd $(dirname $TIERKV_CANDIDATE)\n"
+                          "test -f sub/near; test -f ../far; echo '# seen' >>$TIERKV_CANDIDATE\n");
+    run(0, "a: 2\n# seen\n644\n644\n",
+        WITH_T "mkdir -p etc/rules/sub scratch; touch etc/far etc/rules/sub/near\n"
+               "export TMPDIR=$PWD/scratch; r() { t render y --to etc/rules/y.yml \"$@\"; }\n"
+               "r --mode 0644; t put y/a 2; r --check 'kill -9 $PPID' || test -d scratch/*\n"
+               "r --check 'sh -e check'; rmdir scratch; test -f etc/far; cd etc/rules\n"
+               "test -f sub/near; test $(grep -vc '^#' .tierkv-*) = 0\n"
+               "cat y.yml; stat -c %a y.yml .tierkv-*");
+    run(0, "", TIERKV "render y --to y1.yml --candidate-beside --check 'test -f .*new.y1.yml'");
+    run(0, "lies beside", "TMPDIR=absent " TIERKV "render y --to y2.yml --check true");
+}
+
+static void the_files_of_an_older_release_are_taken_over(void **state)
+{
+    put("y/a", "1");
+    run(6, "another tierkv",
+        WITH_T
+        "mkdir old; cd old; t render y --to y.yml; rm .tierkv-*\n"
+        "echo '0 1 reload' >.tierkv-stamp.y.yml; touch .tierkv-new.y.yml .tierkv-rejected.y.yml\n"
+        "flock .tierkv-stamp.y.yml " TIERKV "render y --to y.yml");
+    run(0, "", TIERKV "render y --to old/y.yml --reload 'find old -name \\*.yml >found'");
+    expect("found", "old/y.yml\n");
+}
+
+static void a_vanished_overlay_keeps_the_old_state(void **state)
+{
+    put("vb/a", "default");
+    put("vo/a", "own");
+    put("vo/b", "own");
+    run(0, "own", TIERKV "exec vb vo --cache v.cache -- printenv A");
+    const pid_t pid = start("render vb vo --to v.env");
+    WAIT_UNTIL(has("v.env", "A=own"));
+    run(0, "", TIERKV "del --prefix vo/");
+    WAIT_UNTIL(has("log", "the old state stays") || has("v.env", "default"));
+    stop(pid, SIGTERM, 0);
+    run(1, "which had 2", TIERKV "render vb vo --to v.env");
+    assert_true(has("v.env", "A=own"));
+    run(0, "own", TIERKV "exec vb vo --cache v.cache -- printenv A");
+    run(0, "A=own", TIERKV "render vb vo --cache v.cache --to v2.env; cat v2.env");
+    run(0, "A=default", TIERKV "render vb other --to v2.env; cat v2.env");
+    run(0, "A=default", TIERKV "render vb vo --to v.env --allow-empty; cat v.env");
+    run(1, "--require-keys", TIERKV "render vb vo --to v.env --require-keys");
+    run(0, "A=default",
+        WITH_T "t put vo/a 1; t put vo/b 1; t render vb vo --to v.env\n"
+               "t del vo/a; t del vo/b; t render vb vo --to v.env; cat v.env");
+    run(1, "which had 3",
+        WITH_T "for k in a b1 b2; do t put vo/$k 1; done; t render vb vo --to v.env\n"
+               "t del --prefix vo/b; t del vo/a; t render vb vo --to v.env");
+}
+
+static void a_mount_of_the_folder_above_follows_sync(void **state)
+{
+    run(0, "mount the directory above", TIERKV "sync --help");
+    run(0, "", "mkdir above box; unshare -rm mount --bind above box || touch no-mounts");
+    if (access("no-mounts", F_OK) == 0) {
+        skip();
+    }
+    whole_file_write_text("mounted",
+                          WITH_T "mount --bind above box\n"
+                                 "for i in 1 2 3; do t put u/a $i; t sync u $PWD/above/live; done\n"
+                                 "mount -t tmpfs none above; test $(cat box/live/a) = 3");
+    run(0, "", "unshare -rm sh -e mounted");
+}
+
+static void context_keeps_distant_lines_out_of_a_pipe(void **state)
+{
+    put("x/f", "password\n2\n3\n4\n");
+    run(0, "",
+        WITH_T "mkdir x; printf 'password\\n2\\nthree\\n4\\n' >x/f\n"
+               "t diff x --into x | grep -c password\n"
+               "t diff x --into x --context 2 | grep -c password\n"
+               "test $(t diff x --into x --context 0 | wc -l) = 5\n"
+               "t import x --into x --dry-run --context 1 >shown");
+    assert_true(has("shown", "      2\n    - 3\n    + three\n      4\n"));
+    assert_false(has("shown", "password"));
+    run(2, "from 0 on", TIERKV "diff x --into x --context -1");
+}
+
+static size_t hosts_count(size_t node)
+{
+    char url[128];
+    snprintf(url, sizeof(url), "http://%s/watchers?prefix=w/", cluster_address(cluster, node));
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, "/usr/bin/env", "curl", "-s", url, NULL);
+    size_t n = 0;
+    for (const char *at = result.output; (at = strstr(at, "\"delivery\"")) != NULL; at++) {
+        n++;
+    }
+    process_result_free(&result);
+    return n;
+}
+
+/* By chance, all hosts choose the same node once in a billion runs. */
+static void hosts_spread_over_the_nodes(void **state)
+{
+    put("w/a", "1");
+    pid_t hosts[HOSTS_N];
+    for (size_t i = 0; i < HOSTS_N; i++) {
+        char arguments[64];
+        snprintf(arguments, sizeof(arguments), "render w --to w%zu.env --instance w%zu", i, i);
+        hosts[i] = start(arguments);
+    }
+    WAIT_UNTIL(hosts_count(0) + hosts_count(1) + hosts_count(2) >= HOSTS_N);
+    const bool is_spread =
+        hosts_count(0) < HOSTS_N && hosts_count(1) < HOSTS_N && hosts_count(2) < HOSTS_N;
+    for (size_t i = 0; i < HOSTS_N; i++) {
+        stop(hosts[i], SIGTERM, 0);
+    }
+    assert_true(is_spread);
+}
+
 static void a_follower_leaves_a_hanging_node(void **state)
 {
     const size_t leader = cluster_wait_leader(cluster), hanging = (leader + 1) % 3;
     setenv("HANGING", cluster_address(cluster, hanging), 1);
     setenv("WELL", cluster_address(cluster, leader), 1);
     run(0, "", TIERKV "put h/a zero; " TIERKV "sync h h; " TIERKV "put h/a one");
-    const pid_t pid = start("sync h h -t 3s -e $HANGING,$WELL");
+    const pid_t pid = start("sync h h -t 3s --no-spread -e $HANGING,$WELL");
     WAIT_UNTIL(has("h/a", "one"));
     cluster_node_signal(cluster, hanging, SIGSTOP);
     run(0, "", TIERKV "-e $WELL put h/a two");
@@ -380,7 +500,7 @@ static void a_follower_goes_on_when_the_history_has_dropped_its_revision(void **
     cluster_node_stop(cluster, 0);
     cluster_node_flag(cluster, 0, "--history-bytes=0");
     cluster_node_run(cluster, 0);
-    run(4, "410", TIERKV "watch g/a --after $(awk '{ print $2 }' .tierkv-stamp.g)");
+    run(4, "410", TIERKV "watch g/a --after $(awk '{ print $2 }' .tierkv-stamp.g~)");
     whole_file_write_text("go", "");
     WAIT_UNTIL(has("g/a", "new"));
     stop(pid, SIGTERM, 0);
@@ -436,6 +556,12 @@ int main(void)
         cmocka_unit_test(a_follower_outlasts_bad_states_and_hooks),
         cmocka_unit_test(exec_sets_variables_and_refuses_unfit_ones),
         cmocka_unit_test(exec_restarts_or_signals_its_command),
+        cmocka_unit_test(no_helper_file_reads_as_configuration),
+        cmocka_unit_test(the_files_of_an_older_release_are_taken_over),
+        cmocka_unit_test(a_vanished_overlay_keeps_the_old_state),
+        cmocka_unit_test(a_mount_of_the_folder_above_follows_sync),
+        cmocka_unit_test(context_keeps_distant_lines_out_of_a_pipe),
+        cmocka_unit_test(hosts_spread_over_the_nodes),
         cmocka_unit_test(a_follower_leaves_a_hanging_node),
         cmocka_unit_test(passing_trouble_of_check_or_cache_holds_nothing_up),
         cmocka_unit_test(the_cache_serves_without_a_cluster_and_never_leads_back),

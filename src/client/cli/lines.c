@@ -8,8 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define INDENT        "    "
-#define CONTEXT_LINES ((size_t)3)
+#define INDENT "    "
 /* After this many edits the search keeps its best path, and begins again from there. */
 #define EDITS_MAX ((size_t)2048)
 /* After this many steps, all lines that are left count as changed. */
@@ -241,7 +240,7 @@ static size_t run_length(const struct side *side, size_t from, bool is_changed)
     return end - from;
 }
 
-static void sides_write(FILE *out, const struct side *old, const struct side *new)
+static void sides_write(FILE *out, size_t n_context, const struct side *old, const struct side *new)
 {
     for (size_t x = 0, y = 0; x < old->n || y < new->n;) {
         size_t n_same = 0;
@@ -251,8 +250,8 @@ static void sides_write(FILE *out, const struct side *old, const struct side *ne
         }
         const size_t n_old = run_length(old, x + n_same, true);
         const size_t n_new = run_length(new, y + n_same, true);
-        const size_t n_trailing = x + y > 0 ? number_least(n_same, CONTEXT_LINES) : 0;
-        const size_t lead = n_same - number_least(n_same - n_trailing, CONTEXT_LINES);
+        const size_t n_trailing = x + y > 0 ? number_least(n_same, n_context) : 0;
+        const size_t lead = n_same - number_least(n_same - n_trailing, n_context);
         for (size_t i = 0; i < n_trailing; i++) {
             line_write(out, ' ', &old->lines[x + i], NULL);
         }
@@ -278,8 +277,8 @@ static void sides_write(FILE *out, const struct side *old, const struct side *ne
     }
 }
 
-bool lines_difference_write(FILE *out, const char *before, size_t before_len, const char *after,
-                            size_t after_len)
+bool lines_difference_write(FILE *out, size_t n_context, const char *before, size_t before_len,
+                            const char *after, size_t after_len)
 {
     if (is_binary(before, before_len) || is_binary(after, after_len)) {
         return true;
@@ -294,7 +293,7 @@ bool lines_difference_write(FILE *out, const char *before, size_t before_len, co
                           side_split(after, after_len, new.n, drops_cr, &search.new);
     if (has_room) {
         changes_mark(&search);
-        sides_write(out, &search.old, &search.new);
+        sides_write(out, n_context, &search.old, &search.new);
     }
     free(search.reach);
     free(search.old.lines);

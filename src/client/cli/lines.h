@@ -10,9 +10,9 @@
 bool lines_are_several(const char *value, size_t n);
 /* Describes a value, such as "(200 lines, CRLF)". */
 void lines_summary_write(FILE *out, const char *value, size_t n);
-/* Writes the changed lines with some context, indented; nothing if a value is binary. An absent value is empty.
+/* Writes the changed lines with `n_context` lines around them, indented; nothing if a value is binary. An absent value is empty.
  * False: out of memory, and nothing was written. */
-bool lines_difference_write(FILE *out, const char *before, size_t before_len, const char *after,
-                            size_t after_len);
+bool lines_difference_write(FILE *out, size_t n_context, const char *before, size_t before_len,
+                            const char *after, size_t after_len);
 
 #endif

@@ -24,6 +24,7 @@ enum kind {
     KIND_TTL,    /* The same: at most a year */
     KIND_WAIT,   /* The same: at most a day. 0 becomes a millisecond, since 0 means no limit */
     KIND_ITEM,   /* One more of `items` */
+    KIND_COUNT,  /* The same, whose text is a number from 0 on */
     KIND_FORMAT, /* const char *, which format_named() knows */
     KIND_LEVEL,
     KIND_STALE,
@@ -208,6 +209,9 @@ static const struct cli_option options[] = {
      FORMAT_NAMES ". Not needed if a file's name tells it."},
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import export rollback",
      "Print what would change, and write nothing. The server checks rights, limits and rules."},
+    {"context", 0, "LINES", KIND_COUNT, AT(items), "diff import export rollback",
+     "Of a value with several lines, print only the changed ones and so many around them, also in "
+     "a pipe."},
     {"need-write", 0, NULL, KIND_FLAG, AT(need_write), "import rollback",
      "With --dry-run: fail without the right write, instead of checking less."},
     {"keep-ttl", 0, NULL, KIND_FLAG, AT(keep_ttl), "import rollback",
@@ -252,6 +256,12 @@ static const struct cli_option options[] = {
      "Permissions of the files. Without it, a file keeps its own, and a new one gets 0600."},
     {"allow-empty", 0, NULL, KIND_FLAG, AT(allow_empty), "import sync render exec",
      "Go on even if there is no key at all."},
+    {"require-keys", 0, NULL, ITEM, "sync render exec",
+     "Every prefix needs keys, not only the first."},
+    {"no-spread", 0, NULL, ITEM, "sync render exec",
+     "With --follow: try the endpoints in the given order, not in a random one."},
+    {"candidate-beside", 0, NULL, ITEM, "render",
+     "Put $TIERKV_CANDIDATE beside the file, for a check that cannot see $TMPDIR."},
     {"signal", 0, "NAME", KIND_TEXT, OWN(delivery, signal), "exec",
      "With --follow: send this signal instead of restarting the command."},
     {"allow", 0, "NAME", ITEM, "render exec",
@@ -400,7 +410,12 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         return cli_time_read(text, CLI_DAY_MS, to)
                    ? 0
                    : value_error(option, "a time such as 500ms, 5s or 1m, at most a day", text);
+    case KIND_COUNT:
     case KIND_ITEM:
+        if (option->kind == KIND_COUNT && strcmp(text, "0") != 0 &&
+            !cli_number_read(text, &(uint64_t){0})) {
+            return value_error(option, "a number from 0 on", text);
+        }
         if (cli->n_items == CLI_ITEMS_MAX) {
             return cli_usage_error("too many options such as --", option->name);
         }

@@ -6,6 +6,7 @@
 
 #include "client/cli/formats/shape.h"
 #include "client/cli/lines.h"
+#include "client/cli/options.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/cli/rules/typing.h"
 #include "client/library/call.h"
@@ -21,6 +22,8 @@
 /* A longer value on the line of its key would bury the changed lines in the log of a review. */
 #define SHORT_LINES_MAX 100
 #define SHORT_BYTES_MAX 8192
+
+#define CONTEXT_LINES 3
 
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision)
@@ -266,7 +269,8 @@ static void short_value_print(const struct tierkv_row *row)
     }
 }
 
-static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, bool is_summed_up)
+static void side_print(const struct cli *cli, char sign, const struct tierkv_row *row,
+                       bool is_hidden, bool is_summed_up)
 {
     if (row == NULL) {
         return;
@@ -279,7 +283,7 @@ static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, 
     } else if (is_hidden) {
         fputs(RULEBOOK_MASK, stdout);
     } else if (is_summed_up) {
-        if (!isatty(STDOUT_FILENO)) {
+        if (!isatty(STDOUT_FILENO) && cli_item(cli, "context") == NULL) {
             short_value_print(row);
         }
         lines_summary_write(stdout, row->value, row->value_len);
@@ -297,14 +301,16 @@ void row_difference_print(struct cli *cli, const struct tierkv_row *before,
     const struct tierkv_row *new = after != NULL ? after : &absent;
     const struct tierkv_row *named = before != NULL ? old : new;
     const bool is_hidden = named != &absent && rulebook_hides(cli, named->key, named->key_len);
-    /* --json is for scripts, which get whole values. */
-    const bool has_lines = !is_hidden && !cli->json &&
+    const char *context = cli_item(cli, "context");
+    const size_t n_context = context != NULL ? strtoul(context, NULL, 10) : CONTEXT_LINES;
+    /* --json is for scripts, which get whole values unless they ask for less. */
+    const bool has_lines = !is_hidden && (!cli->json || context != NULL) &&
                            (lines_are_several(old->value, old->value_len) ||
                             lines_are_several(new->value, new->value_len));
-    side_print('-', before, is_hidden, has_lines);
-    side_print('+', after, is_hidden, has_lines);
-    if (has_lines &&
-        !lines_difference_write(stdout, old->value, old->value_len, new->value, new->value_len)) {
+    side_print(cli, '-', before, is_hidden, has_lines);
+    side_print(cli, '+', after, is_hidden, has_lines);
+    if (has_lines && !lines_difference_write(stdout, n_context, old->value, old->value_len,
+                                             new->value, new->value_len)) {
         fputs("tierkv: warning: there is no memory to compare these lines\n", stderr);
     }
 }

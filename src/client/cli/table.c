@@ -124,13 +124,17 @@ static const char watch_details[] =
 static const char sync_details[] =
     "DIR becomes a symbolic link, which is switched to a new directory for each revision.\n"
     "A reader that enters DIR once sees one revision. With --follow, SIGHUP restores the "
-    "files.\n" DELIVERY_DETAILS;
+    "files.\n"
+    "In a container, mount the directory above DIR. A mount of DIR itself misses each switch,\n"
+    "and loses its files.\n" DELIVERY_DETAILS;
 
 static const char render_details[] =
     "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a name\n"
     "below PREFIX. Later prefixes win. The format env names variables as exec does. With "
     "--follow,\n"
-    "SIGHUP reads the template again, and restores the file.\n" DELIVERY_DETAILS;
+    "SIGHUP reads the template again, and restores the file.\n"
+    "In a container, mount the directory: a mount of the file itself misses each "
+    "change.\n" DELIVERY_DETAILS;
 
 static const char exec_details[] =
     "The key db/host below PREFIX becomes DB_HOST. Later prefixes win. The command gets tierkv's\n"

@@ -3,8 +3,7 @@
  * Keys that are unfit stay undelivered until they change. Every other failure is
  * retried, with growing pauses. --settle counts from the first change, so that later ones cannot postpone a switch.
  *
- * A stamp file beside the output holds its position, and whether a reload is owed. Its lock keeps a second tierkv
- * out. Cache and stamp are written before the switch: after kill -9 neither is older than the output.
+ * Cache and stamp (stamp.h) are written before the switch: after kill -9 neither is older than the output.
  * Only the cache of a command waits: see cache.h.
  *
  * In a rollout the host gets the base with a candidate laid over it (canary.h). It keeps the base in memory, so that it can
@@ -15,8 +14,11 @@
 #include "base/number.h"
 #include "client/cli/delivery/cache.h"
 #include "client/cli/delivery/canary.h"
+#include "client/cli/delivery/census.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/delivery/lookout.h"
+#include "client/cli/delivery/spread.h"
+#include "client/cli/delivery/stamp.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
 #include "client/library/call.h"
@@ -25,7 +27,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -34,7 +35,7 @@
 #define RETRY_MS_MIN       500
 #define RETRY_MS_MAX       60000
 #define OUTAGE_RETRY_MS    1000
-#define STAMP_BYTES        64
+#define SHRINK_PAUSE_MS    1000
 
 struct delivery {
     struct cli *cli;
@@ -46,6 +47,7 @@ struct delivery {
     bool has_candidate; /* The output has, even if its reload has failed */
     uint64_t read_ms;   /* When the keys were last read */
     struct cache cache;
+    struct census census;
     struct standing standing;
     int renewals;             /* Of the supervisor, as far as they are served */
     int stamp;                /* -1: none */
@@ -60,35 +62,58 @@ struct delivery {
 
 /* ---- The stamp ---- */
 
-static int stamp_open(struct delivery *delivery)
+static uint32_t prefixes_sum(const struct prefixes *prefixes)
+{
+    uint32_t sum = 0;
+    for (size_t i = 0; i < prefixes->n; i++) {
+        sum = disk_name_hash(sum, prefixes->texts[i]);
+    }
+    return sum;
+}
+
+static int progress_load(struct delivery *delivery)
 {
     const struct output *output = delivery->output;
-    char path[PATH_MAX], text[STAMP_BYTES] = "", *at = text;
-    if (disk_name_beside(output->path, "stamp", path)) {
-        delivery->stamp = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
-    }
-    if (delivery->stamp < 0 || flock(delivery->stamp, LOCK_EX | LOCK_NB) != 0) {
+    struct stamp stamp;
+    delivery->stamp = stamp_open(output->path, &stamp);
+    if (delivery->stamp < 0) {
         fprintf(stderr, "tierkv: cannot write in the folder of %s: %s\n", output->path,
                 errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
         return CLI_FAILED;
     }
-    if (output->has_state && read(delivery->stamp, text, sizeof(text) - 1) > 0) {
-        delivery->position.cluster_id = strtoull(at, &at, 16);
-        delivery->position.revision = strtoull(at, &at, 10);
-        delivery->owes_reload = strstr(at, "reload") != NULL;
+    if (!output->has_state) {
+        return CLI_OK;
+    }
+    delivery->position = stamp.position;
+    delivery->owes_reload = stamp.owes_reload;
+    if (stamp.prefixes_sum == prefixes_sum(&delivery->prefixes)) {
+        memcpy(delivery->census.n_keys, stamp.n_keys, sizeof(stamp.n_keys));
     }
     return CLI_OK;
 }
 
-static int stamp_write(const struct delivery *delivery)
+static int progress_save(const struct delivery *delivery)
 {
-    char text[STAMP_BYTES];
-    const int n = snprintf(text, sizeof(text), "%016" PRIx64 " %20" PRIu64 " %6s\n",
-                           delivery->position.cluster_id, delivery->position.revision,
-                           delivery->owes_reload ? "reload" : "done");
-    return delivery->stamp < 0 || file_write(delivery->stamp, text, (size_t)n, 0) == 0
-               ? CLI_OK
-               : cli_report_errno(delivery->output->path);
+    struct stamp stamp = {.position = delivery->position,
+                          .owes_reload = delivery->owes_reload,
+                          .prefixes_sum = prefixes_sum(&delivery->prefixes)};
+    memcpy(stamp.n_keys, delivery->census.n_keys, sizeof(stamp.n_keys));
+    if (delivery->stamp >= 0 && !stamp_write(delivery->stamp, &stamp)) {
+        return cli_report_errno(delivery->output->path);
+    }
+    return CLI_OK;
+}
+
+/* Up to release 0.6, the note of a rejected candidate had the extension of the file beside it. */
+static void memo_take_over(const struct delivery *delivery)
+{
+    const char *beside =
+        delivery->cache.path != NULL ? delivery->cache.path : delivery->output->path;
+    char former[PATH_MAX];
+    if (beside != NULL && disk_name_alike(beside, "rejected", former) &&
+        access(former, F_OK) == 0) {
+        (void)file_rename(AT_FDCWD, former, delivery->canary.memo);
+    }
 }
 
 /* ---- One state ---- */
@@ -162,17 +187,9 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
 {
     struct output *output = delivery->output;
     delivery->is_rejected = false;
-    for (size_t i = 0; i < delivery->prefixes.n && !delivery->cli->allow_empty; i++) {
-        if (snapshot->layers[i].n == 0 && i > 0 &&
-            delivery->n_lookouts == 0) { /* It may be a typo */
-            fprintf(stderr, "tierkv: note: there is no key below \"%s\", so it overrides nothing\n",
-                    delivery->prefixes.texts[i]);
-        } else if (snapshot->layers[i].n == 0 && i == 0) {
-            fprintf(stderr, "tierkv: there is no key below \"%s\"; --allow-empty accepts that\n",
-                    delivery->prefixes.texts[i]);
-            standing_fail(&delivery->standing, delivery->revision_tried, "a prefix has no keys");
-            return CLI_NO;
-        }
+    if (!census_admits(&delivery->census, snapshot, delivery->n_lookouts == 0)) {
+        standing_fail(&delivery->standing, delivery->revision_tried, "a prefix has no keys");
+        return CLI_NO;
     }
     const int code = output_judge(delivery, output->prepare(output, snapshot, ret_differs));
     char path[PATH_MAX]; /* nginx, for one, does not look for a relative path here */
@@ -201,7 +218,7 @@ static int reload_run(struct delivery *delivery)
         return CLI_OK;
     }
     delivery->owes_reload = hook_run(delivery, &reload) != CLI_OK;
-    return delivery->owes_reload ? CLI_FAILED : output_judge(delivery, stamp_write(delivery));
+    return delivery->owes_reload ? CLI_FAILED : output_judge(delivery, progress_save(delivery));
 }
 
 /* The last change of the host's own keys. If that is applied already, the cause lies on the host, or in a deletion that no
@@ -229,6 +246,9 @@ static int output_switch(struct delivery *delivery, bool differs, bool is_candid
     }
     const int code =
         differs ? output_judge(delivery, delivery->output->commit(delivery->output)) : CLI_OK;
+    if (differs && delivery->stamp >= 0) {
+        stamp_share(delivery->stamp, delivery->output->path);
+    }
     delivery->has_candidate = code == CLI_OK ? is_candidate : delivery->has_candidate;
     supervisor_trial_set(delivery->has_candidate);
     if (code == CLI_OK && !is_candidate) {
@@ -252,11 +272,14 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     if (code == CLI_OK && may_cache) {
         cache_prepare(&delivery->cache, snapshot, differs);
     }
+    if (code == CLI_OK && !is_candidate) {
+        census_take(&delivery->census, snapshot);
+    }
     if (code == CLI_OK) {
         delivery->position = snapshot->position;
         const bool is_first_start = output->path == NULL && !output->has_state;
         delivery->owes_reload |= differs && !is_first_start && delivery_options.reload != NULL;
-        code = output_judge(delivery, stamp_write(delivery));
+        code = output_judge(delivery, progress_save(delivery));
     }
     code = code == CLI_OK ? output_switch(delivery, differs, is_candidate) : code;
     if (code == CLI_OK && !is_candidate) {
@@ -309,7 +332,8 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
     int code = CLI_NO;
     if (is_offered) {
         canary_base_keep(canary, CANARY_BASE_NEWEST, live);
-        if (delivery->cache.trial_ms == 0 || !delivery->cache.is_filled) {
+        if ((delivery->cache.trial_ms == 0 || !delivery->cache.is_filled) &&
+            !census_misses_overlay(&delivery->census, live)) {
             cache_prepare(&delivery->cache, live, false);
         }
         cache_trial_end(&delivery->cache);
@@ -345,6 +369,20 @@ static void reading_recall(const struct delivery *delivery, struct snapshot *sna
     }
 }
 
+/* Reads until no overlay shrinks any more, so that a deletion in steps is judged as a whole. */
+static int keys_read_settled(struct delivery *delivery, struct snapshot *snapshot)
+{
+    struct census last = delivery->census;
+    int code = keys_read(delivery, snapshot);
+    while (code == CLI_OK && census_is_shrinking(&last, snapshot)) {
+        census_take(&last, snapshot);
+        snapshot_free(snapshot);
+        call_sleep(delivery->cli->client, SHRINK_PAUSE_MS);
+        code = keys_read(delivery, snapshot);
+    }
+    return code;
+}
+
 static int round_run(struct delivery *delivery, bool may_use_cache)
 {
     const char *cache = delivery->cache.path;
@@ -355,11 +393,12 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
         has_cache = false;
     } else if (has_cache) {
         delivery->position = cached.position;
+        census_take(&delivery->census, &cached);
     }
     if (!may_use_cache) { /* After SIGHUP all is read anew */
         reading_recall(delivery, &live);
     }
-    int code = keys_read(delivery, &live);
+    int code = keys_read_settled(delivery, &live);
     /* Only a node's word that this host lacks the rights bars the cache. */
     const long answer = code == CLI_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
     const bool is_unserved = code != CLI_OK && answer != 401 && answer != 403 &&
@@ -369,7 +408,8 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     }
     /* A bad value must not keep a service from starting again. */
     const bool lacks_start =
-        code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
+        code == CLI_NO && !delivery->output->has_state &&
+        (delivery->cli->follow || census_misses_overlay(&delivery->census, &live));
     if (has_cache && (is_unserved || lacks_start)) {
         delivery->revision_read = 0; /* So that the keys are read again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
@@ -529,6 +569,9 @@ static int options_read(struct output *output)
     if (cache != NULL && output->path != NULL && strcmp(cache, output->path) == 0) {
         return cli_usage_error("--cache needs a file of its own, not ", cache);
     }
+    if (output->cli->allow_empty && cli_item(output->cli, "require-keys") != NULL) {
+        return cli_usage_error("--require-keys contradicts --allow-empty", "");
+    }
     output->mode = (mode_t)bits;
     output->command_timeout_ms = COMMAND_TIMEOUT_MS;
     if (timeout != NULL && !cli_time_read(timeout, CLI_DAY_MS, &output->command_timeout_ms)) {
@@ -626,11 +669,13 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
         delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
         code = delivery.prefixes.texts[i] != NULL ? CLI_OK : cli_no_memory();
     }
+    delivery.census = (struct census){.cli = output->cli, .prefixes = &delivery.prefixes};
+    spread_apply(output->cli, output->cli->client);
     delivery.canary = (struct canary){
         .cli = output->cli, .prefixes = &delivery.prefixes, .standing = &delivery.standing};
     code = code == CLI_OK ? canary_open(&delivery.canary, output) : code;
     if (code == CLI_OK && output->path != NULL) {
-        code = stamp_open(&delivery);
+        code = progress_load(&delivery);
     }
     if (code == CLI_OK && output->path != NULL && delivery.canary.is_on &&
         delivery.cache.path == NULL) {
@@ -639,6 +684,7 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
               stderr);
     }
     if (code == CLI_OK) {
+        memo_take_over(&delivery);
         code = supervised_run(&delivery);
     }
     if (delivery.stamp >= 0) {

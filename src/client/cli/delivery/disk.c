@@ -14,13 +14,28 @@
 #define ACL_NAME      "system.posix_acl_access"
 #define ACL_BYTES_MAX 65536 /* Of any attribute */
 
-bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX])
+bool disk_name_alike(const char *path, const char *role, char ret_path[PATH_MAX])
 {
     const char *name = basename(path);
     const int n =
         snprintf(ret_path, PATH_MAX, "%.*s.tierkv-%s.%s", (int)(name - path), path, role, name);
     errno = ENAMETOOLONG;
     return n < PATH_MAX;
+}
+
+bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX])
+{
+    char alike[PATH_MAX];
+    return disk_name_alike(path, role, alike) &&
+           snprintf(ret_path, PATH_MAX, "%s~", alike) < PATH_MAX;
+}
+
+uint32_t disk_name_hash(uint32_t hash, const char *name)
+{
+    for (const char *at = name; *at != '\0'; at++) {
+        hash = (hash ^ (unsigned char)*at) * UINT32_C(16777619);
+    }
+    return hash + 1;
 }
 
 bool disk_file_is(int folder, const char *path, const char *bytes, size_t n, mode_t mode)

@@ -3,6 +3,7 @@
 #include "client/cli/delivery/lookout.h"
 
 #include "base/thread.h"
+#include "client/cli/delivery/spread.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/identity.h"
 #include "client/library/call.h"
@@ -80,6 +81,7 @@ bool lookout_tell(const struct cli *cli, const char *endpoints, const char *pref
     if (identity_client_open(cli, endpoints, TELL_MS, &once.client) != 0) {
         return false;
     }
+    spread_apply(cli, once.client);
     once.client->rotation.is_patient = false;
     json_t *root = NULL;
     const int status = poll_run(&once, "&values=false&wait=0ms", 0, &root);
@@ -123,8 +125,9 @@ struct lookout *lookout_open(const struct cli *cli, const char *prefix, bool is_
         thread_start(&lookout->thread, "lookout", lookout_run, lookout) != 0) {
         tierkv_client_close(lookout->client);
         free(lookout);
-        lookout = NULL;
+        return NULL;
     }
+    spread_apply(cli, lookout->client); /* The thread rests until it is armed */
     return lookout;
 }
 

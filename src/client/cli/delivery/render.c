@@ -2,13 +2,16 @@
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
+#include "client/cli/delivery/mirror.h"
 #include "client/cli/delivery/template.h"
 #include "client/cli/delivery/variables.h"
 #include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/overlay.h"
 #include "client/cli/options.h"
+#include "client/cli/rows.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,7 +22,11 @@ struct render {
     const struct format *format; /* NULL with a template */
     char
         *template; /* Or NULL. Only SIGHUP reads it again, so that a half-saved one is never delivered */
-    struct stat old; /* Of the file when it was last seen; zeros: never */
+    struct stat old;       /* Of the file when it was last seen; zeros: never */
+    char draft[PATH_MAX];  /* Beside the file, under a name that no application reads */
+    char alike[PATH_MAX];  /* Beside the file, with its extension: for a check without a mirror */
+    bool is_mirrored;      /* The candidate lies in a mirror */
+    struct stat unchecked; /* Of that candidate, before the check */
     bool has_advised_dots;
 };
 
@@ -86,14 +93,62 @@ static int text_make(struct render *render, const struct snapshot *snapshot, cha
 }
 
 /* The service that reads the file may depend on its owner, group and mode. */
-static bool candidate_write(const struct render *render, const char *text, size_t n)
+static bool successor_write(const struct render *render, const char *path, const char *text,
+                            size_t n)
 {
     const struct output *output = &render->output;
-    return disk_create(output->candidate, text, n, output->mode) &&
+    return disk_create(path, text, n, output->mode) &&
            (!S_ISREG(render->old.st_mode) ||
-            (disk_access_keep(output->candidate, output->path, &render->old,
-                              delivery_options.mode == NULL) &&
-             file_path_sync(output->candidate) == 0));
+            (disk_access_keep(path, output->path, &render->old, delivery_options.mode == NULL) &&
+             file_path_sync(path) == 0));
+}
+
+/* Chooses the candidate's place, and writes it there. */
+static bool candidate_write(struct render *render, const char *text, size_t n)
+{
+    struct output *output = &render->output;
+    const bool has_check = delivery_options.check_command != NULL;
+    if (has_check && cli_item(output->cli, "candidate-beside") == NULL) {
+        render->is_mirrored = mirror_make(output->path, output->candidate) &&
+                              successor_write(render, output->candidate, text, n) &&
+                              stat(output->candidate, &render->unchecked) == 0;
+        if (render->is_mirrored) {
+            return true;
+        }
+        fprintf(stderr,
+                "tierkv: warning: the candidate lies beside %s, because $TMPDIR or /tmp cannot "
+                "take it: %s\n",
+                output->path, strerror(errno));
+    }
+    memcpy(output->candidate, has_check ? render->alike : render->draft, PATH_MAX);
+    return successor_write(render, output->candidate, text, n);
+}
+
+/* Copies the candidate from its mirror to the draft. The check may have changed its text, owner or mode. */
+static int candidate_fetch(const struct render *render)
+{
+    const char *candidate = render->output.candidate;
+    struct stat checked;
+    if (stat(candidate, &checked) != 0) {
+        return cli_report_errno(candidate);
+    }
+    char *text = NULL;
+    size_t n = 0;
+    int code = cli_file_read(candidate, SIZE_MAX, &text, &n);
+    if (code != CLI_OK) {
+        return code;
+    }
+    bool is_written = successor_write(render, render->draft, text, n);
+    if (is_written && (checked.st_mode != render->unchecked.st_mode ||
+                       checked.st_uid != render->unchecked.st_uid ||
+                       checked.st_gid != render->unchecked.st_gid)) {
+        is_written = disk_access_keep(render->draft, candidate, &checked, true);
+    }
+    if (!is_written) {
+        code = cli_report_errno(render->draft);
+    }
+    free(text);
+    return code;
 }
 
 static bool render_is_same(struct output *output, const struct snapshot *a,
@@ -118,6 +173,7 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
     if (lstat(output->path, &status) == 0 && S_ISREG(status.st_mode)) {
         render->old = status;
     }
+    file_unlink(AT_FDCWD, render->alike); /* The reload must not meet a leftover of kill -9 */
     delivery_mode_warn(output, render->old.st_mode);
     char *text = NULL;
     size_t n = 0;
@@ -153,13 +209,22 @@ static void render_renew(struct output *output)
 
 static int render_commit(struct output *output)
 {
-    return file_publish(output->candidate, output->path) == 0 ? CLI_OK
-                                                              : cli_report_errno(output->path);
+    const struct render *render = (struct render *)output;
+    if (render->is_mirrored && candidate_fetch(render) != CLI_OK) {
+        return CLI_FAILED;
+    }
+    if (file_publish(render->is_mirrored ? render->draft : output->candidate, output->path) != 0) {
+        return cli_report_errno(output->path);
+    }
+    return CLI_OK;
 }
 
 static void render_clean(struct output *output)
 {
-    file_unlink(AT_FDCWD, output->candidate);
+    const struct render *render = (struct render *)output;
+    file_unlink(AT_FDCWD, render->draft);
+    file_unlink(AT_FDCWD, render->alike);
+    mirrors_remove(output->path);
 }
 
 int cli_run_render(struct cli *cli, char **arguments, int n)
@@ -196,7 +261,8 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
         template.st_ino == status.st_ino) {
         return cli_usage_error("--to would overwrite the template ", delivery_options.template);
     }
-    if (!disk_name_beside(cli->to, "new", render.output.candidate)) {
+    if (!disk_name_beside(cli->to, "new", render.draft) ||
+        !disk_name_alike(cli->to, "new", render.alike)) {
         return cli_report_errno(cli->to);
     }
     if (delivery_options.template != NULL &&

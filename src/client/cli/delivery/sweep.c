@@ -33,7 +33,7 @@ static const char *file_name(const FTSENT *entry, const char *tree)
 bool sweep_begin(const char *tree)
 {
     char path[PATH_MAX];
-    const int fd = disk_name_beside(tree, "draft", path)
+    const int fd = disk_name_alike(tree, "draft", path)
                        ? file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600)
                        : -1;
     return fd >= 0 && close(fd) == 0;
@@ -42,7 +42,7 @@ bool sweep_begin(const char *tree)
 static bool mark_remove(const char *tree, const char *kind)
 {
     char path[PATH_MAX];
-    return disk_name_beside(tree, kind, path) &&
+    return disk_name_alike(tree, kind, path) &&
            (file_unlink(AT_FDCWD, path) == 0 || errno == ENOENT);
 }
 
@@ -69,7 +69,7 @@ static bool list_write(char *tree, const struct settings *keys)
         fts_close(walk);
     }
     is_good = list != NULL && fclose(list) == 0 && is_good &&
-              disk_name_beside(tree, "files", path) && disk_create(path, text, n, 0600) &&
+              disk_name_alike(tree, "files", path) && disk_create(path, text, n, 0600) &&
               mark_remove(tree, "draft");
     free(text);
     return is_good;
@@ -89,7 +89,7 @@ static bool mark_exists(const char *tree, const char *kind)
 {
     char path[PATH_MAX];
     struct stat status;
-    return disk_name_beside(tree, kind, path) && lstat(path, &status) == 0;
+    return disk_name_alike(tree, kind, path) && lstat(path, &status) == 0;
 }
 
 static bool is_tree(const char *path, const struct stat *status)
@@ -166,7 +166,7 @@ bool sweep_tree(char *path)
     }
     char mark[PATH_MAX];
     const bool is_draft = mark_exists(path, "draft");
-    FILE *list = disk_name_beside(path, "files", mark) ? fopen(mark, "re") : NULL;
+    FILE *list = disk_name_alike(path, "files", mark) ? fopen(mark, "re") : NULL;
     struct settings names = {0};
     const bool is_read = list != NULL ? list_read(list, &names) : errno == ENOENT;
     if (list != NULL) {

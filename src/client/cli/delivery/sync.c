@@ -330,7 +330,7 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)},
                         .prefix = arguments[0]};
-    const int code = disk_name_beside(path, "trees", sync.trees)
+    const int code = disk_name_alike(path, "trees", sync.trees)
                          ? delivery_run(&sync.output, arguments, 1)
                          : cli_report_errno(path);
     settings_free(&sync.seen);

@@ -14,7 +14,7 @@ static char *difference(const char *before, const char *after)
     FILE *out = open_memstream(&text, &n);
     lines_summary_write(out, after, strlen(after));
     fputc('\n', out);
-    assert_true(lines_difference_write(out, before, strlen(before), after, strlen(after)));
+    assert_true(lines_difference_write(out, 3, before, strlen(before), after, strlen(after)));
     assert_int_equal(fclose(out), 0);
     return text;
 }
@@ -58,7 +58,7 @@ static void a_binary_value_has_no_lines(void **state)
     assert_false(lines_are_several(bytes, 8));
     assert_true(lines_are_several(bytes, sizeof(bytes)));
     lines_summary_write(out, bytes, sizeof(bytes));
-    assert_true(lines_difference_write(out, "a\nb\n", 4, bytes, sizeof(bytes)));
+    assert_true(lines_difference_write(out, 3, "a\nb\n", 4, bytes, sizeof(bytes)));
     assert_int_equal(fclose(out), 0);
     assert_string_equal(text, "(binary, 300 bytes)");
 }

@@ -1,0 +1,29 @@
+/* See spread.h. */
+#include "client/cli/delivery/spread.h"
+
+#include "client/cli/options.h"
+#include "client/library/call.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+void spread_apply(const struct cli *cli, struct tierkv_client *client)
+{
+    static uint32_t draws[ENDPOINTS_MAX];
+    static bool has_drawn;
+    struct endpoints *endpoints = &client->endpoints;
+    if (!cli->follow || endpoints->n == 1 || cli_item(cli, "no-spread") != NULL) {
+        return;
+    }
+    if (!has_drawn) { /* After a failure, the zeros keep the given order */
+        has_drawn = getrandom(draws, sizeof(draws), 0) > 0;
+    }
+    for (size_t i = 0; i < endpoints->n; i++) {
+        char *chosen = endpoints->texts[i + draws[i] % (endpoints->n - i)];
+        char kept[ENDPOINT_BYTES_MAX];
+        memcpy(kept, chosen, sizeof(kept));
+        memmove(chosen, endpoints->texts[i], sizeof(kept));
+        memcpy(endpoints->texts[i], kept, sizeof(kept));
+    }
+    client->forwards = true;
+}
