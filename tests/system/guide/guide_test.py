@@ -4,6 +4,7 @@ import json
 import os
 import re
 import select
+import shlex
 import shutil
 import signal
 import socket
@@ -16,6 +17,7 @@ from pathlib import Path
 from harness import ROOT, ROOT_TOKEN, TIMES, WAIT_S_MAX, Cluster, Node, Refused, Stage, ask, wait
 
 GUIDES = ROOT / "docs/guides"
+UNITS = ROOT / "deploy/systemd/examples"
 EXAMPLES = ("node config.mjs", "python3 config.py", "./config-go")
 TIERKVD = sys.argv.pop(1)
 # Runs each command of the page as the user whose job it is.
@@ -49,6 +51,17 @@ def relay_until_written(listener: socket.socket, node: Node) -> None:
                 (server if source is client else client).sendall(data)
 
 
+def unit_command(name: str, folder: Path) -> str:
+    """Returns an example unit's ExecStart for the shell, with the prefix unit/ and all files in `folder`."""
+    unit = (UNITS / name).read_text().replace("=web/", "=unit/")
+    unit = re.sub(r"/etc/nginx|/run|%S/[^/]+", str(folder), unit)
+    unit = unit.replace("/usr/share/tierkv/examples", str(UNITS))
+    variables = [f"{variable}={shlex.quote(value)}"
+                 for variable, value in re.findall(r'(?m)^Environment="(\w+)=(.*)"$', unit)]
+    command = re.findall(r"(?m)^ExecStart=-?(.*)$", unit)[0]
+    return "; ".join([*variables, re.sub(r"\$\{\w+\}", r'"\g<0>"', command)])
+
+
 class Guide(unittest.TestCase):
     folder: Path
     cluster: Cluster
@@ -69,6 +82,7 @@ class Guide(unittest.TestCase):
         leader = self.cluster.leader()
         nodes = sorted(self.cluster.nodes, key=lambda node: node is not leader)
         self.endpoints = ",".join(node.address for node in nodes)
+        self.background: dict[str, subprocess.Popen[str]] = {}
 
     def start(self, command: str) -> subprocess.Popen[str]:
         patient = f'tierkv() {{ command tierkv --timeout {WAIT_S_MAX}s "$@"; }}'  # For a busy machine
@@ -126,7 +140,7 @@ class Guide(unittest.TestCase):
         if command.startswith("tierkv rollback"):
             command = re.sub(r"\d+$", lambda number: revisions[number[0]], command)
         if command.endswith("&"):
-            self.start(command[:-1])
+            self.background[command[:-1]] = self.start(command[:-1])
         elif "hosts are back" in expected:
             self.harm_watch(command, pattern)
         elif command.startswith(("curl", "cat",
@@ -156,12 +170,93 @@ class Guide(unittest.TestCase):
         (self.folder / "bin/tierkv").write_text(AS_USER)
         (self.folder / "bin/tierkv").chmod(0o700)
 
+    def occupy_address(self) -> str:
+        """Returns an address that passes `nginx -t`, but that nginx cannot bind."""
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        return f"127.0.0.1:{listener.getsockname()[1]}"
+
+    def expect_failure(self, command: str, hook: str) -> None:
+        self.assertRegex(self.shell(f"{command} 2>&1; echo exit $?"), f"(?s){hook} failed.*exit 1$")
+
+    def await_host(self, prefix: str, report: str) -> None:
+        """Waits until the report of a host matches the pattern."""
+        def reports() -> str:
+            return json.dumps([node.api("GET", f"/watchers?prefix={prefix}")
+                               for node in self.cluster.nodes if not node.killed])
+
+        wait(lambda: re.search(report, reports()), reports)
+
+    def check_that_nginx_must_load_a_change(self) -> None:
+        taken = self.occupy_address()
+        key = "hosts/web1/http/listen"
+        self.expect_failure(f"tierkv put {key} {taken} --rollout 100% --bake 1s", "--reload")
+        self.assertEqual(self.shell(f"tierkv get {key}"), self.hosts["web1"])
+        # Only the page's first nginx uses this key.
+        self.expect_failure(f"tierkv put web/http/listen {taken} --wait", "--reload")
+
+    def check_that_prometheus_must_load_a_change(self, address: str) -> None:
+        def publish(query: str) -> str:
+            edit = f"sed -i 's/expr:.*/expr: {query}/' shop.yml"
+            return f"{edit} && tierkv import shop.yml --into alerts/ --delete --wait"
+
+        def queries() -> list[str]:
+            groups = ask(address, "GET", "/api/v1/rules")["data"]["groups"]
+            return [rule["query"] for group in groups for rule in group["rules"]]
+
+        self.await_host("alerts/", '"applied": [1-9]')
+        self.shell(publish("up == 1"))
+        self.assertEqual(queries(), ["up == 1"])
+        self.expect_failure(publish("up =="), "--check")
+
+        # A restart finds the last good file, and no other rules.
+        command = next(command for command in self.background if command.startswith("prometheus"))
+        end(self.background[command])
+        self.start(command)
+        self.assertEqual(self.cluster.stage.wait("Prometheus has its rules again", queries), ["up == 1"])
+
+        # Another team's broken file makes Prometheus refuse a change that has passed its check.
+        broken = self.folder / "rules/other.yml"
+        broken.write_text("groups: 7\n")
+        self.expect_failure(publish("up == 2"), "--reload")
+        self.assertEqual(queries(), ["up == 1"])
+        broken.unlink()
+        wait(lambda: queries() == ["up == 2"])
+
+    def test_the_example_units_report_only_what_nginx_has_loaded(self) -> None:
+        folder = self.folder / "unit"
+        folder.mkdir()
+        page = (GUIDES / "app-config.md").read_text()
+        self.assertIn((UNITS / "reload-nginx.sh").read_text().partition("\n\n")[2], page)
+        template = re.findall(r"(?s)```nginx\n(.*?)```", page)[0]
+        (folder / "nginx.conf.in").write_text(re.sub(r"(nginx\.pid|tmp);", rf"{folder}/\1;", template))
+        first = unit_command("tierkv-render-first.service", folder) + " > /dev/null; echo $?"
+        address = self.cluster.stage.free_address()
+
+        # At a boot, the first unit writes the file while nginx is not running.
+        self.shell(f"tierkv put unit/greeting hello && tierkv put unit/http/listen {address}")
+        self.assertEqual(self.shell(first), "6")
+        self.start(f"nginx -c {folder}/nginx.conf")
+        self.cluster.stage.wait("nginx serves", lambda: ask(address, "GET", "/"))
+        follower = self.start(unit_command("tierkv-render.service", folder))
+        self.await_host("unit/", '"applied": [1-9]')
+        self.shell("tierkv put unit/greeting welcome --wait")
+        self.assertEqual(ask(address, "GET", "/"), b"welcome\n")
+
+        # The second unit reports a change that the first wrote and nginx refused.
+        end(follower)
+        revision = self.shell(f"tierkv put unit/http/listen {self.occupy_address()}").split()[-1]
+        self.assertEqual(self.shell(first), "6")
+        self.start(unit_command("tierkv-render.service", folder))
+        self.await_host("unit/", f'"revision": {revision}, "message": "--reload failed')
+
     def test_the_page(self) -> None:
         address = self.cluster.stage.free_address()
         page = (GUIDES / "app-config.md").read_text().replace("127.0.0.1:8080", address)
         self.hosts = {f"web{n}": self.cluster.stage.free_address() for n in (1, 2, 3)}
         for name, address in self.hosts.items():
             page = page.replace(f"127.0.0.1:808{name[-1]}", address)
+        prometheus = self.cluster.stage.free_address()
+        page = page.replace("127.0.0.1:9090", prometheus)
         self.rights_give(page)
         revisions: dict[str, str] = {}
         for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
@@ -177,6 +272,9 @@ class Guide(unittest.TestCase):
             for line in block.replace("\\\n", "").splitlines():
                 self.type_line(line, revisions)
         self.assertEqual(sum(node.killed for node in self.cluster.nodes), 1)
+        self.cluster.heal()
+        self.check_that_nginx_must_load_a_change()
+        self.check_that_prometheus_must_load_a_change(prometheus)
 
     def test_the_examples_follow_and_edit_through_a_failover(self) -> None:
         def all_see(keys: dict[str, str]) -> None:
