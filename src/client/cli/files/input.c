@@ -31,6 +31,7 @@ void input_free(struct input *input)
     free(input->rows);
     free(input->origins);
     free(input->document);
+    settings_free(&input->skipped);
     free(input->prefix);
 }
 
@@ -161,7 +162,7 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     if (strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
         input->is_folder = true;
         return cli->format == NULL
-                   ? tree_read(path, settings)
+                   ? tree_read(path, settings, &input->skipped)
                    : cli_usage_error(
                          "each file of a directory is one value: leave out --format for ", path);
     }
@@ -293,6 +294,19 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
 
 /* ---- Comparing ---- */
 
+bool input_skips(const struct input *input, const struct tierkv_row *stored)
+{
+    const size_t begin = input->prefix_len;
+
+    for (size_t end = begin + 1; end <= stored->key_len; end++) {
+        if ((end == stored->key_len || stored->key[end] == '/') &&
+            settings_find(&input->skipped, stored->key + begin, end - begin) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
                      const struct tierkv_row *stored)
 {
@@ -333,7 +347,7 @@ static int part_compare(struct cli *cli, const struct input *part, bool is_whole
         const int order = own == end ? 1 : stored == NULL ? -1 : row_compare(own, stored);
         if (order <= 0) {
             code = own_compare(cli, part, own, order == 0 ? stored : NULL, differs, context);
-        } else if (is_whole) {
+        } else if (is_whole && !input_skips(part, stored)) {
             code = differs(context, NULL, stored);
         }
         own += order <= 0;

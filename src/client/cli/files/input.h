@@ -2,6 +2,7 @@
 #ifndef TIERKV_CLIENT_CLI_FILES_INPUT_H
 #define TIERKV_CLIENT_CLI_FILES_INPUT_H
 
+#include "base/syntax/settings.h"
 #include "client/cli/rows.h"
 
 struct input_origin {
@@ -29,12 +30,15 @@ struct input {
     const char *path;
     char *document; /* With has_shapes: the bytes of the file */
     size_t document_len;
+    struct settings skipped; /* The names in a folder that were not read */
 };
 
 /* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
  * any case. */
 int input_read(const struct cli *cli, const char *path, struct input *input);
 void input_free(struct input *input);
+/* Whether a key of the prefix belongs to a skipped file, or lies below one. It is neither compared nor deleted. */
+bool input_skips(const struct input *input, const struct tierkv_row *stored);
 
 /* Says so on standard error, with the line of the file. Counts in *n_warnings, and falls silent after a few. */
 void input_warn(const char *path, size_t line, const char *name, const char *loss,

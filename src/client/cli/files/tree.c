@@ -30,7 +30,15 @@ static int file_add(const char *path, const char *name, struct settings *setting
     return code;
 }
 
-int tree_read(const char *path, struct settings *settings)
+static int skipped_add(const char *name, struct settings *skipped)
+{
+    if (settings_add(skipped, name, strlen(name), "", 0) == NULL) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
+}
+
+int tree_read(const char *path, struct settings *settings, struct settings *skipped)
 {
     char *roots[] = {(char *)(uintptr_t)path, NULL};
     FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
@@ -43,6 +51,7 @@ int tree_read(const char *path, struct settings *settings)
         const int kind = entry->fts_info;
         if (entry->fts_level > 0 && entry->fts_name[0] == '.') {
             fts_set(walk, entry, FTS_SKIP);
+            code = skipped_add(entry->fts_path + name_at, skipped);
         } else if (kind == FTS_F) {
             code = file_add(entry->fts_path, entry->fts_path + name_at, settings);
         } else if (kind == FTS_DNR || kind == FTS_NS || kind == FTS_ERR) {
@@ -50,12 +59,14 @@ int tree_read(const char *path, struct settings *settings)
             code = cli_report_errno(entry->fts_path);
         } else if (kind != FTS_D && kind != FTS_DP) {
             fprintf(stderr, "tierkv: %s: skipped: a link, or no regular file\n", entry->fts_path);
+            code = skipped_add(entry->fts_path + name_at, skipped);
         }
     }
     if (code == CLI_OK && errno != 0) { /* The walk clears it at its end */
         code = cli_report_errno(path);
     }
     fts_close(walk);
+    settings_sort(skipped);
     return code;
 }
 

@@ -7,8 +7,8 @@
 
 #include <sys/types.h>
 
-/* Adds the files below `path`, unsorted. Skips dot files and links. */
-int tree_read(const char *path, struct settings *settings);
+/* Adds the files below `path`, unsorted. The names of dot files, links and special files go to `skipped`, sorted. */
+int tree_read(const char *path, struct settings *settings, struct settings *skipped);
 /* Why one of the sorted settings cannot be a file. NULL: it can. */
 const char *tree_name_fault(const struct settings *settings, const struct setting *setting);
 /* Whether the sorted settings can be files: no name leaves the tree, or is both a file and a folder. */
