@@ -134,8 +134,9 @@ static void note_give(struct notes *notes, size_t i, uint32_t shape, uint32_t pl
     } else if (!notes->is_forced && stored_shape(notes->input, i) == shape &&
                shape_place_of_flags(stored) == place) {
         row->flags = stored;
-    } else if (notes->layout == LAYOUT_COMMON && !shape_is_in_flags(stored) &&
-               shape_has_marks(&setting)) {
+    } else if (notes->layout == LAYOUT_COMMON && notes->input->origins[i].is_stored &&
+               !shape_is_in_flags(stored) && shape_has_marks(&setting)) {
+        /* Only a stored key without a note suggests that release 0.3 is in use. */
         warn(notes, i,
              "is a list with a form like no or 0644, which tierkv 0.3 renders as a string. For "
              "such hosts, quote the item, or import with --for-release 0.3");
