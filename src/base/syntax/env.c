@@ -3,6 +3,7 @@
  * stay references; commands become text. So does a $word that the file does not define: it may be part of a
  * password. */
 #include "base/syntax/syntax.h"
+#include "base/syntax/unicode.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -260,10 +261,30 @@ void syntax_env_words_judge(struct settings *settings)
     }
 }
 
+/* Whether a character beyond ASCII is a control character or a space, which readers may trim. */
+static bool is_invisible(uint32_t c)
+{
+    return c <= 0xa0 || c == 0x1680 || (c >= 0x2000 && c <= 0x200f) ||
+           (c >= 0x2028 && c <= 0x202f) || c == 0x205f || c == 0x3000 || c == 0xfeff;
+}
+
+/* Docker and kubectl keep quotes as part of the value, so it gets them only if sh or a dotenv library needs them.
+ * In an assignment, sh expands neither patterns nor braces, and ~ only at the start or after a colon. */
+static bool needs_quotes(const char *value, size_t n)
+{
+    for (const char *at = value; at < value + n;) {
+        const uint32_t c = unicode_next(&at);
+        if (c <= ' ' || (c > '~' ? is_invisible(c) : strchr("\"#$&'();<>\\`|", (int)c) != NULL)) {
+            return true;
+        }
+    }
+    return *value == '~' || strstr(value, ":~") != NULL;
+}
+
 /* Within single quotes, Python's dotenv takes \\ and \' as escapes. */
 static const char *quote_for(const char *value, size_t n)
 {
-    if (strspn(value, VARIABLE "%+,-./:=@") == n) {
+    if (!needs_quotes(value, n)) {
         return "";
     }
     return strchr(value, '\'') == NULL && strstr(value, "\\\\") == NULL && value[n - 1] != '\\'
