@@ -1,6 +1,7 @@
 /* Any bytes go to all four readers, and are also cut at each | into names and values. Every writer either refuses
  * the resulting settings, or writes a file that reads back as the same settings. */
 #include "client/cli/formats/formats.h"
+#include "client/cli/formats/outline.h"
 #include "client/cli/formats/shape.h"
 
 #include <assert.h>
@@ -25,6 +26,21 @@ static bool has_documents(const struct settings *settings)
     return false;
 }
 
+/* JSON and YAML leave out a vacant value that has keys below it. */
+static bool may_yield(const struct settings *settings, size_t i)
+{
+    const struct setting *one = &settings->list[i];
+
+    for (size_t k = i + 1; k < settings->n && outline_is_vacant(one); k++) {
+        const struct setting *other = &settings->list[k];
+        if (other->name_len > one->name_len && other->name[one->name_len] == '/' &&
+            memcmp(other->name, one->name, one->name_len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void round_trip(const struct settings *settings)
 {
     const bool may_move = has_documents(settings);
@@ -43,10 +59,16 @@ static void round_trip(const struct settings *settings)
             continue;
         }
         const bool is_read = format_read(format_named(names[f]), text, n, &again, &error);
-        assert(is_read && again.n == settings->n);
-        for (size_t i = 0; i < again.n; i++) {
-            const struct setting *a = &settings->list[i], *b = &again.list[i];
-            assert(a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0);
+        assert(is_read);
+        size_t n_found = 0;
+        for (size_t i = 0; i < settings->n; i++) {
+            const struct setting *a = &settings->list[i];
+            const struct setting *b = settings_find(&again, a->name, a->name_len);
+            if (b == NULL) {
+                assert(may_yield(settings, i));
+                continue;
+            }
+            n_found++;
             const bool is_respelt = (a->shape & SHAPE_BARE) != 0 && strcmp(names[f], "json") == 0 &&
                                     (strcasecmp(a->value, b->value) == 0 ||
                                      (a->value_len <= 1 && strcmp(b->value, "null") == 0));
@@ -54,6 +76,7 @@ static void round_trip(const struct settings *settings)
             assert(is_respelt || is_marked_array ||
                    (a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0));
         }
+        assert(n_found == again.n);
         settings_free(&again);
         free(text);
     }

@@ -8,8 +8,6 @@
 #include <string.h>
 
 #define BLANKS " \t\f"
-/* Spring's #--- begins a document. Without a condition like this one, it is taken for a comment. */
-#define CONDITION "spring.config.activate."
 
 static void blanks_skip(struct cursor *cursor)
 {
@@ -58,19 +56,39 @@ static bool property_read(struct cursor *cursor, struct text *name, struct text 
     return cursor_check_debris(cursor) && part_read(cursor, "\\\n", value);
 }
 
-static bool is_separator(const char *line)
+static bool name_begins(const char *name, size_t n, const char *begin, bool is_nested)
 {
-    return strncmp(line, "#---\n", 5) == 0 || strncmp(line, "!---\n", 5) == 0;
+    for (size_t i = 0; begin[i] != '\0'; i++) {
+        if (i == n) {
+            return false;
+        }
+        const int c = is_nested && name[i] == '/' ? '.' : tolower((unsigned char)name[i]);
+        if (c != begin[i]) {
+            return false;
+        }
+    }
+    return true;
 }
 
-static bool has_documents(struct cursor cursor)
+bool syntax_is_condition(const char *name, size_t n, bool is_nested)
 {
-    bool is_separated = false;
+    return name_begins(name, n, "spring.config.activate.", is_nested) ||
+           name_begins(name, n, "spring.profiles[", is_nested) ||
+           (n == strlen("spring.profiles") && name_begins(name, n, "spring.profiles", is_nested));
+}
 
+static bool is_separator(const char *line)
+{
+    return (strncmp(line, "#---", 4) == 0 || strncmp(line, "!---", 4) == 0) &&
+           line[4 + strspn(line + 4, BLANKS)] == '\n';
+}
+
+/* Spring's #--- begins a document. In a file without a condition, it is taken for a comment. */
+static bool has_condition(struct cursor cursor)
+{
     do {
-        is_separated = is_separated || is_separator(cursor.at);
         cursor_skip(&cursor, BLANKS);
-        if (is_separated && cursor_take(&cursor, CONDITION)) {
+        if (syntax_is_condition(cursor.at, strcspn(cursor.at, BLANKS "=:\n"), false)) {
             return true;
         }
         cursor_until(&cursor, "\n", NULL);
@@ -81,7 +99,7 @@ static bool has_documents(struct cursor cursor)
 bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
 {
     struct text name = {0}, value = {0};
-    const bool splits = has_documents(*cursor);
+    const bool splits = has_condition(*cursor);
     char folder[32] = "";
     size_t document = 1, n_before = 0;
     bool ok = true;
@@ -133,13 +151,17 @@ size_t syntax_document_of(const struct setting *setting)
     return n + 1 < setting->name_len ? syntax_document(setting->name, n) : 0;
 }
 
+size_t syntax_document_folder_len(const struct setting *setting)
+{
+    return syntax_document_of(setting) != 0 ? strcspn(setting->name, "/") + 1 : 0;
+}
+
 bool syntax_properties_split(const struct settings *settings)
 {
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = &settings->list[i];
-        const size_t skip = strcspn(setting->name, "/") + 1;
-        if (syntax_document_of(setting) != 0 &&
-            text_begins(setting->name + skip, setting->name_len - skip, CONDITION)) {
+        const size_t skip = syntax_document_folder_len(setting);
+        if (syntax_is_condition(setting->name + skip, setting->name_len - skip, false)) {
             return true;
         }
     }
@@ -162,7 +184,7 @@ bool syntax_write_properties(const struct settings *settings, struct text *out,
     syntax_turns_sort(turns, settings->n);
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = turns[i].first;
-        const size_t skip = splits && turns[i].document != 0 ? strcspn(setting->name, "/") + 1 : 0;
+        const size_t skip = splits ? syntax_document_folder_len(setting) : 0;
         if (splits && i > 0 && turns[i].document != turns[i - 1].document) {
             text_add_string(out, "#---\n");
         }

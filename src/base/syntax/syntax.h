@@ -92,6 +92,11 @@ bool cursor_check_debris(const struct cursor *cursor);
 bool cursor_check_line(const struct cursor *cursor);
 /* The further document in whose folder the setting lies, or 0. */
 size_t syntax_document_of(const struct setting *setting);
+/* The length of that folder's name with its slash, or 0. */
+size_t syntax_document_folder_len(const struct setting *setting);
+/* Whether Spring takes the name for a condition of its document: spring.config.activate.*, or the older
+ * spring.profiles. `is_nested`: a slash counts as a dot. */
+bool syntax_is_condition(const char *name, size_t n, bool is_nested);
 /* Whether .properties writes them as several documents. */
 bool syntax_properties_split(const struct settings *settings);
 

@@ -1,5 +1,6 @@
 """A file means the same after import and export, order included. See `run`."""
 import importlib
+import itertools
 import json
 import os
 import random
@@ -28,6 +29,39 @@ def ordered(value: Any) -> Any:
     if isinstance(value, dict):
         return "mapping", [(ordered(name), ordered(member)) for name, member in value.items()]
     return [ordered(item) for item in value] if isinstance(value, list) else repr(value)
+
+
+def flattened(value: Any, name: str = "") -> dict[str, Any]:
+    """The properties of a document, in one spelling. A list is one property."""
+    if not isinstance(value, dict):
+        text = [*map(str, value)] if isinstance(value, list) else str(value)
+        return {name[1:].lower().replace("-", ""): text}
+    return {key: item for part in value for key, item in flattened(value[part], f"{name}.{part}").items()}
+
+
+def properties_load(text: str) -> dict[str, Any]:
+    document: dict[str, Any] = {}
+    for name, value in (line.split("=") for line in text.splitlines()):
+        if "[" in name:
+            document.setdefault(name.partition("[")[0], []).append(value)
+        else:
+            document[name] = value
+    return document
+
+
+def activated(documents: list[Any], active: tuple[str, ...]) -> dict[str, Any]:
+    """Spring's rule: of the documents whose conditions hold, the last one wins."""
+    def holds(condition: Any) -> bool:
+        if isinstance(condition, list):
+            return any(map(holds, condition))
+        return all((term.lstrip("!") in active) != term.startswith("!") for term in condition.split(" & "))
+
+    result: dict[str, Any] = {}
+    for document in map(flattened, documents):
+        conditions = [document.pop(name) for name in list(document) if name.startswith("spring.")]
+        if all(map(holds, conditions)):
+            result.update(document)
+    return result
 
 
 class Writer:
@@ -211,7 +245,11 @@ class RoundTrip(unittest.TestCase):
             self.publish("in.env", f"N={quote}${{word}}{quote}\n")
             self.assertEqual(self.sourced("N"), [meaning])
 
-    def test_a_list_that_release_0_3_misreads_is_named_once(self) -> None:
+    def test_a_list_that_release_0_3_misreads_is_named_once_if_it_lacked_a_note(self) -> None:
+        self.publish("in.yaml", 'a: ["no"]\nb: [no, se]\n')
+        self.assertEqual(self.said, "")
+        self.tierkv("del", self.prefix + "b")
+        self.tierkv("put", self.prefix + "b", '["no","se"]')
         self.publish("in.yaml", 'a: ["no"]\nb: [no, se]\n')
         self.assertRegex(self.said, r"^[^\n]*line 2: .*b is a list .*--for-release 0.3\n$")
         self.publish("in.yaml", 'a: ["no"]\nb: [no, se]\n')
@@ -277,6 +315,112 @@ class RoundTrip(unittest.TestCase):
         self.publish("in.yaml", "k8s.io/name: a\nb: 1\n")
         self.tierkv("put", self.prefix + "k8s.io/name", "c")
         self.assertEqual(self.export("yaml"), '"k8s.io/name": c\nb: 1\n')
+
+    def overlaid(self, *texts: str, kind: str = "yaml", code: int = 0) -> str:
+        prefixes = [f"{self.prefix}{i}/" for i in range(len(texts))]
+        for prefix, text in zip(prefixes, texts):
+            self.stage.write(f"in.{kind}", text)
+            self.tierkv("import", f"in.{kind}", "--into", prefix, "--delete")
+        return self.layers_render(len(texts), kind, code=code)
+
+    def layers_render(self, n: int, kind: str, *options: str, code: int = 0) -> str:
+        name = f"{self.prefix[:-1]}.{kind}"
+        self.tierkv("render", *(f"{self.prefix}{i}/" for i in range(n)), "--to", name, *options, code=code)
+        return (self.stage.folder / name).read_text(encoding="utf-8")
+
+    def test_random_overlays_mean_what_their_files_do_under_all_profiles(self) -> None:
+        conditions = ["spring.config.activate.on-profile: a", "spring.config.activate.on-profile: b",
+                      "spring: {config: {activate: {on-profile: a}}}", "spring: {profiles: b}",
+                      "spring.profiles: [a, b]", "spring.config: {activate.onProfile: a & !b}",
+                      "spring.config.activate: {on-cloud-platform: kubernetes}",
+                      "spring.config.activate: {on-cloud-platform: kubernetes, on-profile: a}"]
+        fields = [["port: N"], ["db: {max-size: N}", "db.maxSize: N", "db: N"],
+                  ["l: [N]", "l: [N, 0]"], ["xN: 1"]]
+
+        def document(condition: str) -> str:
+            lines = [self.dice.choice(one) for one in self.dice.sample(fields, self.dice.randint(1, 2))]
+            return "\n".join([condition, *lines, ""]).replace("N", str(self.dice.randrange(1000)))
+
+        for _ in range(ROUNDS):
+            chosen = self.dice.sample(conditions, 2)
+            files = [self.dice.choices(["", *chosen], k=self.dice.choice([1, 1, 3, 5])) for _ in range(3)]
+            self.dice.choice(files)[-1] = chosen[0]
+            texts = ["---\n".join(map(document, file)) for file in files]
+            before = list(yaml.safe_load_all("---\n".join(texts)))
+            nested = list(yaml.safe_load_all(self.overlaid(*texts)))
+            dotted = [*map(properties_load, self.layers_render(3, "properties", "--dotted").split("#---\n"))]
+            for active in itertools.product(["", "a"], ["", "b"], ["", "kubernetes"]):
+                self.assertEqual(activated(nested, active), activated(before, active), texts)
+                self.assertEqual(activated(dotted, active), activated(before, active), texts)
+
+    def test_properties_keep_their_documents_with_any_condition(self) -> None:
+        for condition in ("spring.profiles=a", "spring.config.activate.on-profile=a"):
+            self.assertEqual(self.overlaid(f"{condition}\nx=1\n#--- \ny=1\n", "y=2\n", kind="properties"),
+                             f"{condition}\nx=1\n#---\ny=2\n")
+
+    def test_a_key_that_is_put_names_its_document(self) -> None:
+        text = "x: 1\n---\nspring.profiles: a\nx: 2\n"
+        self.overlaid(text)
+        self.tierkv("put", self.prefix + "1/---2/x", "3")
+        self.assertEqual(self.layers_render(2, "yaml"), text.replace("2", "3"))
+
+    def test_kubernetes_objects_are_paired_by_kind_and_name(self) -> None:
+        def manifest(*objects: str) -> str:
+            form = "apiVersion: v1\nkind: {}\nmetadata:\n  name: {}\nspec: {}\n"
+            return "---\n".join(form.format(*one.split()) for one in objects)
+
+        base = manifest("Service a 1", "Pod a 1", "Pod b 1")
+        self.assertEqual(self.overlaid(base, manifest("Pod b 2", "Pod c 2", "Service a 2")),
+                         manifest("Service a 2", "Pod a 1", "Pod b 2", "Pod c 2"))
+        self.assertEqual(self.overlaid(base, "spec: 2\n"), manifest("Service a 2", "Pod a 1", "Pod b 1"))
+        self.assertEqual(self.overlaid(manifest("Pod a 1"), manifest("Pod b 2")), manifest("Pod b 2"))
+        self.assertEqual(self.overlaid(manifest("Pod a 1"), manifest("Job a 2")),
+                         manifest("Pod a 1", "Job a 2"))
+        for kind, cause in (("Pod", "fits 2 earlier objects"), ("Job", "fits no earlier object")):
+            self.overlaid(base, f"kind: {kind}\nspec: 2\n", code=1)
+            self.assertIn(cause, self.said)
+
+    def test_an_empty_value_yields_to_keys_below_it(self) -> None:
+        self.publish("in.yaml", 'z: {}\nz-z: {}\non: []\nc: null\nb: ~\na:\ntext: "{}"\n')
+        for name in ("z", "on", "c", "b", "a"):
+            self.tierkv("put", f"{self.prefix}{name}/k", "1")
+        filled = 'z:K\nz-z: {}\non:K\nc:K\nb:K\na:K\ntext: "{}"\n'.replace("K", "\n  k: 1")
+        self.assertEqual(self.render("out.yaml"), filled)
+        self.assertEqual(json.loads(self.export("json"))["on"], {"k": 1})
+        self.tierkv("put", self.prefix + "text/k", "1")
+        self.tierkv("render", self.prefix, "--to", "out.yaml", code=1)
+
+    def test_a_filled_null_is_overlaid_as_a_map(self) -> None:
+        self.overlaid("a: {i: 1}\nb: {i: 1}\n", "a: null\nb: []\n")
+        for name in "ab":
+            self.tierkv("put", f"{self.prefix}1/{name}/k", "2")
+        self.assertEqual(yaml.safe_load(self.layers_render(2, "yaml")), dict.fromkeys("ab", {"i": 1, "k": 2}))
+
+    def test_env_has_only_the_quotes_that_it_needs(self) -> None:
+        bare = ["x://h/p?a=b", "*", "[::1]:80", "{a,b}", "^1.2", "!a!", "a~b", "a=~", "Zürich", "日本"]
+        quoted = ["~", "a:~", "a\u00a0", *(f"a{c}b" for c in ' "#$&();<>\\`|')]
+        written = [*bare, *(f"'{value}'" for value in quoted)]
+        text = "".join(f"V{i}={value}\n" for i, value in enumerate(written))
+        self.publish("in.env", text)
+        self.assertEqual(self.render("out.env"), text)
+        names = " ".join(f"V{i}" for i in range(len(written)))
+        for shell in ("sh", "bash"):
+            self.assertEqual(self.stage.run(shell, "-ac", f". ./out.env; printenv {names}").splitlines(),
+                             bare + quoted)
+
+    def test_the_key_of_a_skipped_file_is_not_deleted(self) -> None:
+        folder = self.stage.folder / "skipping"
+        (folder / ".git").mkdir(parents=True)
+        (folder / "file").touch()
+        (folder / "link").symlink_to("file")
+        (folder / "linked").symlink_to(".git")
+        os.mkfifo(folder / "pipe")
+        kept = [".git/a", "link", "linked/a/b", "pipe"]
+        for name in (*kept, "link2", ".gone"):
+            self.tierkv("put", self.prefix + name, "1")
+        self.tierkv("import", "skipping", "--into", self.prefix, "--delete")
+        self.assertEqual({key.removeprefix(self.prefix) for key in self.stored()}, {"file", *kept})
+        self.tierkv("diff", "skipping", "--into", self.prefix)
 
     def test_no_command_in_a_value_runs(self) -> None:
         self.publish("in.env", 'A=1\nB="${A} $(echo ran)"\nC=${A}\n')

@@ -7,7 +7,7 @@
 #include "client/cli/delivery/variables.h"
 #include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
-#include "client/cli/formats/overlay.h"
+#include "client/cli/formats/layers.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 
@@ -39,23 +39,13 @@ static int layers_join(const struct render *render, const struct snapshot *snaps
         return variables_make(cli, snapshot, settings);
     }
     const bool is_dotted = cli_item(cli, "dotted") != NULL;
-    const enum overlay_kind kind = render->format == NULL                         ? OVERLAY_FLAT
-                                   : render->format == format_named("properties") ? OVERLAY_INDEXED
-                                                                                  : OVERLAY_NESTED;
-    int code = CLI_OK;
-    for (size_t i = 0; i < PREFIXES_MAX && code == CLI_OK; i++) {
-        struct settings dotted = {0};
-        struct format_error error;
-        /* Dots come first, so that server.port in one layer replaces server/port in another. */
-        if (is_dotted && !dotted_make(&snapshot->layers[i], &dotted, &error)) {
-            fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
-            code = CLI_NO;
-        } else if (!overlay_add(settings, is_dotted ? &dotted : &snapshot->layers[i], kind)) {
-            code = cli_no_memory();
-        }
-        settings_free(&dotted);
+    struct format_error error;
+    if (!layers_merge(snapshot->layers, PREFIXES_MAX, render->format, is_dotted, settings,
+                      &error)) {
+        fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
+        return CLI_NO;
     }
-    return code;
+    return CLI_OK;
 }
 
 static int text_write(struct render *render, const struct settings *settings, char **ret_text,

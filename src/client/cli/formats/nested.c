@@ -134,6 +134,16 @@ bool outline_is_empty_map(const struct setting *setting)
            memcmp(setting->value, "{}", 2) == 0;
 }
 
+bool outline_is_vacant(const struct setting *setting)
+{
+    if ((setting->shape & SHAPE_QUOTED) != 0 || strlen(setting->value) != setting->value_len) {
+        return false;
+    }
+    const char *word = outline_word(setting->value, setting->value_len);
+    const char *value = word != NULL && (setting->shape & SHAPE_BARE) != 0 ? word : setting->value;
+    return strcmp(value, "{}") == 0 || strcmp(value, "[]") == 0 || strcmp(value, "null") == 0;
+}
+
 bool outline_has_marks(const char *text, size_t n)
 {
     struct format_error ignored;
@@ -341,16 +351,36 @@ static size_t name_end(const struct setting *setting, size_t folder_len, size_t 
     return slash != NULL ? (size_t)(slash - setting->name) : setting->name_len;
 }
 
+/* The last of the `n` turns is a folder whose name ends at `end`. If a vacant value has the same name, the folder
+ * takes over its turn. Returns whether it did. */
+static bool vacancy_fill(const struct writer *writer, struct turn *turns, size_t n, size_t end)
+{
+    struct turn folder = turns[n - 1];
+    const struct setting *value = settings_find(writer->settings, folder.first->name, end);
+
+    if (value == NULL || !outline_is_vacant(value)) {
+        return false;
+    }
+    for (size_t i = n - 1; i-- > 0;) {
+        if (turns[i].first == value) {
+            folder.rank = turns[i].rank < folder.rank ? turns[i].rank : folder.rank;
+            turns[i] = folder;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Finds the names in a folder, in their order. Returns their number. */
 static size_t turns_find(const struct writer *writer, const struct turn *folder, size_t folder_len,
                          size_t level, struct turn *turns)
 {
     size_t n = 0;
 
-    for (const struct setting *at = folder->first, *last = at + folder->n; at < last; n++) {
+    for (const struct setting *at = folder->first, *last = at + folder->n; at < last;) {
         const size_t end = name_end(at, folder_len, level);
         const bool is_folder = end < at->name_len;
-        struct turn *turn = &turns[n];
+        struct turn *turn = &turns[n++];
         *turn = (struct turn){.first = at, .rank = UINT32_MAX};
         if (writer->is_yaml && is_folder && folder_len == 0) {
             turn->document = syntax_document(at->name, end);
@@ -361,6 +391,9 @@ static size_t turns_find(const struct writer *writer, const struct turn *folder,
             at++;
         } while (is_folder && at < last && at->name_len > end &&
                  memcmp(at->name, turn->first->name, end + 1) == 0);
+        if (is_folder && vacancy_fill(writer, turns, n, end)) {
+            n--;
+        }
     }
     syntax_turns_sort(turns, n);
     return n;
@@ -375,7 +408,8 @@ static bool turn_write(const struct writer *writer, const struct turn *turn, siz
     const struct setting *first = turn->first;
     const size_t end = name_end(first, folder_len, level), n = end - folder_len;
     const char *name = first->name + folder_len;
-    bool is_bare = false;
+    const struct setting *value = settings_find(writer->settings, first->name, end);
+    bool is_bare = value != NULL && name_bits_follow(value, folder_len, false);
 
     if (turn->document != 0) {
         line_begin(writer, level);
@@ -390,12 +424,12 @@ static bool turn_write(const struct writer *writer, const struct turn *turn, siz
         value_write(writer, first);
         return true;
     }
-    const struct setting *clash = settings_find(writer->settings, first->name, end);
-    return clash == NULL
-               ? folder_write(writer, turn, end + 1, level + 1)
-               : syntax_fail_key(
-                     writer->error, clash,
-                     "it has both a value and keys below it; the format properties can hold that");
+    if (value != NULL && !outline_is_vacant(value)) {
+        return syntax_fail_key(
+            writer->error, value,
+            "it has both a value and keys below it; the format properties can hold that");
+    }
+    return folder_write(writer, turn, end + 1, level + 1);
 }
 
 /* Writes settings whose names share their first `folder_len` bytes. */

@@ -89,6 +89,8 @@ uint32_t outline_former_type(const struct setting *setting);
 const struct outline_node *outline_list_parse(struct outline *outline,
                                               const struct setting *setting);
 bool outline_is_empty_map(const struct setting *setting);
+/* Whether the value is {}, [] or null. In JSON and YAML, such a value yields to keys below it. */
+bool outline_is_vacant(const struct setting *setting);
 /* Whether this byte of the name is a slash between two levels. */
 bool outline_opens_level(const struct setting *setting, size_t offset);
 /* Parses a file and adds its settings. */

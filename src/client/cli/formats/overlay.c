@@ -49,6 +49,11 @@ static bool stems_collect(const struct settings *upper, enum overlay_kind kind,
         }
     }
     settings_sort(stems);
+    /* A null or [] with keys below it is a map, too. */
+    for (size_t i = 0; i < stems->n; i++) {
+        const struct setting *stem = &stems->list[i];
+        stem_find(stems, stem, stem->name_len)->shape |= stem->shape;
+    }
     return true;
 }
 

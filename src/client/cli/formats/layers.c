@@ -1,0 +1,439 @@
+/* See layers.h. Each document of a later layer is laid over its partner among the earlier ones, or else appended.
+ *
+ * Spring reads the active documents in order, and the last value wins. So appending is always right, and a document
+ * gets a partner only if merging means the same under every set of profiles.
+ * A Kubernetes object's partner has its kind and name.
+ * All other layers are overlaid key by key, which pairs their documents by number. */
+#include "client/cli/formats/layers.h"
+
+#include "base/array.h"
+#include "client/cli/formats/dotted.h"
+#include "client/cli/formats/outline.h"
+#include "client/cli/formats/overlay.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum pairing { PAIRING_NUMBER, PAIRING_CONDITION, PAIRING_OBJECT };
+
+struct document {
+    struct settings settings; /* Sorted, and named without the document's folder */
+    size_t number;            /* From 1 on */
+    bool is_imported;         /* At least one setting has a place */
+    bool is_taken;            /* The layer at hand has added or changed this document */
+};
+
+struct documents {
+    struct document *list; /* By number */
+    size_t n, capacity;
+};
+
+struct merger {
+    struct documents result;
+    enum pairing pairing;
+    enum overlay_kind kind;
+    bool is_dotted;
+    struct format_error *error;
+};
+
+/* ---- Documents ---- */
+
+static void documents_free(struct documents *documents)
+{
+    for (size_t i = 0; i < documents->n; i++) {
+        settings_free(&documents->list[i].settings);
+    }
+    free(documents->list);
+}
+
+static struct document *document_numbered(const struct documents *documents, size_t number)
+{
+    for (size_t i = documents->n; i-- > 0;) {
+        if (documents->list[i].number == number) {
+            return &documents->list[i];
+        }
+    }
+    return NULL;
+}
+
+/* NULL: out of memory. */
+static struct document *document_append(struct documents *documents, size_t number)
+{
+    if (!array_reserve(&documents->list, &documents->capacity, documents->n + 1)) {
+        return NULL;
+    }
+    documents->list[documents->n] = (struct document){.number = number};
+    return &documents->list[documents->n++];
+}
+
+static int by_number(const void *left, const void *right)
+{
+    const struct document *a = left, *b = right;
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+/* False: out of memory. */
+static bool documents_split(const struct settings *layer, struct documents *documents)
+{
+    for (size_t i = 0; i < layer->n; i++) {
+        struct setting inner = layer->list[i];
+        const size_t folder_len = syntax_document_folder_len(&inner);
+        const size_t number = folder_len > 0 ? syntax_document_of(&inner) : 1;
+        struct document *document = document_numbered(documents, number);
+        if (document == NULL) {
+            document = document_append(documents, number);
+        }
+        inner.name += folder_len;
+        inner.name_len -= folder_len;
+        if (document == NULL || settings_copy(&document->settings, &inner) == NULL) {
+            return false;
+        }
+        document->is_imported |= inner.place != 0;
+    }
+    if (documents->n > 1) {
+        qsort(documents->list, documents->n, sizeof(*documents->list), by_number);
+    }
+    return true;
+}
+
+/* Copies the document's settings into its folder in `joined`. False: out of memory. */
+static bool document_store(const struct document *document, struct settings *joined)
+{
+    struct text name = {0};
+    char folder[32] = "";
+    bool ok = true;
+
+    if (document->number > 1) {
+        snprintf(folder, sizeof(folder), "---%zu/", document->number);
+    }
+    for (size_t i = 0; ok && i < document->settings.n; i++) {
+        struct setting outer = document->settings.list[i];
+        name.n = 0;
+        text_add_string(&name, folder);
+        text_add(&name, outer.name, outer.name_len);
+        outer.name = name.bytes;
+        outer.name_len = name.n;
+        ok = !name.failed && settings_copy(joined, &outer) != NULL;
+    }
+    free(name.bytes);
+    return ok;
+}
+
+/* ---- Spring's profiles ---- */
+
+static bool is_condition(const struct setting *setting, bool is_nested)
+{
+    const size_t skip = syntax_document_folder_len(setting);
+    return syntax_is_condition(setting->name + skip, setting->name_len - skip, is_nested) &&
+           setting->value_len > 0 && !outline_is_vacant(setting);
+}
+
+/* Whether `other` has each condition of `settings`, in the same spelling. */
+static bool conditions_are_in(const struct settings *settings, const struct settings *other)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *one = &settings->list[i];
+        if (!is_condition(one, true)) {
+            continue;
+        }
+        const struct setting *twin = settings_find(other, one->name, one->name_len);
+        if (twin == NULL || strcmp(one->value, twin->value) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Adds an entry for each setting, sorted. Its name is common to all spellings of the property, and to all items of
+ * a list: db/max-size and db.maxSize[0] give dbmaxsize. Its value is the spelling by which an overlay replaces the
+ * setting. Two properties may share a name, which only prevents a merge. False: out of memory. */
+static bool spellings_collect(const struct settings *settings, enum overlay_kind kind,
+                              struct settings *spellings)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *one = &settings->list[i];
+        if (is_condition(one, true)) {
+            continue;
+        }
+        size_t n = 0;
+        while (n < one->name_len &&
+               !(one->name[n] == '[' && isdigit((unsigned char)one->name[n + 1]))) {
+            n++;
+        }
+        struct setting *entry = settings_add(spellings, one->name, n, one->name,
+                                             kind == OVERLAY_INDEXED ? n : one->name_len);
+        if (entry == NULL) {
+            return false;
+        }
+        entry->name_len = 0;
+        for (size_t at = 0; at < n; at++) {
+            if (strchr("./-_[]", one->name[at]) == NULL) {
+                entry->name[entry->name_len++] = (char)tolower((unsigned char)one->name[at]);
+            }
+        }
+        entry->name[entry->name_len] = '\0';
+    }
+    settings_sort(spellings);
+    return true;
+}
+
+/* Whether a property of `upper` would keep a rival in `lower`. A merge replaces a rival of the same spelling. */
+static bool has_rival(const struct settings *lower, const struct settings *upper, bool is_merged)
+{
+    for (size_t i = 0; i < lower->n; i++) {
+        const struct setting *one = &lower->list[i];
+        const struct setting *rival = settings_find(upper, one->name, one->name_len);
+        if (rival != NULL && (!is_merged || strcmp(one->value, rival->value) != 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether a map of `settings` is a value in `other`. Spring keeps both, but one document of YAML cannot. */
+static bool has_map_for_value(const struct settings *settings, const struct settings *other)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *one = &settings->list[i];
+        for (size_t at = 0; at < one->name_len; at++) {
+            if (!outline_opens_level(one, at)) {
+                continue;
+            }
+            const struct setting *value = settings_find(other, one->name, at);
+            if (value != NULL && !outline_is_empty_map(value)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Searches backwards for a document with the same conditions, but not past one that sets a property of `upper`. */
+static bool profile_partner_find(const struct merger *merger, const struct document *upper,
+                                 struct document **ret_partner)
+{
+    const struct settings *own = &upper->settings;
+    const bool has_conditions = !conditions_are_in(own, &(struct settings){0});
+
+    /* A key like ---2/port that was put by hand names its document. */
+    if (upper->number > 1 && !upper->is_imported && !has_conditions) {
+        *ret_partner = document_numbered(&merger->result, upper->number);
+        return true;
+    }
+    struct settings own_spellings = {0};
+    bool ok = spellings_collect(own, merger->kind, &own_spellings);
+    for (size_t i = merger->result.n; ok && i-- > 0;) {
+        const struct settings *lower = &merger->result.list[i].settings;
+        const bool fits = conditions_are_in(own, lower) && conditions_are_in(lower, own) &&
+                          !(merger->kind == OVERLAY_NESTED &&
+                            (has_map_for_value(own, lower) || has_map_for_value(lower, own)));
+        struct settings spellings = {0};
+        ok = spellings_collect(lower, merger->kind, &spellings);
+        const bool is_blocked = !ok || has_rival(&spellings, &own_spellings, fits);
+        settings_free(&spellings);
+        if (is_blocked) {
+            break;
+        }
+        if (fits) {
+            *ret_partner = &merger->result.list[i];
+            break;
+        }
+    }
+    settings_free(&own_spellings);
+    return ok || syntax_fail_memory(merger->error);
+}
+
+/* ---- Kubernetes' objects ---- */
+
+static const struct setting *field_find(const struct settings *settings, const char *name)
+{
+    return settings_find(settings, name, strlen(name));
+}
+
+static bool is_object(const struct settings *settings)
+{
+    return field_find(settings, "apiVersion") != NULL && field_find(settings, "kind") != NULL;
+}
+
+/* A document that lacks the field agrees with every other. */
+static bool agree_on(const struct document *a, const struct document *b, const char *name)
+{
+    const struct setting *first = field_find(&a->settings, name);
+    const struct setting *second = field_find(&b->settings, name);
+    return first == NULL || second == NULL || strcmp(first->value, second->value) == 0;
+}
+
+/* The partner is the one object that agrees with `upper`. Among several, or none, the number decides.
+ * `is_alone`: the layer has no other document. */
+static bool object_partner_find(const struct merger *merger, const struct document *upper,
+                                bool is_alone, struct document **ret_partner)
+{
+    struct document *numbered = document_numbered(&merger->result, upper->number), *match = NULL;
+    size_t n_matches = 0;
+
+    if (field_find(&upper->settings, "kind") == NULL &&
+        field_find(&upper->settings, "metadata/name") == NULL) {
+        *ret_partner = numbered;
+        return true;
+    }
+    for (size_t i = 0; i < merger->result.n; i++) {
+        struct document *lower = &merger->result.list[i];
+        if (lower->is_taken || !agree_on(lower, upper, "kind") ||
+            !agree_on(lower, upper, "metadata/name") ||
+            !agree_on(lower, upper, "metadata/namespace")) {
+            continue;
+        }
+        if (lower == numbered) {
+            *ret_partner = lower;
+            return true;
+        }
+        match = lower;
+        n_matches++;
+    }
+    if (n_matches > 1) {
+        return syntax_fail(merger->error, 0,
+                           "document %zu of an overlay fits %zu earlier objects; give it a kind, "
+                           "metadata.name and metadata.namespace",
+                           upper->number, n_matches);
+    }
+    if (match == NULL && numbered != NULL && !numbered->is_taken &&
+        agree_on(numbered, upper, "kind")) {
+        const bool changes_namespace = agree_on(numbered, upper, "metadata/name");
+        const bool renames = !is_object(&upper->settings) || (is_alone && merger->result.n == 1);
+        match = changes_namespace || renames ? numbered : NULL;
+    }
+    if (match == NULL && !is_object(&upper->settings)) {
+        /* A fragment cannot stand alone. Over a single object, it may also change the kind. */
+        if (!is_alone || merger->result.n > 1) {
+            return syntax_fail(merger->error, 0,
+                               "document %zu of an overlay fits no earlier object; a new one needs "
+                               "apiVersion and kind",
+                               upper->number);
+        }
+        match = numbered;
+    }
+    *ret_partner = match;
+    return true;
+}
+
+/* ---- Layers ---- */
+
+/* Only YAML and .properties have documents. */
+static enum pairing pairing_find(const struct settings *layers, size_t n,
+                                 const struct format *format, bool is_dotted)
+{
+    const bool is_yaml = format == format_named("yaml");
+    enum pairing pairing = PAIRING_NUMBER;
+
+    if (!is_yaml && format != format_named("properties")) {
+        return PAIRING_NUMBER;
+    }
+    for (const struct settings *layer = layers; layer < layers + n; layer++) {
+        for (size_t i = 0; i < layer->n; i++) {
+            if (is_condition(&layer->list[i], is_yaml || is_dotted)) {
+                return PAIRING_CONDITION;
+            }
+        }
+        if (is_yaml && is_object(layer)) {
+            pairing = PAIRING_OBJECT;
+        }
+    }
+    return pairing;
+}
+
+/* Lays the document over its partner. Without one, it comes last. */
+static bool document_lay(struct merger *merger, const struct document *upper,
+                         struct document *partner)
+{
+    struct documents *result = &merger->result;
+
+    if (partner == NULL) {
+        const size_t number = result->n > 0 ? result->list[result->n - 1].number + 1 : 1;
+        partner = document_append(result, upper->number > number ? upper->number : number);
+    }
+    if (partner == NULL || !overlay_add(&partner->settings, &upper->settings, merger->kind)) {
+        return syntax_fail_memory(merger->error);
+    }
+    partner->is_taken = true;
+    return true;
+}
+
+static bool document_dot(struct document *document, struct format_error *error)
+{
+    struct settings nested = document->settings;
+    document->settings = (struct settings){0};
+    const bool ok = dotted_make(&nested, &document->settings, error);
+    settings_free(&nested);
+    return ok;
+}
+
+static bool partner_find(const struct merger *merger, const struct document *upper, bool is_alone,
+                         struct document **ret_partner)
+{
+    if (merger->pairing == PAIRING_CONDITION) {
+        return profile_partner_find(merger, upper, ret_partner);
+    }
+    return object_partner_find(merger, upper, is_alone, ret_partner);
+}
+
+static bool layer_add_by_document(struct merger *merger, const struct settings *layer)
+{
+    const bool is_first = merger->result.n == 0;
+    struct documents uppers = {0};
+    bool ok = documents_split(layer, &uppers) || syntax_fail_memory(merger->error);
+
+    for (size_t i = 0; i < merger->result.n; i++) {
+        merger->result.list[i].is_taken = false;
+    }
+    for (size_t i = 0; ok && i < uppers.n; i++) {
+        struct document *upper = &uppers.list[i], *partner = NULL;
+        ok = (!merger->is_dotted || document_dot(upper, merger->error)) &&
+             (is_first || partner_find(merger, upper, uppers.n == 1, &partner)) &&
+             document_lay(merger, upper, partner);
+    }
+    documents_free(&uppers);
+    return ok;
+}
+
+static bool layer_add_by_key(const struct merger *merger, const struct settings *layer,
+                             struct settings *joined)
+{
+    struct settings dotted = {0};
+    /* Dots come first, so that server.port in one layer replaces server/port in another. */
+    bool ok = !merger->is_dotted || dotted_make(layer, &dotted, merger->error);
+
+    if (ok && !overlay_add(joined, merger->is_dotted ? &dotted : layer, merger->kind)) {
+        ok = syntax_fail_memory(merger->error);
+    }
+    settings_free(&dotted);
+    return ok;
+}
+
+bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
+                  bool is_dotted, struct settings *joined, struct format_error *ret_error)
+{
+    struct merger merger = {.pairing = pairing_find(layers, n, format, is_dotted),
+                            .kind = OVERLAY_FLAT,
+                            .is_dotted = is_dotted,
+                            .error = ret_error};
+    bool ok = true;
+
+    if (format != NULL) {
+        merger.kind = format == format_named("properties") ? OVERLAY_INDEXED : OVERLAY_NESTED;
+    }
+    for (size_t i = 0; ok && i < n; i++) {
+        if (merger.pairing == PAIRING_NUMBER) {
+            ok = layer_add_by_key(&merger, &layers[i], joined);
+        } else {
+            ok = layer_add_by_document(&merger, &layers[i]);
+        }
+    }
+    for (size_t i = 0; ok && i < merger.result.n; i++) {
+        ok = document_store(&merger.result.list[i], joined) || syntax_fail_memory(ret_error);
+    }
+    settings_sort(joined);
+    documents_free(&merger.result);
+    return ok;
+}
