@@ -51,7 +51,7 @@ static int file_diff(struct cli *cli, const char *path, struct diff *diff)
         code = input_compare(cli, &diff->input, file_print, diff);
     }
     struct rivals rivals = {.cli = cli,
-                            .scope = {diff->input.rows, diff->input.n, diff->input.prefix}};
+                            .scope = {diff->input.rows, diff->input.n, diff->input.prefix, NULL}};
     if (code == CLI_OK && rivals_read(&rivals) == CLI_OK) {
         rivals_mention(&rivals, &(struct plan){0});
     }

@@ -198,6 +198,89 @@ class Rivals(Fixture):
         self.tierkv(1, "would abort", "diff", "rival.json", "--into=up/mid/")
         self.tierkv(0, "aborted", "rollback", "--prefix", "up/", str(self.row("up/mid/v")["mod_revision"]))
 
+    def test_a_revert_beside_another_change_wins_with_any_options(self) -> None:
+        host, = self.fleet("last", 1)
+        self.load(0, "", "last/", {"v": "old"})
+        for number, (code, words) in enumerate((
+                (0, "--wait"), (4, "--rollout=1 --gate=false"), (4, "--hosts=h9"),
+                (0, f"--rollout=1 --bake=0 --gate=grep\told\t{host.folder}/app.env"), (0, "--hosts=h0"))):
+            driver = self.start("put", "last/v", "bad", "--rollout=1", "--bake=1h")
+            wait(lambda: host.has("bad"))
+            end(driver)
+            revert = {"v": "old", "w": number}
+            self.load(0, "would abort", "last/", revert, "--rollout=1", "--dry-run")
+            self.load(code, "aborted the rollout of last/", "last/", revert, *words.split(" "))
+            wait(lambda: host.has("old"))
+        self.load(0, "aborted .* earlier change.*held", "last/", {"added": 1}, "--hosts=h0")
+        self.load(4, "has a rollout already", "last/team/", {"x": 1}, "--rollout=1")
+        self.load(0, "aborted .* earlier change.*0 keys", "last/", {"v": "old"})
+        self.load(0, "", "", {"last": {"v": "old"}, "unfollowed": 0})
+        self.hold("last/v")
+        self.load(4, "nothing was written", "", {"last": {"v": "old"}, "unfollowed": 1}, "--wait")
+        self.assertFalse(self.runs("last"))
+
+    def test_a_revert_waits_until_the_canary_is_back(self) -> None:
+        self.load(0, "", "slow/", {"v": "old"})
+        host = Host(self, "slow", "h0", "--rollout", "--check=sleep 1")
+        self.await_hosts("slow", 1)
+        self.hold("slow/v")
+        wait(lambda: "h0: candidate" in self.tierkv(0, "", "rollout", "status", "slow"))
+        self.load(0, "1 of 1 hosts have applied", "slow/", {"v": "old"}, "--wait")
+        self.assertTrue(host.has("old"))
+
+    def test_of_two_racing_imports_the_later_wins(self) -> None:
+        self.fleet("tie", 1)
+        for first_to_write, code in (("early", 0), ("late", 4)):
+            with ExitStack() as relays:
+                imports = {}
+                for name in ("early", "late"):
+                    has_come, may_go = threading.Event(), threading.Event()
+
+                    def pause(data: bytes, has_come: threading.Event = has_come,
+                              may_go: threading.Event = may_go) -> None:
+                        if b'"put":".rollout/tie/"' in data:
+                            has_come.set()
+                            may_go.wait(WAIT_S_MAX)
+
+                    address, _ = relays.enter_context(relay(self.stage, self.node.address, pause))
+                    file = self.stage.write(f"{name}.json", {"v": name})
+                    imports[name] = may_go, self.start("import", file, "--into=tie/", "--hosts=h0",
+                                                       "--timeout=60s", f"--endpoints={address}")
+                    wait(has_come.is_set)
+                for (may_go, process), expected in zip((imports.pop(first_to_write), *imports.values()),
+                                                       (0, code)):
+                    may_go.set()
+                    self.finish(process, expected)
+            self.assertEqual(self.row(".rollout/tie/v")["value"], "late")
+            self.tierkv(0, "", "rollout", "abort", "tie")
+
+    def test_a_write_that_a_promotion_overtakes_compares_again(self) -> None:
+        self.fleet("close", 1)
+
+        def promote(data: bytes) -> None:
+            if b'"put":"close/v"' in data and due:
+                self.tierkv(0, "", "rollout", "promote", due.pop(), "--force")
+
+        for value, *options in (("plain",), ("staged", "--rollout=1", "--bake=0")):
+            self.hold("close/v")
+            due = ["close"]
+            with relay(self.stage, self.node.address, promote) as (address, _):
+                self.load(0, "comparing again", "close/", {"v": value}, *options, f"--endpoints={address}")
+            self.assertEqual(self.row("close/v")["value"], value)
+
+    def test_a_client_without_credentials_needs_no_right_on_rollouts(self) -> None:
+        self.node.api("PUT", "/roles/open", {"grants": [{"prefix": "open/", "allow": ["read", "write"]}]})
+        self.node.api("PUT", "/users/anonymous", {"roles": ["open"]})
+        self.addCleanup(self.node.api, "DELETE", "/users/anonymous")
+        self.load(0, "^1 key", "open/", {"v": "old"}, token="")
+        self.assertEqual(self.tierkv(0, "", "diff", "rival.json", "--into=open/", token=""), "")
+        self.tierkv(0, "^0 keys", "rollback", "--prefix", "open/", str(self.row("open/v")["mod_revision"]),
+                    token="")
+
+    def test_a_first_import_is_told_to_go_without_a_rollout(self) -> None:
+        token = self.user("fresh", ("apps/new/", "read write"), (".rollout/apps/new/", "read write"))
+        self.load(4, "first import without --rollout", "apps/new/", {"v": 1}, "--rollout=1", token=token)
+
     def test_an_import_that_fails_lacks_rights_or_has_other_keys_ends_none(self) -> None:
         self.fleet("stay", 1)
         self.load(0, "", "stay/", {"v": "old"})
@@ -281,12 +364,20 @@ class Rivals(Fixture):
                 self.tierkv(0, "", "put", ".rollout/top/", json.dumps(plan), f"--lease={lease}")
 
         with relay(self.stage, self.node.address, begin_first) as (address, _):
-            self.tierkv(4, "top/ has a rollout already, on the same hosts", "put", "low/v", "second",
+            self.tierkv(0, "1 of 1 hosts healthy", "put", "low/v", "second",
                         "--rollout=1", "--bake=0", f"--endpoints={address}")
         self.hold("low/v")
         wait(lambda: host.has("new"))
         self.tierkv(0, "", "put", ".rollout/top/", json.dumps({**plan, "threshold": "g"}), f"--lease={lease}")
         wait(lambda: host.has("first"))
+        self.tierkv(0, "", "rollout", "abort", "low")
+        put = ("put", "low/v", "third", "--rollout=1", "--bake=0")
+        self.tierkv(1, "candidate of another rollout", *put, "--step-timeout=1s")
+        driver = self.start(*put)
+        wait(lambda: self.runs("low") and json.loads(self.row(".rollout/low/")["value"])["step"] == 1)
+        self.assertTrue(host.has("first"))
+        self.tierkv(0, "", "rollout", "abort", "top")
+        self.finish(driver, 0, "1 of 1 hosts healthy")
 
     def test_a_step_downloads_no_keys(self) -> None:
         passed: list[bytes] = []

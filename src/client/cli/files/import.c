@@ -121,16 +121,13 @@ static void hotfixes_warn(struct cli *cli, const struct input *input)
 }
 
 static int differences_write(struct cli *cli, const char *path, const struct input *input,
-                             struct changes *changes)
+                             struct rollout_outset *outset, struct changes *changes)
 {
     struct plan plan = {.changes = changes, .in_steps = import_options.in_steps};
     cli->level = TIERKV_LEVEL_CONSISTENT; /* Nothing guards the keys that seem equal */
     cli->compares_ttls = true;
-    struct rollout_outset outset = {
-        .rivals = {.cli = cli,
-                   .scope = {input->rows, input->n, cli->delete ? input->prefix : NULL}}};
     int code = input_check(cli, path, input);
-    code = code == CLI_OK ? rollout_outset_read(&outset) : code;
+    code = code == CLI_OK ? rollout_outset_read(outset) : code;
     code = code == CLI_OK ? document_check(cli, input) : code;
     code = code == CLI_OK
                ? input_compare(cli, input, difference_plan, &(struct comparison){input, &plan})
@@ -138,8 +135,8 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
     code =
         code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
     code = code == CLI_OK && input->is_folder ? rehearsal_files_check(&plan) : code;
-    code = code == CLI_OK ? rollout_write(&plan, &outset, input->prefix) : code;
-    rivals_free(&outset.rivals);
+    code = code == CLI_OK ? rollout_write(&plan, outset, input->prefix) : code;
+    rivals_free(&outset->rivals);
     if (code == CLI_OK && plan.n > 0 && !cli->dry_run && cli_item(cli, "rollout") != NULL) {
         hotfixes_warn(cli, input);
     }
@@ -224,11 +221,15 @@ static int file_import(struct cli *cli, const char *path)
     struct input input;
     int code = input_read(cli, path, &input);
     cli->client->writes_files = code == CLI_OK && document_has_files(cli, &input);
+    struct rollout_outset outset = {
+        .rivals = {.cli = cli,
+                   .scope = {input.rows, input.n, cli->delete ? input.prefix : NULL, input.prefix}},
+        .is_import = true};
     for (bool is_due = code == CLI_OK; is_due; is_due = code == RIVALS_AGAIN) {
         changes = (struct changes){.cli = cli};
         code = input.is_export && !has_file_options(cli) && !cli->delete
                    ? all_write(&input, &changes)
-                   : differences_write(cli, path, &input, &changes);
+                   : differences_write(cli, path, &input, &outset, &changes);
     }
     changes_close(&changes);
     input_free(&input);

@@ -167,6 +167,42 @@ static int abort_for(struct driver *driver, const char *cause)
     return CLI_NO;
 }
 
+/* ---- After a rival ---- */
+
+static bool hosts_are_back(const struct fleet *fleet)
+{
+    for (size_t i = 0; i < fleet->n; i++) {
+        const struct fleet_host *host = &fleet->hosts[i];
+        if (!fleet_host_is_silent(host) && (*host->candidate != '\0' || absence_of(host) != NULL)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void driver_hosts_await(struct driver *driver)
+{
+    const uint64_t began_ms = now_ms();
+    while (supervisor_end() < 0) {
+        const uint64_t round_ms = now_ms();
+        if (driver->stage.lease != 0) {
+            const int status = tierkv_lease_renew(driver->cli->client, driver->stage.lease);
+            if (status == TIERKV_NOT_FOUND) {
+                return;
+            }
+            driver->renewed_ms = status == 0 ? round_ms : driver->renewed_ms;
+        }
+        supervisor_sleep(round_ms + RETURN_PAUSE_MS);
+        (void)fleet_look_staged(&driver->fleet, driver->prefix); /* An outage only takes time */
+        const uint64_t waited_ms = now_ms() - began_ms;
+        if (waited_ms >= driver->options->step_timeout_ms ||
+            (driver_eligible_count(driver) > 0 &&
+             (waited_ms >= RETURN_MS || hosts_are_back(&driver->fleet)))) {
+            return;
+        }
+    }
+}
+
 /* ---- The steps ---- */
 
 /* Takes the revision of the plan's key, whose last write may have had no answer. TIERKV_NOT_FOUND: the plan is gone.

@@ -42,6 +42,8 @@ bool driver_hosts_judge(struct driver *driver, uint64_t ms);
 void driver_say(const struct driver *driver, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 bool driver_gate_passes(struct driver *driver);
+/* Gives the hosts time to return from the candidate of an aborted rival. Renews the own lease, if there is one. */
+void driver_hosts_await(struct driver *driver);
 /* For a rollout that has begun. An exit code. */
 int driver_steps_run(struct driver *driver);
 

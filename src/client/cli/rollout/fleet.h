@@ -20,7 +20,7 @@ struct fleet_host {
 
     /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
     struct fleet_notes {
-        bool is_followed, has_applied, is_bystander, was_heard, is_named;
+        bool is_followed, has_applied, is_bystander, was_heard, is_named, is_returning;
         struct judge_host judged;
     } notes;
 };

@@ -284,6 +284,10 @@ static bool is_present(const struct look *look, const struct judge_host *host)
 /* The keys that need a witness because they reach this host. One that was chosen may have left because of them. */
 static uint64_t keys_wanted(const struct look *look, const struct judge_host *host)
 {
+    /* Any key may reach a host that another rollout keeps from answering. */
+    if (host->effect == JUDGE_EFFECT_UNKNOWN && host->report.is_busy && is_present(look, host)) {
+        return ~look->judge->step.proven;
+    }
     return host->effect == JUDGE_EFFECT_CHANGED && (host->is_chosen || is_present(look, host))
                ? host->keys & ~look->judge->step.proven
                : 0;

@@ -25,6 +25,7 @@ struct judge_report {
     enum judge_health health;
     bool has_candidate, has_rejected, has_left;
     bool is_replaced;   /* Another process reports under its name */
+    bool is_busy;       /* It has the candidate of another rollout, and so gives no preview */
     bool is_unaffected; /* Valid with a candidate or a preview */
     bool has_previewed; /* Never with release 0.5, which also lacks the next three */
     uint64_t failed_checks, healthy_ms;

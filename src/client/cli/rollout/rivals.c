@@ -84,6 +84,10 @@ int rivals_read(struct rivals *rivals)
     const struct tierkv_row *row = NULL;
     struct rows rows;
     int status = 0;
+    const bool is_first = rivals->began_ms == 0;
+    if (is_first) {
+        rivals->began_ms = cli_now_ms(CLOCK_REALTIME);
+    }
     rivals_free(rivals);
     rows_open(&rows, rivals->cli, STAGE_FOLDER, skip, 0);
     rows.silent = true;
@@ -96,9 +100,38 @@ int rivals_read(struct rivals *rivals)
     }
     status = status != 0 ? status : rows.status;
     rows_close(&rows);
-    rivals->are_hidden =
-        status == TIERKV_REFUSED && tierkv_client_status(rivals->cli->client) == 403;
+    for (size_t i = 0; is_first && i < rivals->n; i++) {
+        rivals->first_seen = number_most(rivals->first_seen, rivals->list[i].stage.created);
+    }
+    rivals->are_hidden = status == TIERKV_REFUSED && stage_is_denied(rivals->cli->client);
     return status == 0 || rivals->are_hidden ? CLI_OK : cli_report(rivals->cli, status);
+}
+
+static bool rival_is_earlier(const struct rivals *rivals, const struct rival *rival)
+{
+    return rival->stage.created <= rivals->first_seen ||
+           row_number(rival->stage.plan, "began_ms") < rivals->began_ms;
+}
+
+/* Judges one key that the rival changes. `is_added`: the key does not exist yet. */
+static enum rivalry key_judge(const struct rivals *rivals, const struct rival *rival,
+                              const struct plan *plan, const struct tierkv_row *row, bool is_added)
+{
+    const char *into = rivals->scope.into;
+    if (plan_has(plan, row->key, row->key_len)) {
+        return RIVALRY_KEY;
+    }
+    if (scope_has(&rivals->scope, row)) {
+        return RIVALRY_SCOPE;
+    }
+    if (into == NULL || !text_begins(row->key, row->key_len, into)) {
+        return RIVALRY_NONE;
+    }
+    /* The revert of a new key does not name that key. */
+    const bool may_revert = is_added && json_object_get(rival->stage.plan, "into") != NULL &&
+                            row_says(rival->stage.plan, "into", into);
+    const bool needs_place = rivals->claimed != NULL && strcmp(rivals->claimed, rival->prefix) == 0;
+    return may_revert || needs_place ? RIVALRY_PREFIX : RIVALRY_NONE;
 }
 
 int rivals_judge(const struct rivals *rivals, const struct rival *rival, const struct plan *plan,
@@ -116,13 +149,13 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
         if (name != NULL && skip + n <= sizeof(key)) {
             const struct tierkv_row row = {.key = key, .key_len = skip + n};
             memcpy(mempcpy(key, rival->prefix, skip), name, n);
-            *ret_rivalry = plan_has(plan, key, row.key_len)  ? RIVALRY_KEY
-                           : scope_has(&rivals->scope, &row) ? RIVALRY_SCOPE
-                                                             : *ret_rivalry;
+            const bool is_added = row_number(json_array_get(changes, i), "base") == 0;
+            const enum rivalry rivalry = key_judge(rivals, rival, plan, &row, is_added);
+            *ret_rivalry = rivalry > *ret_rivalry ? rivalry : *ret_rivalry;
         }
         free(name);
     }
-    if (*ret_rivalry != RIVALRY_NONE || changes == NULL ||
+    if (*ret_rivalry > RIVALRY_SCHEMA || changes == NULL ||
         json_is_false(json_object_get(rival->stage.plan, "fits")) ||
         !whole_is_shared(rivals->cli, plan, rival->prefix)) {
         return 0;
@@ -137,7 +170,7 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
         status = stage_read(rivals->cli->client, rival->prefix, &present);
     }
     status = status == 0 && present.lease != rival->stage.lease ? TIERKV_CHANGED : status;
-    *ret_rivalry = verdict == WHOLE_BREAKS ? RIVALRY_SCHEMA : RIVALRY_NONE;
+    *ret_rivalry = verdict == WHOLE_BREAKS ? RIVALRY_SCHEMA : *ret_rivalry;
     stage_free(&present);
     plan_free(&candidate);
     return status;
@@ -145,14 +178,17 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
 
 /* ---- Ending them ---- */
 
+#define RIVAL_STAYS 1 /* The TIERKV_ codes are negative */
+
 static void rival_tell(const char *before, const struct rival *rival, enum rivalry rivalry,
                        const char *after)
 {
     fprintf(stderr, "tierkv: %s the rollout of ", before);
     cli_write_line(stderr, rival->prefix, strlen(rival->prefix), SIZE_MAX);
     fprintf(stderr, ", which %s%s\n",
-            rivalry == RIVALRY_SCHEMA ? "breaks a schema together with this change"
-                                      : "changes some of these keys",
+            rivalry == RIVALRY_SCHEMA   ? "breaks a schema together with this change"
+            : rivalry == RIVALRY_PREFIX ? "is an earlier change of this prefix"
+                                        : "changes some of these keys",
             after);
 }
 
@@ -167,6 +203,7 @@ void rivals_mention(const struct rivals *rivals, const struct plan *plan)
     }
 }
 
+/* 0 or a TIERKV_ code. RIVAL_STAYS: rights are missing, and a warning has said so. */
 static int rival_end(struct cli *cli, const struct rival *rival, enum rivalry rivalry)
 {
     const int status = stage_abort(
@@ -175,10 +212,10 @@ static int rival_end(struct cli *cli, const struct rival *rival, enum rivalry ri
                                   : "a later import or rollback has replaced the change");
     if (status == 0) {
         rival_tell("aborted", rival, rivalry, "");
-    } else if (status == TIERKV_REFUSED && tierkv_client_status(cli->client) == 403) {
+    } else if (status == TIERKV_REFUSED && stage_is_denied(cli->client)) {
         rival_tell("warning: cannot abort", rival, rivalry,
                    ". That needs the right write on its keys in " STAGE_FOLDER);
-        return 0;
+        return RIVAL_STAYS;
     }
     return status;
 }
@@ -197,39 +234,113 @@ static void rest_end(struct rivals *rivals, const struct plan *plan, uint64_t kn
             (rivalry == RIVALRY_KEY || (rivalry != RIVALRY_NONE && rival->stage.created > known))) {
             status = rival_end(rivals->cli, rival, rivalry);
         }
-        code = status == 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(rivals->cli, status);
+        code = status >= 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(rivals->cli, status);
     }
     if (code != CLI_OK) {
         fputs("tierkv: warning: the keys are written, but a rollout may still run\n", stderr);
     }
 }
 
+/* Turns the result of a write or rehearsal into RIVALS_AGAIN, if the promotion of a rival may have made it fail. */
+static int conflict_check(const struct rivals *rivals, const struct plan *plan, int code)
+{
+    if (code != CLI_NO && code != CLI_REFUSED) {
+        return code;
+    }
+    for (size_t i = 0; i < rivals->n; i++) {
+        const struct rival *rival = &rivals->list[i];
+        struct stage present = {0};
+        enum rivalry rivalry;
+        const bool has_ended = rivals_judge(rivals, rival, plan, &rivalry) == 0 &&
+                               rivalry == RIVALRY_KEY &&
+                               stage_read(rivals->cli->client, rival->prefix, &present) == 0 &&
+                               present.lease != rival->stage.lease;
+        stage_free(&present);
+        if (has_ended) {
+            rival_tell("note: comparing again after the end of", rival, rivalry, "");
+            return RIVALS_AGAIN;
+        }
+    }
+    return code;
+}
+
+static int rival_fail(const struct rivals *rivals, int status)
+{
+    return status == TIERKV_CHANGED ? RIVALS_AGAIN : cli_report(rivals->cli, status);
+}
+
+int rivals_displace_one(struct rivals *rivals, const struct rival *rival, enum rivalry rivalry)
+{
+    if (!rival_is_earlier(rivals, rival)) {
+        return CLI_NO;
+    }
+    if (rivals->cli->dry_run) {
+        rival_tell("note: writing this would abort", rival, rivalry, "");
+        rivals->has_displaced = true;
+        return CLI_OK;
+    }
+    const int status = rival_end(rivals->cli, rival, rivalry);
+    if (status == RIVAL_STAYS) {
+        return CLI_NO;
+    }
+    rivals->has_displaced = true;
+    return status == 0 ? CLI_OK : rival_fail(rivals, status);
+}
+
+int rivals_displace(struct rivals *rivals, const struct plan *plan)
+{
+    for (size_t i = 0; i < rivals->n && !rivals->cli->dry_run; i++) {
+        enum rivalry rivalry;
+        const int status = rivals_judge(rivals, &rivals->list[i], plan, &rivalry);
+        if (status != 0) {
+            return rival_fail(rivals, status);
+        }
+        if (rivalry == RIVALRY_NONE) {
+            continue;
+        }
+        int code = plan_rehearse(plan);
+        if (code != CLI_OK) {
+            return conflict_check(rivals, plan, code);
+        }
+        code = rivals_displace_one(rivals, &rivals->list[i], rivalry);
+        rivals->list[i].is_aborted = code == CLI_OK;
+        if (code != CLI_OK && code != CLI_NO) {
+            return code;
+        }
+    }
+    return CLI_OK;
+}
+
 int rivals_overrule(struct rivals *rivals, const struct plan *plan)
 {
-    struct cli *cli = rivals->cli;
     uint64_t known = 0;
-    int code = CLI_OK;
-    if (cli->dry_run) {
+    if (rivals->cli->dry_run) {
         rivals_mention(rivals, plan);
         return plan_write(plan);
     }
-    for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
+    if (plan->n == 0) {
+        return rivals_displace(rivals, plan);
+    }
+    for (size_t i = 0; i < rivals->n; i++) {
         const struct rival *rival = &rivals->list[i];
         enum rivalry rivalry;
         int status = rivals_judge(rivals, rival, plan, &rivalry);
         known = number_most(known, rival->stage.created);
         /* With a shared key the write comes first, so that the canaries switch only once. */
-        if (status == 0 && rivalry != RIVALRY_NONE && rivalry != RIVALRY_KEY &&
-            (code = plan_rehearse(plan)) == CLI_OK) {
-            status = rival_end(cli, rival, rivalry);
+        if (status == 0 && rivalry != RIVALRY_NONE && rivalry != RIVALRY_KEY) {
+            const int rehearsed = plan_rehearse(plan);
+            if (rehearsed != CLI_OK) {
+                return conflict_check(rivals, plan, rehearsed);
+            }
+            status = rival_end(rivals->cli, rival, rivalry);
         }
-        code = status == 0                ? code
-               : status == TIERKV_CHANGED ? RIVALS_AGAIN
-                                          : cli_report(cli, status);
+        if (status < 0) {
+            return rival_fail(rivals, status);
+        }
     }
-    code = code == CLI_OK ? plan_write(plan) : code;
-    if (code == CLI_OK && plan->n > 0 && !rivals->are_hidden) {
+    const int code = plan_write(plan);
+    if (code == CLI_OK && !rivals->are_hidden) {
         rest_end(rivals, plan, known);
     }
-    return code;
+    return conflict_check(rivals, plan, code);
 }

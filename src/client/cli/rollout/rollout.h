@@ -16,6 +16,7 @@ struct rollout_share {
 struct rollout_outset {
     struct rivals rivals;
     uint64_t digest; /* Of their scope; only for a rollout */
+    bool is_import;  /* A put aborts no rollout */
 };
 
 struct rollout_options {

@@ -52,6 +52,11 @@ void stage_free(struct stage *stage)
     *stage = (struct stage){0};
 }
 
+bool stage_is_denied(const struct tierkv_client *client)
+{
+    return tierkv_client_status(client) == 401 || tierkv_client_status(client) == 403;
+}
+
 /* ---- Selection ---- */
 
 void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RANK_BYTES])

@@ -5,6 +5,7 @@
  * `base` is the revision that the real key must still have, or 0 if it is new. A host is chosen if its stage_rank() is at most
  * `threshold`, or if it is in `hosts`; none is while `step` is 0. With "fits":false the fields broke their schema at the start,
  * so the promotion does not check them. "files":true marks whole files. A host that does not know `format` keeps the base.
+ * An import adds "into", its prefix, and "began_ms", the time of its start: see rivals.h.
  *
  * Functions return 0 or a TIERKV_ code, and report nothing. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_STAGE_H
@@ -33,6 +34,9 @@ struct stage {
 char *stage_key(const char *prefix);
 int stage_read(struct tierkv_client *client, const char *prefix, struct stage *stage);
 void stage_free(struct stage *stage);
+
+/* Whether the last request has lacked a right. A client without credentials gets 401 for that, and any other gets 403. */
+bool stage_is_denied(const struct tierkv_client *client);
 
 /* Hosts get the candidate in the order of this text, which differs for each rollout. */
 void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RANK_BYTES]);

@@ -16,6 +16,10 @@
 #include <string.h>
 #include <sys/random.h>
 
+/* An import tries again if a racing one has taken the plan's key, or if candidates of an aborted rollout are still there. */
+#define START_TRIES_MAX 10
+#define START_PAUSE_MS  200
+
 static __attribute__((format(printf, 1, 2))) int refuse(const char *format, ...)
 {
     va_list arguments;
@@ -61,8 +65,7 @@ static int prefix_find(struct driver *driver, const char *into, const char *comm
     }
     bool lacks_rights = false;
     size_t hidden = 0;
-    for (size_t n = longest;
-         n > 0 && (status == 0 || tierkv_client_status(driver->fleet.client) == 403);
+    for (size_t n = longest; n > 0 && (status == 0 || stage_is_denied(driver->fleet.client));
          n = fleet_folder_length(common, n - 1)) {
         if (prefix_try(driver, common, n, &status)) {
             return CLI_OK;
@@ -70,21 +73,28 @@ static int prefix_find(struct driver *driver, const char *into, const char *comm
         lacks_rights |= n == first && status != 0;
         hidden = hidden == 0 && n < first && status != 0 ? n : hidden;
     }
-    if (status != 0 && tierkv_client_status(driver->fleet.client) != 403) {
+    if (status != 0 && !stage_is_denied(driver->fleet.client)) {
         return fleet_fail(driver, status);
     }
     if (lacks_rights) {
         return refuse(STAGE_RIGHTS "%.*s, too%s", (int)first, common,
                       hidden > 0 ? ", or on the shorter prefix that its hosts follow" : "");
     }
-    if (hidden > 0) {
+    const struct rollout_outset *outset = driver->options->outset;
+    if (outset->is_import && outset->digest == 0) {
         return refuse(
-            "no host follows %.*s with --follow --rollout. If they follow %.*s, " STAGE_RIGHTS
-            "%.*s",
-            (int)first, common, (int)hidden, common, (int)hidden, common);
+            "no host follows %.*s with --follow --rollout, and all these keys are new. If no host "
+            "exists yet, run this first import without --%s, and then start the hosts%s",
+            (int)first, common, driver->options->hosts != NULL ? "hosts" : "rollout",
+            hidden > 0 ? ". Hosts of a shorter prefix are hidden from this user" : "");
+    }
+    if (hidden > 0) {
+        return refuse("no host follows %.*s with --follow --rollout. If no host exists yet, write "
+                      "without a rollout. If hosts follow %.*s, " STAGE_RIGHTS "%.*s",
+                      (int)first, common, (int)hidden, common, (int)hidden, common);
     }
     return refuse("no host follows %.*s with --follow --rollout. A host's prefix must contain all "
-                  "changed keys",
+                  "changed keys. If no host exists yet, write without a rollout",
                   (int)first, common);
 }
 
@@ -133,6 +143,12 @@ static int plan_make(struct driver *driver)
          (json_object_set_new(plan, "bake_ms", json_integer((json_int_t)options->bake_ms)) == 0 &&
           json_object_set_new(plan, "step", json_integer(0)) == 0 &&
           json_object_set_new(plan, "threshold", json_string("")) == 0));
+    if (is_made && options->outset->is_import) {
+        const struct rivals *rivals = &options->outset->rivals;
+        is_made = json_object_update_new(plan, json_pack("{sI so*}", "began_ms",
+                                                         (json_int_t)rivals->began_ms, "into",
+                                                         json_string(rivals->scope.into))) == 0;
+    }
     for (size_t i = 0; i < driver->changes->n && is_made; i++) {
         const struct tierkv_operation *operation = &driver->changes->operations[i];
         json_t *change =
@@ -165,7 +181,7 @@ static int changes_check(const struct driver *driver)
     }
     struct cli *cli = driver->cli;
     const int code = plan_rehearse(changes);
-    return code == CLI_REFUSED && tierkv_client_status(cli->client) == 403
+    return code == CLI_REFUSED && stage_is_denied(cli->client)
                ? refuse("a rollout needs the right write on %s", driver->prefix)
                : code;
 }
@@ -277,7 +293,8 @@ static int rival_refuse(struct cli *cli, const char *prefix, const struct stage 
     return code;
 }
 
-static int stage_start(struct driver *driver)
+/* Writes the plan. CLI_NO, only with `may_retry`: a condition has failed, and nothing is reported. */
+static int stage_start(struct driver *driver, bool may_retry)
 {
     struct cli *cli = driver->cli;
     struct stage *stage = &driver->stage, other = {0};
@@ -288,16 +305,17 @@ static int stage_start(struct driver *driver)
     status = status != 0 ? status
                          : stage_begin(cli->client, driver->prefix, stage, driver->changes,
                                        cli->dry_run ? CALL_DRY : 0);
-    if (status == 0) {
+    /* A dry run has left its rivals in place. */
+    if (status == 0 || (status == TIERKV_CHANGED && cli->dry_run &&
+                        driver->options->outset->rivals.has_displaced)) {
         return CLI_OK;
     }
     int code = tierkv_client_status(cli->client) == 413
                    ? refuse("the change is too large for a rollout, which takes one transaction")
-               : tierkv_client_status(cli->client) == 403
-                   ? refuse(STAGE_RIGHTS "%s, too", driver->prefix)
-               : status != TIERKV_CHANGED ? cli_report(cli, status)
-                                          : CLI_NO;
-    if (status == TIERKV_CHANGED) {
+               : stage_is_denied(cli->client) ? refuse(STAGE_RIGHTS "%s, too", driver->prefix)
+               : status != TIERKV_CHANGED     ? cli_report(cli, status)
+                                              : CLI_NO;
+    if (status == TIERKV_CHANGED && !may_retry) {
         code = stage_read(cli->client, driver->prefix, &other) == 0 && other.plan != NULL
                    ? rival_refuse(cli, driver->prefix, &other, "")
                    : refuse("another client has just changed one of the keys, or the rollout of a "
@@ -306,27 +324,40 @@ static int stage_start(struct driver *driver)
     if (stage->lease != 0) {
         (void)tierkv_lease_end(cli->client, stage->lease);
     }
+    stage->lease = stage->revision = 0;
     stage_free(&other);
     return code;
 }
 
-/* Only rollouts in steps go on to further hosts. Without the right to see its hosts, they settle it: see canary.h. */
-static bool shares_hosts(const struct driver *driver, const struct rival *rival)
+/* Aborts the other rollout or refuses, if it is in the way. One that only shares hosts is not: they serve the older one first. */
+static int rival_settle(const struct driver *driver, const struct rival *rival)
 {
-    struct fleet other = {.client = driver->fleet.client};
-    bool shares = false;
-    if (driver->options->hosts == NULL && json_object_get(rival->stage.plan, "steps") != NULL &&
-        fleet_look_staged(&other, rival->prefix) == 0) {
-        for (size_t i = 0; i < other.n; i++) {
-            shares |= !fleet_host_is_silent(&other.hosts[i]) &&
-                      fleet_find(&driver->fleet, &other.hosts[i]) != NULL;
+    static const char *const relations[] = {
+        [RIVALRY_NONE] = "",
+        [RIVALRY_PREFIX] = "",
+        [RIVALRY_SCHEMA] = ", and both together break a schema",
+        [RIVALRY_SCOPE] = ", of some of these keys",
+        [RIVALRY_KEY] = ", of some of these keys",
+    };
+    struct rollout_outset *outset = driver->options->outset;
+    enum rivalry rivalry;
+    const int status = rivals_judge(&outset->rivals, rival, driver->changes, &rivalry);
+    if (status != 0) {
+        return status == TIERKV_CHANGED ? CLI_OK : cli_report(driver->cli, status);
+    }
+    if (rivalry == RIVALRY_NONE && strcmp(rival->prefix, driver->prefix) != 0) {
+        return CLI_OK;
+    }
+    if (rivalry != RIVALRY_NONE && outset->is_import) {
+        const int code = rivals_displace_one(&outset->rivals, rival, rivalry);
+        if (code != CLI_NO) {
+            return code;
         }
     }
-    fleet_free(&other);
-    return shares;
+    return rival_refuse(driver->cli, rival->prefix, &rival->stage, relations[rivalry]);
 }
 
-/* Refuses if a rollout from before that revision is in the way, or if the comparison is outdated. */
+/* Refuses if a rollout from before that revision stays in the way, or if the comparison is outdated. */
 static int precedence_check(const struct driver *driver, uint64_t revision)
 {
     struct rollout_outset *outset = driver->options->outset;
@@ -335,18 +366,9 @@ static int precedence_check(const struct driver *driver, uint64_t revision)
     int code = rivals_read(rivals);
     for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
         const struct rival *rival = &rivals->list[i];
-        enum rivalry rivalry;
-        if (rival->stage.created >= revision) {
-            continue;
+        if (rival->stage.plan != NULL && rival->stage.created < revision) {
+            code = rival_settle(driver, rival);
         }
-        const int status = rivals_judge(rivals, rival, driver->changes, &rivalry);
-        if (status == 0 && (rivalry != RIVALRY_NONE || shares_hosts(driver, rival))) {
-            return rival_refuse(driver->cli, rival->prefix, &rival->stage,
-                                rivalry == RIVALRY_NONE     ? ", on the same hosts"
-                                : rivalry == RIVALRY_SCHEMA ? ", and both together break a schema"
-                                                            : ", of some of these keys");
-        }
-        code = status == 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(driver->cli, status);
     }
     code = code == CLI_OK ? scope_digest(driver->cli, &rivals->scope, &digest) : code;
     /* A put has no scope. */
@@ -358,12 +380,42 @@ static int precedence_check(const struct driver *driver, uint64_t revision)
                : code;
 }
 
+/* Checks and counts the hosts. An aborted rival may be why they are unhealthy, so they first get time to return. */
+static int hosts_prepare(struct driver *driver)
+{
+    if (driver->options->outset->rivals.has_displaced && !driver->cli->dry_run) {
+        driver_hosts_await(driver);
+    }
+    const int code = hosts_check(driver);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return hosts_print(driver);
+}
+
+/* Clears the way, and writes the plan. */
+static int stage_claim(struct driver *driver)
+{
+    const bool is_import = driver->options->outset->is_import;
+    for (unsigned n_tries = 1;; n_tries++) {
+        int code = precedence_check(driver, UINT64_MAX);
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = stage_start(driver, is_import && n_tries < START_TRIES_MAX);
+        if (code != CLI_NO || !is_import || n_tries == START_TRIES_MAX) {
+            return code;
+        }
+        call_sleep(driver->cli->client, START_PAUSE_MS);
+    }
+}
+
 /* The checks that follow the plan's write. Of two that start at the same moment, the later one sees the other here. */
 static int start_confirm(struct driver *driver)
 {
     const bool has_steps = driver->options->hosts == NULL;
     const char *cause = "its start has failed";
-    int code = has_steps ? hosts_print(driver) : CLI_OK;
+    int code = has_steps ? hosts_prepare(driver) : CLI_OK;
     if (driver->cli->dry_run) {
         return code;
     }
@@ -397,18 +449,45 @@ static int fit_note(struct driver *driver)
     return json_object_update_new(driver->stage.plan, facts) == 0 ? CLI_OK : cli_no_memory();
 }
 
+/* Finds the prefix and makes the plan. Rivals end first: a reverted change must stop, even if this rollout cannot start. */
+static int start_prepare(struct driver *driver, const char *into, const char *common)
+{
+    struct rivals *rivals = &driver->options->outset->rivals;
+    int code = rivals_displace(rivals, driver->changes);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = prefix_find(driver, into, common);
+    if (code != CLI_OK) {
+        return code;
+    }
+    rivals->claimed = driver->prefix;
+    code = changes_check(driver);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = plan_make(driver);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return fit_note(driver);
+}
+
 static int driver_run(struct driver *driver, const char *into, const char *common)
 {
-    int code = prefix_find(driver, into, common);
-    code = code == CLI_OK ? changes_check(driver) : code;
-    code = code == CLI_OK ? plan_make(driver) : code;
-    code = code == CLI_OK ? fit_note(driver) : code;
-    code = code == CLI_OK ? hosts_check(driver) : code;
+    int code = start_prepare(driver, into, common);
     /* A held plan selects its hosts at once. */
-    code = code == CLI_OK && driver->options->hosts != NULL ? hosts_print(driver) : code;
-    code = code == CLI_OK ? precedence_check(driver, UINT64_MAX) : code;
-    code = code == CLI_OK ? stage_start(driver) : code;
-    code = code == CLI_OK ? start_confirm(driver) : code;
+    if (code == CLI_OK && driver->options->hosts != NULL) {
+        code = hosts_prepare(driver);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = stage_claim(driver);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = start_confirm(driver);
     if (code != CLI_OK || driver->cli->dry_run) {
         return code;
     }
@@ -441,6 +520,7 @@ int rollout_drive(const struct plan *plan, const struct rollout_options *options
     fleet_free(&driver.fleet);
     tierkv_client_close(driver.fleet.client);
     stage_free(&driver.stage);
+    options->outset->rivals.claimed = NULL;
     free(driver.prefix);
     return code;
 }

@@ -35,6 +35,7 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
                                                                                   : JUDGE_STARTING,
                                  .has_candidate = has_candidate,
                                  .has_rejected = row_says(plan, "id", host->rejected),
+                                 .is_busy = !has_candidate && *host->candidate != '\0',
                                  .has_left = host->has_left,
                                  .is_unaffected = host->is_unaffected,
                                  .has_previewed = has_previewed,

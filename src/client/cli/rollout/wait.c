@@ -3,6 +3,7 @@
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rollout/rollout.h"
 #include "client/library/call.h"
+#include "client/library/row.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -15,6 +16,9 @@ enum progress { PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_PENDING };
 /* A host whose own keys have not changed applies nothing, but tells how far it has read. */
 static enum progress progress_of(const struct fleet_host *host, uint64_t revision)
 {
+    if (host->notes.is_returning && host->failed <= host->applied) {
+        return PROGRESS_PENDING;
+    }
     return host->applied >= revision                              ? PROGRESS_DONE
            : host->read < revision || host->idle_ms == UINT64_MAX ? PROGRESS_PENDING
            : host->failed > host->applied                         ? PROGRESS_FAILED
@@ -87,9 +91,22 @@ static int verdict_print(struct fleet *fleet, uint64_t revision)
     return n_others == 0 && n_done > 0 ? CLI_OK : CLI_NO;
 }
 
+/* Marks the hosts that still have an aborted candidate. An abort changes no real key, so their revisions do not show it. */
+static void returning_mark(struct fleet *fleet, const struct rivals *rivals)
+{
+    for (struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        host->notes.is_returning = false;
+        for (size_t i = 0; i < rivals->n && *host->candidate != '\0'; i++) {
+            const struct rival *rival = &rivals->list[i];
+            host->notes.is_returning |=
+                rival->is_aborted && row_says(rival->stage.plan, "id", host->candidate);
+        }
+    }
+}
+
 /* If nothing was written, the hosts must have the present state. */
 static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common, uint64_t revision,
-                       uint64_t timeout_ms)
+                       const struct rivals *rivals, uint64_t timeout_ms)
 {
     const struct tierkv_list_options options = {
         .prefix = common, .prefix_len = strlen(common), .limit = 1, .keys_only = 1, .peek = 1};
@@ -106,6 +123,7 @@ static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common,
         progress_show(fleet->n - n, fleet->n, "waiting for %zu of %zu hosts", n, fleet->n);
         call_sleep(cli->client, LOOK_MS);
         (void)fleet_look(fleet, common, true); /* An outage only takes time */
+        returning_mark(fleet, rivals);
     }
     return verdict_print(fleet, revision);
 }
@@ -158,11 +176,14 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
         (void)troubles_print(&fleet);
         fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
                 plan->n > 1 ? "the changed keys" : common);
-        code = CLI_REFUSED;
+        /* A reverted change must stop, even if the import's other changes cannot go out. */
+        const int displaced = rivals_displace(&options->outset->rivals, plan);
+        code = displaced != CLI_OK ? displaced : CLI_REFUSED;
     }
     code = code == CLI_OK ? rivals_overrule(&options->outset->rivals, plan) : code;
     if (code == CLI_OK && !cli->dry_run) {
-        code = hosts_await(cli, &fleet, common, plan->changes->revision, options->step_timeout_ms);
+        code = hosts_await(cli, &fleet, common, plan->changes->revision, &options->outset->rivals,
+                           options->step_timeout_ms);
     }
     fleet_free(&fleet);
     return code;

@@ -547,6 +547,22 @@ static void each_planted_defect_is_found(void **state)
     }
 }
 
+static void a_hidden_key_waits_for_a_host_that_another_rollout_occupies(void **state)
+{
+    struct judge judge = {.timeout_ms = TIMEOUT_MS};
+    struct judge_host hiding = {
+        .report = {.rank = 1, .has_candidate = true, .has_previewed = true, .hidden = 2}};
+    struct judge_host busy = {.report = {.rank = 2, .is_busy = true}};
+    struct judge_host *const hosts[] = {&hiding, &busy};
+    judge_step_begin(&judge, (struct judge_share){1, false}, hosts, 2);
+    while (judge.now_ms < TIMEOUT_MS - TICK_MS) {
+        assert_int_equal(judge_look(&judge, hosts, 2, TICK_MS, false), JUDGE_WAIT);
+    }
+    busy.report = (struct judge_report){.rank = 2, .has_previewed = true};
+    assert_int_equal(judge_look(&judge, hosts, 2, TICK_MS, false), JUDGE_WAIT);
+    assert_true(busy.is_picked);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -554,6 +570,7 @@ int main(void)
         cmocka_unit_test(a_key_whose_only_host_has_stopped_does_not_pass),
         cmocka_unit_test(departures_of_both_kinds_share_one_limit),
         cmocka_unit_test(the_survivors_of_a_change_do_not_pass_it),
+        cmocka_unit_test(a_hidden_key_waits_for_a_host_that_another_rollout_occupies),
         cmocka_unit_test(each_planted_defect_is_found)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
