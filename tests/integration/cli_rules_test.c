@@ -340,6 +340,53 @@ static void a_folder_has_files_and_a_split_file_has_settings(void **state)
     expect("t import k.yaml --into ka/prod/; echo 'n: x' >k.yaml; no 4 t import k.yaml --into "
            "ka/prod/",
            0, "the schema's root is 'ka/'");
+    expect("t import k.yaml --into ka/prod/ --force; no 4 t import k.yaml --into ka/ --force", 0,
+           "at /n");
+}
+
+static void a_map_of_single_values_has_fields(void **state)
+{
+    expect("echo '{\"type\":\"object\",\"properties\":{\"n\":{\"type\":\"integer\"},\"any\":{},"
+           "\"tls\":{\"additionalProperties\":{\"type\":\"string\"}},"
+           "\"env\":{\"patternProperties\":{\".*\":{\"type\":\"string\"}}}}}' >m.json;"
+           "for r in ma mb mc; do t rule set $r/ --format yaml --schema m.json; done;"
+           "mkdir certs; printf 'a\\nb\\n' >certs/a.pem; touch certs/empty;"
+           "for map in tls env; do t put ma/$map/a <certs/a.pem; t put ma/$map/b '';"
+           " as reader import certs --into mb/$map/ --dry-run;"
+           " t import certs --into mb/$map/; done",
+           0, "");
+    expect("t put mb/n 1; t import certs --into mb/any/; mkdir data; echo '- a' >data/a.yaml;"
+           "t import data --into mb/tls/",
+           0, "");
+    expect(
+        "t put ma/whole 'n: 1'; t export ma/ --to both; echo c >>both/tls/a;"
+        "t import both --into ma/; echo 'Not Found' >both/tls/new; no 4 t import both --into ma/",
+        0, "type object");
+    expect("no 4 t put mc/tls/app 'n: [1'; t put mc/tls/app 'n: 1';"
+           "no 4 t import certs --into mc/tls/",
+           0, "type object");
+}
+
+static void a_file_with_the_name_of_a_field_stays_a_file(void **state)
+{
+    expect("echo '{\"type\":\"object\",\"properties\":{\"n\":{\"type\":\"integer\"},"
+           "\"s\":{\"type\":\"string\"}}}' >f.json; mkdir named;"
+           "for r in fa fb; do t rule set $r/ --format yaml --schema f.json; done;"
+           "t put fa/web 'n: 1'; no 4 t put fa/s 'n: [1'; t put fa/s 'n: 1';"
+           "refused() { curl -s -H \"Authorization: Bearer $(<root.token)\" -X $1"
+           " $TIERKV_ENDPOINTS/$2 -d \"$3\" | grep \"breaks rule\"; };"
+           "for v in 'n: [1' 'n: x' 'Not Found' ''; do printf %s \"$v\" >named/s;"
+           " no 4 t check fa/s named/s; no 4 t import named --into fa/;"
+           " no 4 t import named --into fa/ --dry-run;"
+           " no 4 as reader import named --into fa/ --dry-run;"
+           " refused PUT key/fa/s \"$v\"; refused PUT v1/kv/fa/s \"$v\";"
+           " put='\"key\":\"ZmEvcw==\",\"value\":\"'$(base64 named/s)'\"';"
+           " refused POST v3/kv/put \"{$put}\";"
+           " refused POST v3/kv/txn '{\"success\":[{\"request_put\":{'$put'}}]}';"
+           " put='\"Key\":\"fa/s\",\"Value\":\"'$(base64 named/s)'\"';"
+           " refused PUT v1/txn '[{\"KV\":{\"Verb\":\"set\",'$put'}}]'; done",
+           0, "");
+    expect("t put fb/n 1; t put fb/s 'n: 1'; t put fb/s hello; t put fb/s 'n: [1'", 0, "");
 }
 
 /* Puts with tierkv keep a key's format flags, and those in Consul's API drop them. */
@@ -586,6 +633,8 @@ int main(void)
         cmocka_unit_test(a_split_document_is_held_against_the_rule_for_its_file),
         cmocka_unit_test(a_schema_guards_the_settings_of_a_split_file),
         cmocka_unit_test(a_folder_has_files_and_a_split_file_has_settings),
+        cmocka_unit_test(a_map_of_single_values_has_fields),
+        cmocka_unit_test(a_file_with_the_name_of_a_field_stays_a_file),
         cmocka_unit_test(an_accepted_put_renders_a_file_that_fits),
         cmocka_unit_test(a_refused_import_names_the_root_the_document_and_a_way_for_overlays),
         cmocka_unit_test(a_schema_keeps_its_digits_and_needs_no_room_for_annotations),

@@ -42,6 +42,31 @@ static bool line_is_member(enum form_syntax syntax, const char *at, const char *
                                              (sign + 1 == end || (unsigned char)sign[1] <= ' ')));
 }
 
+size_t plain_name_find(const char *line, const char *end, const char **ret_name)
+{
+    const size_t word = text_begins(line, (size_t)(end - line), "export ") ? strlen("export ") : 0;
+    const char *name = skip(line + word, end, "{ \t\"'");
+    const char *name_end = skip(name, end, SYNTAX_LETTERS SYNTAX_DIGITS "_.-");
+    const char *sign = skip(name_end, end, " \t\"'");
+
+    if (sign == end || (*sign != ':' && *sign != '=') ||
+        text_begins(sign, (size_t)(end - sign), "://")) {
+        return 0;
+    }
+    *ret_name = name;
+    return (size_t)(name_end - name);
+}
+
+bool plain_is_file(const struct form_rule *rule, const struct form_key *key)
+{
+    const size_t n = key->value_len;
+    const char *at = n > 0 ? key->value : "";
+
+    return has_extension(key, form_syntax_name(rule->syntax)) ||
+           (rule->syntax == FORM_YAML && has_extension(key, "yml")) || utf8_mark_bytes(at, n) > 0 ||
+           syntax_is_web_page(at, n) || (*at == '<' && memmem(at, n, "</", 2) != NULL);
+}
+
 bool plain_is_value(const struct form_rule *rule, const struct form_key *key)
 {
     const size_t n = key->value_len;
@@ -52,9 +77,7 @@ bool plain_is_value(const struct form_rule *rule, const struct form_key *key)
     if (*rule->suffix != '\0') {
         return (is_array || line_end == NULL || line_end + 1 == end) && utf8_prefix(at, n) == n;
     }
-    if (n == 0 || has_extension(key, form_syntax_name(rule->syntax)) ||
-        (rule->syntax == FORM_YAML && has_extension(key, "yml")) || utf8_mark_bytes(at, n) > 0 ||
-        syntax_is_web_page(at, n) || (*at == '<' && memmem(at, n, "</", 2) != NULL)) {
+    if (n == 0 || plain_is_file(rule, key)) {
         return false;
     }
     return is_array || (line_end != NULL ? text_begins(at, n, "-----BEGIN ")

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #define BARE_BYTES_MAX 1000 /* A file has a longer word in quotes */
+#define HEAD_BYTES_MAX 4096 /* So much of a value is searched for the names of the schema */
 
 /* ---- Documents ---- */
 
@@ -133,7 +134,32 @@ static bool declares_rest(struct walk *walk, const struct schema *schema, struct
     return spelling_describes(walk, schema, declares_path, &path);
 }
 
-/* Whether the path leads to a single value that the schema has by name. With the kind TREE_OBJECT a section counts, too. */
+static bool limits_value(struct walk *walk, const struct clause *clause,
+                         const struct tree_node *path)
+{
+    (void)walk;
+    (void)path;
+    return clause->keyword == KEYWORD_TYPE || clause->keyword == KEYWORD_ENUM ||
+           clause->keyword == KEYWORD_PATTERN;
+}
+
+/* Whether schema `i` of additionalProperties or patternProperties is about the path's first `n` bytes. */
+static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
+                       const struct tree_node *path, uint32_t n)
+{
+    const bool takes_any =
+        n < path->name_len ||
+        (path->is_part && spelling_describes(walk, clause->schemas[i], limits_value, path));
+
+    if (clause->keyword == KEYWORD_ADDITIONAL_PROPERTIES) {
+        return takes_any;
+    }
+    return takes_any ? pattern_matches(clause->patterns[i], walk, path->name, n)
+                     : pattern_names(walk, clause->patterns[i], path->name, n);
+}
+
+/* Whether the path leads to a single value that the schema has by name. With the kind TREE_OBJECT a section counts, too.
+ * With `is_part` any entry of a map of single values does. */
 static bool declares_path(struct walk *walk, const struct clause *clause,
                           const struct tree_node *path)
 {
@@ -154,14 +180,72 @@ static bool declares_path(struct walk *walk, const struct clause *clause,
             continue;
         }
         for (size_t i = 0; is_first && i < clause->n_schemas && !does; i++) {
-            does = (clause->keyword == KEYWORD_ADDITIONAL_PROPERTIES ? !is_last
-                    : is_last ? pattern_names(walk, clause->patterns[i], path->name, n)
-                              : pattern_matches(clause->patterns[i], walk, path->name, n)) &&
+            does = takes_name(walk, clause, i, path, n) &&
                    declares_rest(walk, clause->schemas[i], *path, n);
         }
         is_first = is_first && !is_last && path->name[n] != '/';
     }
     return does;
+}
+
+static bool is_map_entry(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct tree_node path;
+
+    if (*rule->suffix != '\0' || !path_find(rule, key, &path)) {
+        return false;
+    }
+    path.is_part = true;
+    const bool is_entry = spelling_describes(&walk, rule->schema->root, declares_path, &path);
+    pattern_matcher_free(walk.matcher);
+    return is_entry;
+}
+
+/* Whether a line of the value sets a property of the schema's top level, as a broken document still does. */
+static bool resembles_document(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    const size_t n = key->value_len < HEAD_BYTES_MAX ? key->value_len : HEAD_BYTES_MAX;
+    bool does = false;
+
+    for (size_t at = 0; *rule->suffix == '\0' && at < n && !does;) {
+        const char *line = key->value + at, *line_end = memchr(line, '\n', n - at);
+        const size_t line_len = line_end != NULL ? (size_t)(line_end - line) : n - at;
+        struct tree_node member = {0};
+        member.name_len = (uint32_t)plain_name_find(line, line + line_len, &member.name);
+        does = member.name_len > 0 &&
+               spelling_describes(&walk, rule->schema->root, names_path, &member);
+        at += line_len + 1;
+    }
+    pattern_matcher_free(walk.matcher);
+    return does;
+}
+
+/* The last resort. A map of single values also takes an empty text, or one of several lines. */
+static bool resembles_field(const struct form_rule *rule, const struct form_key *key)
+{
+    return plain_is_value(rule, key) ||
+           (is_map_entry(rule, key) && !plain_is_file(rule, key) && !resembles_document(rule, key));
+}
+
+/* Spares most fields the parser. The value is not empty. */
+static bool may_be_object(const struct tree *tree, const char *value, size_t n)
+{
+    if (tree_is_flat(tree)) {
+        return memchr(value, '=', n) != NULL || memmem(value, n, ": ", 2) != NULL;
+    }
+    /* Outside braces, YAML needs white space behind the sign of a key. A URL has none. */
+    for (size_t i = 0; i < n; i++) {
+        const unsigned char next = i + 1 < n ? (unsigned char)value[i + 1] : ' ';
+        if (value[i] == '{' ||
+            ((value[i] == ':' || value[i] == '?') && (next <= ' ' || next > '~'))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* WHOLE_NAMED: the schema names one of its members. Without `required`, a text such as "Note: hi" fits, too. */
@@ -177,8 +261,7 @@ static enum whole whole_find(const struct form_rule *rule, const struct form_key
         bare.value_len -= strlen(SYNTAX_BOM);
     }
     const bool fits = *rule->suffix == '\0' && key->value_len > 0 &&
-                      (!tree_is_flat(&tree) || memchr(key->value, '=', key->value_len) != NULL ||
-                       memmem(key->value, key->value_len, ": ", 2) != NULL) &&
+                      may_be_object(&tree, key->value, key->value_len) &&
                       document_fits(rule, &bare, &tree) && tree.open[0].kind == TREE_OBJECT;
     bool is_named = false;
 
@@ -189,6 +272,31 @@ static enum whole whole_find(const struct form_rule *rule, const struct form_key
     pattern_matcher_free(walk.matcher);
     tree_free(&tree);
     return is_named ? WHOLE_NAMED : fits ? WHOLE_FITS : WHOLE_NOT;
+}
+
+static bool may_name_member(struct walk *walk, const struct clause *clause,
+                            const struct tree_node *value)
+{
+    (void)walk;
+    for (size_t i = 0; clause->keyword == KEYWORD_PROPERTIES && i < clause->value->n; i++) {
+        const struct tree_node *property = &clause->value->members[i];
+        if (memmem(value->text, value->n, property->name, property->name_len) != NULL) {
+            return true;
+        }
+    }
+    return clause->keyword == KEYWORD_PATTERN_PROPERTIES;
+}
+
+/* A short value is parsed only if it may have the name of a property. An escape can hide one. */
+static bool is_named_whole(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    const struct tree_node value = {.text = key->value, .n = (uint32_t)key->value_len};
+    const bool may_be = value.n > HEAD_BYTES_MAX || memchr(value.text, '\\', value.n) != NULL ||
+                        spelling_describes(&(struct walk){.tree = &tree}, rule->schema->root,
+                                           may_name_member, &value);
+
+    return may_be && whole_find(rule, key) == WHOLE_NAMED;
 }
 
 /* Whether the value is one line that nobody has meant as an object, and the schema is about objects. */
@@ -433,11 +541,11 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
     if (claim == CLAIM_FILE) {
         return is_covered(rule, key) ? FORM_FILE : FORM_UNKNOWN;
     }
-    return claim == CLAIM_HINT                    ? FORM_SETTING
-           : key->value == NULL                   ? FORM_UNKNOWN
-           : whole_find(rule, key) == WHOLE_NAMED ? FORM_FILE
-           : claim == CLAIM_VALUE                 ? FORM_SETTING
-                                                  : FORM_UNKNOWN;
+    return claim == CLAIM_HINT                                      ? FORM_SETTING
+           : key->value == NULL                                     ? FORM_UNKNOWN
+           : is_named_whole(rule, key)                              ? FORM_FILE
+           : claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING
+                                                                    : FORM_UNKNOWN;
 }
 
 /* Most APIs drop the format flags. But a value that passes in only one way was stored in that way. */
@@ -453,7 +561,7 @@ enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct for
         return may_be_file ? FORM_FILE : FORM_UNKNOWN;
     }
     /* A broken file may be older than the rule. */
-    return !may_be_file && plain_is_value(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
+    return !may_be_file && resembles_field(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
 }
 
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
@@ -473,6 +581,23 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return rule->store_ask != NULL ? rule->store_ask(rule, key, of_neighbours) : FORM_UNKNOWN;
 }
 
+/* For a value that fits only as the field that the schema declares. A file may have the name of that field. And the
+ * stored text of a field may happen to be a valid document, so the neighbours settle a contradiction. */
+static enum form_kind declared_kind_decide(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum form_kind own = store_ask(rule, key, false);
+
+    if (own == FORM_SETTING) {
+        return FORM_SETTING;
+    }
+    if (resembles_document(rule, key)) {
+        return own == FORM_FILE || store_ask(rule, key, true) == FORM_FILE ? FORM_FILE
+                                                                           : FORM_SETTING;
+    }
+    return own == FORM_FILE && store_ask(rule, key, true) != FORM_SETTING ? FORM_FILE
+                                                                          : FORM_SETTING;
+}
+
 /* For CLAIM_VALUE and CLAIM_SECTION. `fits`: as a field. FORM_UNKNOWN: the value passes in both ways. */
 static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
                                   enum claim claim, bool fits)
@@ -480,7 +605,7 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
     const enum whole whole = whole_find(rule, key);
 
     if (claim == CLAIM_VALUE && whole == WHOLE_NOT) {
-        return FORM_SETTING;
+        return fits && *rule->suffix == '\0' ? declared_kind_decide(rule, key) : FORM_SETTING;
     }
     if (fits && whole != WHOLE_NOT && utf8_mark_bytes(key->value, key->value_len) > 0) {
         return FORM_FILE;
@@ -495,10 +620,30 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
     }
     /* What is neither a document nor a fitting field must not pass because the schema lacks a `type`. */
     return kind != FORM_UNKNOWN ? kind
-           : claim == CLAIM_VALUE || (whole == WHOLE_NOT && (plain_is_value(rule, key) ||
+           : claim == CLAIM_VALUE || (whole == WHOLE_NOT && (resembles_field(rule, key) ||
                                                              (!fits && *rule->suffix == '\0')))
                ? FORM_SETTING
                : FORM_FILE;
+}
+
+bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
+                           bool is_into_section)
+{
+    const enum claim claim = claim_find(rule, key);
+
+    if (claim == CLAIM_FILE || *rule->suffix != '\0' || whole_find(rule, key) != WHOLE_NOT ||
+        !fits_as_setting(rule, key)) {
+        return false;
+    }
+    if (claim == CLAIM_VALUE || is_map_entry(rule, key)) {
+        return kind_decide(rule, key, claim, true) == FORM_SETTING;
+    }
+    const enum form_kind own = store_ask(rule, key, false);
+    if (own != FORM_UNKNOWN) {
+        return own == FORM_SETTING;
+    }
+    return is_into_section && !plain_is_file(rule, key) && !resembles_document(rule, key) &&
+           store_ask(rule, key, true) == FORM_SETTING;
 }
 
 /* ---- Verdicts ---- */

@@ -16,7 +16,7 @@ struct form_rule {
     const char *prefix, *suffix; /* Each may be empty */
     bool is_former;   /* Judge as release 0.4 does, because a member of the cluster may run that */
     bool takes_files; /* The writer says that each value without format flags is a file */
-    /* Asked only if the writer and the schema leave the verdict open: form_rule_own_kind() of the stored key, or
+    /* Asked only if the verdict depends on the key's kind: form_rule_own_kind() of the stored key, or
      * form_rule_shown_kind() of its neighbours. NULL: the store is empty */
     enum form_kind (*store_ask)(const struct form_rule *rule, const struct form_key *key,
                                 bool of_neighbours);
@@ -35,6 +35,10 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key);
 /* Whether a stored key is part of the file that the rule's fields make. */
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key);
+/* Whether a file of an imported folder holds a fitting field, by the schema and the store. `is_into_section`: the
+ * folder goes below the rule's prefix, not into the prefix itself. */
+bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
+                           bool is_into_section);
 
 /* How a file must write a field, so that it fits. */
 struct form_reading {

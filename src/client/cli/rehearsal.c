@@ -176,6 +176,9 @@ static bool may_take_for_setting(const struct plan *plan, const json_t *rule)
 
 int rehearsal_files_check(const struct plan *plan)
 {
+    if (!plan->changes->cli->client->writes_files) {
+        return CLI_OK;
+    }
     const json_t *rules = rulebook_read(plan->changes->cli);
     bool *is_refused = calloc(plan->n + 1, sizeof(*is_refused));
     size_t n_refused = 0;

@@ -2,6 +2,7 @@
 #include "front/loop/form_store.h"
 
 #include "base/clock.h"
+#include "tiers/replaced.h"
 
 #include <poll.h>
 
@@ -13,10 +14,34 @@ struct question {
     const struct form_rule *rule;
     const char *start;
     size_t n;
-    bool is_own, lacks_value;
+    bool lacks_value;
     enum form_kind kind;
     int status;
 };
+
+static bool reader_is_ready(struct form_store *store)
+{
+    if (store->reader == NULL && tiers_reader_open(store->tiers, &store->reader) != 0) {
+        store->has_failed = true;
+    }
+    return !store->has_failed;
+}
+
+/* False: the read is still in progress, and the caller must cancel it. */
+static bool answer_await(struct form_store *store, const struct question *question)
+{
+    const uint64_t until_ms = clock_now_ms() + WAIT_MS;
+
+    for (uint64_t now_ms;
+         question->status == TIERS_PENDING && (now_ms = clock_now_ms()) < until_ms;) {
+        (void)poll(&(struct pollfd){.fd = tiers_reader_fd(store->reader), .events = POLLIN}, 1,
+                   (int)(until_ms - now_ms));
+        tiers_reader_complete(store->reader);
+    }
+    store->has_failed = question->status == TIERS_PENDING || question->status == TIERS_BUSY ||
+                        question->status == TIERS_NO_MEMORY;
+    return question->status != TIERS_PENDING;
+}
 
 static void page_done(struct tiers_range *page, int status)
 {
@@ -25,8 +50,7 @@ static void page_done(struct tiers_range *page, int status)
     question->status = status;
     for (size_t i = 0; status == 0 && i < page->n && question->kind != FORM_SETTING; i++) {
         const struct tiers_row *row = &page->rows[i];
-        if (row->key_len < question->n || memcmp(row->key, question->start, question->n) != 0 ||
-            (question->is_own && row->key_len != question->n)) {
+        if (row->key_len < question->n || memcmp(row->key, question->start, question->n) != 0) {
             break;
         }
         const struct form_key key = {.key = row->key,
@@ -36,8 +60,7 @@ static void page_done(struct tiers_range *page, int status)
                                      .flags = row->meta.flags,
                                      .lease = row->claims.lease,
                                      .holder = row->claims.holder};
-        const enum form_kind kind =
-            (question->is_own ? form_rule_own_kind : form_rule_shown_kind)(question->rule, &key);
+        const enum form_kind kind = form_rule_shown_kind(question->rule, &key);
         question->lacks_value |= kind == FORM_UNKNOWN && key.value == NULL;
         question->kind = kind > question->kind ? kind : question->kind;
     }
@@ -45,39 +68,31 @@ static void page_done(struct tiers_range *page, int status)
 
 static void page_read(struct form_store *store, struct question *question, bool skips_cold)
 {
-    const uint64_t until_ms = clock_now_ms() + WAIT_MS;
     struct tiers_range page = {.space = TIERS_SPACE_USER,
                                .from = question->start,
                                .from_len = question->n,
-                               .keys_max = question->is_own ? 1 : PAGE_KEYS,
+                               .keys_max = PAGE_KEYS,
                                .bytes_max = PAGE_BYTES,
                                .values = true,
                                .done = page_done,
                                .owner = question,
                                .options = {.skips_cold = skips_cold}};
 
-    if (store->has_failed ||
-        (store->reader == NULL && tiers_reader_open(store->tiers, &store->reader) != 0) ||
-        tiers_reader_range_with_options(store->reader, &page) != 0) {
+    if (!reader_is_ready(store) || tiers_reader_range_with_options(store->reader, &page) != 0) {
         store->has_failed = true;
         return;
     }
     question->status = TIERS_PENDING;
-    for (uint64_t now_ms;
-         question->status == TIERS_PENDING && (now_ms = clock_now_ms()) < until_ms;) {
-        (void)poll(&(struct pollfd){.fd = tiers_reader_fd(store->reader), .events = POLLIN}, 1,
-                   (int)(until_ms - now_ms));
-        tiers_reader_complete(store->reader);
-    }
-    if (question->status == TIERS_PENDING) {
+    if (!answer_await(store, question)) {
         tiers_reader_range_cancel(store->reader, &page);
     }
-    store->has_failed = question->status == TIERS_PENDING || question->status == TIERS_BUSY ||
-                        question->status == TIERS_NO_MEMORY;
 }
 
-static enum form_kind ask(struct form_store *store, struct question question)
+enum form_kind form_store_folder_kind(struct form_store *store, const struct form_rule *rule,
+                                      const char *folder, size_t n)
 {
+    struct question question = {.rule = rule, .start = folder, .n = n};
+
     page_read(store, &question, true);
     if (question.lacks_value && question.kind != FORM_SETTING) {
         page_read(store, &question, false);
@@ -85,17 +100,51 @@ static enum form_kind ask(struct form_store *store, struct question question)
     return question.kind;
 }
 
+static void record_done(struct tiers_read *read, int status, const struct tiers_record *record)
+{
+    struct question *question = read->owner;
+
+    question->status = status;
+    if (status != 0) {
+        return;
+    }
+    const struct tiers_claims *claims = tiers_record_claims(record);
+    const struct form_key key = {.key = question->start,
+                                 .key_len = question->n,
+                                 .value = tiers_record_value(record),
+                                 .value_len = record->value_len,
+                                 .flags = tiers_record_meta(record)->flags,
+                                 .lease = claims != NULL ? claims->lease : 0,
+                                 .holder = claims != NULL ? claims->holder : 0};
+    question->kind = form_rule_own_kind(question->rule, &key);
+    tiers_record_release(record);
+}
+
+/* Most puts of a field ask this. Unlike a page, a single key in memory needs no other thread. */
 enum form_kind form_store_own_kind(struct form_store *store, const struct form_rule *rule,
                                    const struct form_key *key)
 {
-    return ask(store, (struct question){
-                          .rule = rule, .start = key->key, .n = key->key_len, .is_own = true});
-}
+    struct question question = {.rule = rule, .start = key->key, .n = key->key_len};
+    struct tiers_read read = {.done = record_done, .owner = &question};
+    const struct tiers_record *record = NULL;
+    struct tiers_meta meta;
 
-enum form_kind form_store_folder_kind(struct form_store *store, const struct form_rule *rule,
-                                      const char *folder, size_t n)
-{
-    return ask(store, (struct question){.rule = rule, .start = folder, .n = n});
+    if (!reader_is_ready(store)) {
+        return FORM_UNKNOWN;
+    }
+    /* Format flags spare the cold disk a read. */
+    if (tiers_reader_peek_meta(store->reader, TIERS_SPACE_USER, key->key, key->key_len, &meta) ==
+            0 &&
+        form_key_has_hint(&(struct form_key){.flags = meta.flags})) {
+        return FORM_SETTING;
+    }
+    const int status =
+        tiers_reader_peek(store->reader, TIERS_SPACE_USER, key->key, key->key_len, &read, &record);
+    record_done(&read, status, record);
+    if (!answer_await(store, &question)) {
+        tiers_reader_cancel(store->reader, &read);
+    }
+    return question.kind;
 }
 
 void form_store_close(struct form_store *store)

@@ -37,6 +37,10 @@ output 422,400,400
 output 200,200,200
 output 200,200,200
 output 200,200,200
+$ puts yaml/tls/on 'port: 1' 'port: [' 'Not Found' && puts yaml/port 80
+exit 0
+output 200,200,200 422,400,400 422,400,400
+output 422,400,400
 
 # A file from Windows that is older than its rule.
 $ mkdir win && printf '\xef\xbb\xbf{"a": 1}\r\n' | tee win/{a,b}.json > /dev/null && tierkv import win --into win/ | revision > good && tierkv export win/ > dump && \

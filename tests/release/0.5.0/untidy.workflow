@@ -34,6 +34,13 @@ output 200,200,200 200,200,200
 output 200,200,200 200,200,200
 output 422,400,400
 output 422,400,400 422,400,400
+$ tierkv rule set first/ --format yaml --schema map.json > /dev/null && puts first/env/A $'a\nb\n' && puts first/env/B '' && \
+    mkdir entries && printf 'c\nd\n' | tee entries/{OLD,MORE} > /dev/null && tierkv import entries --into map/env/
+exit 0
+output 200,200,200
+output 200,200,200
+output 2 keys, revision N
+broken in 0.6.0
 
 # A forgotten slash in a command that leads its process group, as a typed one does.
 $ tierkv put cart/a 1 && tierkv put carts/a 1 && at_terminal exec "$client" -t 60s del --prefix cart && tierkv list cart

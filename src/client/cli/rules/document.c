@@ -222,6 +222,7 @@ static int astray_check(const json_t *rule, const struct form_rule *form, const 
                     row_text(rule, "name"));
             rulebook_fault_write(stderr, &fault);
             future_explain(form, input, &fault);
+            fputs("tierkv: if the schema is not about this file, add --force\n", stderr);
             return CLI_REFUSED;
         }
     }
@@ -243,7 +244,7 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     }
     if (!is_its_file) {
         const int code = future_check(cli, rule, form, input, false);
-        return code == CLI_OK ? astray_check(rule, form, input) : code;
+        return code == CLI_OK && !cli->force ? astray_check(rule, form, input) : code;
     }
     const bool is_guarded =
         form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;
@@ -280,28 +281,79 @@ static bool rows_doubt(const json_t *rule, const struct input *input)
     return is_concerned;
 }
 
-bool document_has_files(struct cli *cli, const struct input *input)
+/* What the rules find in a folder. */
+struct contents {
+    bool has_file, has_field;
+    bool has_stored_field;
+    bool has_other; /* A key that is neither clearly a file, nor stored as a field */
+};
+
+static void contents_add(struct contents *contents, const struct form_rule *form,
+                         const struct form_key *key, bool is_into_section)
 {
-    const json_t *rules = input->is_folder ? rulebook_read(cli) : NULL;
-    bool has_setting = false, has_file = false;
-    for (size_t i = 0; i < json_array_size(rules) && !has_file; i++) {
+    const enum form_kind kind = form_rule_shown_kind(form, key);
+    contents->has_file |= kind == FORM_FILE;
+    if (!contents->has_file && !contents->has_field) {
+        contents->has_field =
+            kind == FORM_SETTING || form_rule_finds_field(form, key, is_into_section);
+    }
+}
+
+static void contents_add_stored(struct contents *contents, const struct form_rule *form,
+                                const struct form_key *key)
+{
+    if (contents->has_other || form_key_is_marker(key) ||
+        form_rule_shown_kind(form, key) == FORM_FILE) {
+        return;
+    }
+    const bool is_field =
+        *form->suffix == '\0' && form->store_ask(form, key, false) == FORM_SETTING;
+    contents->has_stored_field |= is_field;
+    contents->has_other = !is_field;
+}
+
+/* `of_stored`: finds the last two members, which takes a request for each field. */
+static struct contents contents_find(struct cli *cli, const struct input *input, bool of_stored)
+{
+    const json_t *rules = rulebook_read(cli);
+    struct contents contents = {0};
+    for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
+        struct rulebook_store store = {.cli = cli};
         struct form_rule form = {0};
-        for (size_t k = 0; k < input->n && !has_file; k++) {
+        for (size_t k = 0; k < input->n && !contents.has_file; k++) {
             struct form_key key = rulebook_key(&input->rows[k]);
             key.flags = 0;
-            if (rulebook_may_check(rule, key.key, key.key_len)) {
-                const enum form_kind kind =
-                    form.syntax != FORM_NONE || rulebook_form_read(rule, &form) == CLI_OK
-                        ? form_rule_shown_kind(&form, &key)
-                        : FORM_FILE;
-                has_setting |= kind == FORM_SETTING;
-                has_file = kind == FORM_FILE;
+            if (!rulebook_may_check(rule, key.key, key.key_len)) {
+                continue;
+            }
+            if (form.syntax == FORM_NONE && rulebook_form_read(rule, &form) != CLI_OK) {
+                return (struct contents){0};
+            }
+            rulebook_store_attach(&store, &form);
+            if (of_stored) {
+                contents_add_stored(&contents, &form, &key);
+            } else {
+                contents_add(&contents, &form, &key,
+                             form_rule_folder(&form, key.key, key.key_len) < input->prefix_len);
             }
         }
         form_schema_free(form.schema);
     }
-    return input->is_folder && (has_file || !has_setting);
+    return contents;
+}
+
+bool document_has_files(struct cli *cli, const struct input *input)
+{
+    if (!input->is_folder) {
+        return false;
+    }
+    const struct contents shown = contents_find(cli, input, false);
+    if (!shown.has_file) {
+        return !shown.has_field;
+    }
+    const struct contents stored = contents_find(cli, input, true);
+    return stored.has_other || !stored.has_stored_field;
 }
 
 int document_check(struct cli *cli, const struct input *input)

@@ -5,8 +5,8 @@
 
 #include "client/cli/files/input.h"
 
-/* Whether the input is a folder of whole files. It is not if it has one file for each field: a schema declares some of its paths
- * as single values, and no rule finds a document in it. */
+/* Whether the input is a folder of whole files. It is not if the rules find fields in it and no document, or if
+ * everything beside its documents is already stored as a field. */
 bool document_has_files(struct cli *cli, const struct input *input);
 /* Checks the document that each rule's fields would make after the import, and warns about
  * files that some parsers cannot read. CLI_REFUSED: a rule would be broken. Failures are reported. */

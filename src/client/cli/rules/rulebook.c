@@ -145,26 +145,64 @@ int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
     return CLI_OK;
 }
 
+/* The kind of the key `start`, or that of the first keys that begin so. */
+static enum form_kind kind_read(const struct form_rule *form, const char *start, size_t n,
+                                bool is_own)
+{
+    const struct rulebook_store *store = form->store;
+    const struct tierkv_list_options options = {
+        .prefix = start, .prefix_len = n, .limit = is_own ? 1 : LISTED_MAX, .peek = 1};
+    struct tierkv_rows *page = NULL;
+    enum form_kind found = FORM_UNKNOWN;
+    if (tierkv_list(store->cli->client, &options, &page) != 0) {
+        return FORM_UNKNOWN;
+    }
+    for (size_t i = 0; i < page->n && found != FORM_SETTING; i++) {
+        const struct form_key stored = rulebook_key(&page->rows[i]);
+        if (!is_own) {
+            const enum form_kind kind = form_rule_shown_kind(form, &stored);
+            found = kind > found ? kind : found;
+        } else if (stored.key_len == n) {
+            found = form_rule_own_kind(form, &stored);
+        }
+    }
+    tierkv_rows_free(page);
+    return found;
+}
+
+static enum form_kind neighbours_ask(const struct form_rule *form, const struct form_key *key)
+{
+    struct rulebook_store *store = form->store;
+    const size_t root = form_rule_folder(form, key->key, key->key_len);
+    const char *slash = memrchr(key->key, '/', key->key_len);
+    /* A check of the whole store cannot afford a list for each folder. */
+    const size_t n = slash != NULL && !store->checks_stored ? (size_t)(slash + 1 - key->key) : root;
+    if (store->has_listed && store->folder_len == n && memcmp(store->folder, key->key, n) == 0) {
+        return store->kind;
+    }
+    store->kind = kind_read(form, key->key, n, false);
+    if (store->kind == FORM_UNKNOWN && root < n) {
+        store->kind = kind_read(form, key->key, root, false);
+    }
+    store->has_listed = n <= sizeof(store->folder);
+    if (store->has_listed) {
+        memcpy(store->folder, key->key, n);
+        store->folder_len = n;
+    }
+    return store->kind;
+}
+
 static enum form_kind store_ask(const struct form_rule *form, const struct form_key *key,
                                 bool of_neighbours)
 {
-    struct rulebook_store *store = form->store;
-    const struct tierkv_list_options options = {
-        .prefix = form->prefix, .prefix_len = strlen(form->prefix), .limit = LISTED_MAX, .peek = 1};
-    struct tierkv_rows *page = NULL;
-    if (!of_neighbours) { /* The key may be older than the rule, so a misfit proves nothing */
+    const struct rulebook_store *store = form->store;
+    if (of_neighbours) {
+        return neighbours_ask(form, key);
+    }
+    if (store->checks_stored) { /* The key may be older than the rule, so a misfit proves nothing */
         return form_rule_shown_kind(form, key);
     }
-    if (!store->has_listed && tierkv_list(store->cli->client, &options, &page) == 0) {
-        for (size_t i = 0; i < page->n && store->kind != FORM_SETTING; i++) {
-            const struct form_key stored = rulebook_key(&page->rows[i]);
-            const enum form_kind kind = form_rule_shown_kind(form, &stored);
-            store->kind = kind > store->kind ? kind : store->kind;
-        }
-        tierkv_rows_free(page);
-    }
-    store->has_listed = true;
-    return store->kind;
+    return kind_read(form, key->key, key->key_len, true);
 }
 
 void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form)

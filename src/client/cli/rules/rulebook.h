@@ -31,11 +31,14 @@ struct form_key rulebook_key(const struct tierkv_row *row);
 /* With the schema: call form_schema_free(). An exit code; failures are reported. */
 int rulebook_form_read(const json_t *rule, struct form_rule *ret_form);
 
-/* Answers a rule's questions about the store, by one list of its first keys. */
+/* Answers a rule's questions about the store as the server does. Keys that the user may not read count as absent. */
 struct rulebook_store {
     struct cli *cli;
+    bool checks_stored; /* The checked values are the stored ones */
     bool has_listed;
-    enum form_kind kind;
+    char folder[256]; /* The last one that was listed, unless its name is longer */
+    size_t folder_len;
+    enum form_kind kind; /* Of the neighbours there */
 };
 void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form);
 

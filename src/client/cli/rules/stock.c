@@ -120,7 +120,7 @@ int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool chec
         return cli_no_memory();
     }
     int code = checks_form ? rulebook_form_read(rule, &stock.form) : CLI_OK;
-    struct rulebook_store store = {.cli = cli};
+    struct rulebook_store store = {.cli = cli, .checks_stored = true};
     rulebook_store_attach(&store, &stock.form);
     code = code == CLI_OK ? rows_count(cli, rule, &stock) : code;
     code = code == CLI_OK ? cli_print_finish() : code;

@@ -114,6 +114,10 @@ static void a_folder_named_like_a_section_has_documents(void **state)
             fits(keys[k], values[0]);
             /* Only the extension tells the last three from a field. */
             for (size_t i = 0; i < (k == 0 ? 8 : 5); i++) {
+                if (k == 3 && i == 2) { /* A map of strings takes a text that names no property */
+                    fits(keys[k], broken[i]);
+                    continue;
+                }
                 const struct form_key put = {.key = keys[k],
                                              .key_len = strlen(keys[k]),
                                              .value = broken[i],
@@ -172,11 +176,12 @@ static void the_store_decides_only_what_is_in_doubt(void **state)
 {
     rule_set(FORM_YAML, "", WEB);
     rule.store_ask = store_ask;
-    fits("web/http/port", "80");
     fits("web/shop", "http: {port: 1, tls: true}");
     fits("web/labels/a", "http: {port: 1, tls: true}");
     breaks("web/http/port", "x", "/http/port", "integer");
     assert_int_equal(n_asked, 0);
+    fits("web/http/port", "80");
+    assert_int_equal(n_asked, 1);
     breaks("web/http/port", "http: {port: 1, tls: true}", "/http/port", "integer");
     kinds[1] = FORM_FILE;
     fits("web/http/port", "http: {port: 1, tls: true}");
