@@ -166,6 +166,7 @@ static int http_open(struct node *node)
         .max_body_bytes = config->max_body_bytes,
         .request_timeout_ms = (uint32_t)config->request_timeout,
         .idle_timeout_ms = (uint32_t)config->idle_timeout,
+        .idle_grace_ms = config_idle_grace_ms(config),
         .buffers_bytes_max = node->memory.buffers.bytes,
         .console = config->console,
         .forward = config->forward,

@@ -185,12 +185,6 @@ bool answer_has_room(struct loop *loop, size_t bytes)
     return bytes < BUFFERS_LARGE_BYTES || buffers_admit(loop, bytes);
 }
 
-void answer_busy(h2o_req_t *req, struct loop *loop)
-{
-    metrics_add(METRIC_REFUSED_BUSY, 1);
-    answer_text(req, loop, 500, "too many large answers are under way");
-}
-
 void answer_too_large(h2o_req_t *req, struct loop *loop)
 {
     answer_text(req, loop, 413, "The answer is too large: read it in parts");

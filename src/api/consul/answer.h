@@ -30,7 +30,6 @@ void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct te
 void answer_value(h2o_req_t *req, struct loop *loop, json_t *value);
 /* Whether there is room for another large answer. */
 bool answer_has_room(struct loop *loop, size_t bytes);
-void answer_busy(h2o_req_t *req, struct loop *loop);
 void answer_too_large(h2o_req_t *req, struct loop *loop);
 
 #endif

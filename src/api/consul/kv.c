@@ -55,11 +55,12 @@ static void found(struct runner *runner)
     if (consul_call_failed(runner)) {
         return;
     }
-    h2o_req_t *req = request_take(runner->request);
-    if (record != NULL && !answer_has_room(loop, record->value_len)) {
-        answer_busy(req, loop);
+    const bool is_raw = query_has(runner->request->req, "raw");
+    const size_t value_len = record != NULL ? record->value_len : 0;
+    if (!runner_answer_admit(runner, is_raw ? value_len : value_len / 3 * 4)) {
         return;
     }
+    h2o_req_t *req = request_take(runner->request);
     /* Clients use the index of one key for a later cas. */
     answer_add_index(req, loop,
                      call->is_over    ? get->index
@@ -69,7 +70,7 @@ static void found(struct runner *runner)
     if (record == NULL) {
         answer_text(req, loop, 404, "");
     } else {
-        (query_has(req, "raw") ? raw_send : entry_send)(req, loop, record);
+        (is_raw ? raw_send : entry_send)(req, loop, record);
     }
 }
 

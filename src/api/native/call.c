@@ -34,7 +34,8 @@ bool native_call_failed(struct runner *runner, bool is_write)
     struct request *request = runner->request;
     char message[96];
 
-    if (call->stale.index != 0) {
+    /* A call that has waited for its room has been here before. */
+    if (call->stale.index != 0 && !runner->room.is_granted) {
         value_answer_add_state(request->req, call->stale.index, call->stale.age_ms);
     }
     switch (call->error) {
@@ -87,10 +88,11 @@ void native_call_answer_key(struct runner *runner, const struct uri_query *query
                             struct kv_bytes key)
 {
     const struct tiers_record *record = runner->call.record;
+    struct room *room = query->revision != 0 ? &runner->room : NULL;
     h2o_req_t *req = request_take(runner->request);
 
     runner->call.record = NULL;
     value_answer(req, runner->loop,
-                 &(struct value_asked){*query, method_is(req, "HEAD"), key.at, key.n, NULL},
+                 &(struct value_asked){*query, method_is(req, "HEAD"), key.at, key.n, room},
                  record != NULL ? 0 : TIERS_NOT_FOUND, record);
 }

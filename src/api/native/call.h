@@ -25,7 +25,7 @@ bool native_call_failed(struct runner *runner, bool is_write);
 /* Sends 200 with `before`, the blob and `after`, as JSON. Takes over the reference. NULL: out of memory. */
 void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
                         h2o_iovec_t after);
-/* Answers as GET /key/K does with call->record. */
+/* Answers as GET /key/K does with call->record. A query with a revision needs runner_room_find() first. */
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key);
 

@@ -141,18 +141,34 @@ static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, 
     return answer->left > 0 ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL;
 }
 
-static void answer_send(struct request *request, struct answer *answer)
+/* Frees the versions while the call waits for room, and prepares their next reading. */
+static void answer_rewind(struct runner *runner, struct answer *answer)
 {
-    struct loop *loop = request->loop;
-    bool head = method_is(request->req, "HEAD");
-    h2o_req_t *req = request_take(request);
+    struct kv_versions *versions = &answer->versions;
+
+    history_versions_free(&versions->found);
+    *versions = (struct kv_versions){.key = versions->key,
+                                     .before = versions->before,
+                                     .limit = versions->limit,
+                                     .values = versions->values};
+    answer->left = 0;
+    kv_versions(&runner->call, versions);
+}
+
+static void answer_send(struct runner *runner, struct answer *answer)
+{
+    struct loop *loop = runner->loop;
+    h2o_req_t *req = runner->request->req;
+    bool head = method_is(req, "HEAD");
 
     answer_measure(answer, &req->pool);
-    if (answer->head.failed) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
+    if (!head && !runner_answer_admit(runner, answer->left)) {
+        answer_rewind(runner, answer);
         return;
     }
-    if (!head && !value_answer_admit(req, loop, answer->left)) {
+    (void)request_take(runner->request);
+    if (answer->head.failed) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
         return;
     }
     respond_begin(req, loop, 200);
@@ -181,7 +197,7 @@ static void done(struct runner *runner)
     }
     kv_call_answered(&runner->call);
     if (versions->found.n > 0 || versions->before != 0) {
-        answer_send(runner->request, H2O_STRUCT_FROM_MEMBER(struct answer, versions, versions));
+        answer_send(runner, H2O_STRUCT_FROM_MEMBER(struct answer, versions, versions));
         return;
     }
     const int n = snprintf(text, sizeof(text),

@@ -35,8 +35,13 @@ struct past {
 static void past_found(struct runner *runner)
 {
     const struct past *past = (struct past *)runner;
+    const struct tiers_record *record = runner->call.record;
 
-    if (!native_call_failed(runner, false)) {
+    if (native_call_failed(runner, false)) {
+        return;
+    }
+    const bool has_body = record != NULL && !method_is(runner->request->req, "HEAD");
+    if (runner_room_find(runner, has_body ? value_answer_bytes(&past->query, record) : 0)) {
         native_call_answer_key(runner, &past->query, past->key);
     }
 }

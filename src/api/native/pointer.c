@@ -25,21 +25,27 @@ struct pointing {
     struct body_range pointer;
 };
 
-static void part_answer(h2o_req_t *req, struct loop *loop, struct kv_row row,
-                        struct body_range pointer)
+static void part_answer(struct runner *runner, struct kv_row row, struct body_range pointer)
 {
+    h2o_req_t *req = runner->request->req;
+    struct loop *loop = runner->loop;
     const bool is_known = preferences_has(req, row.mod_revision);
     const bool head = is_known || method_is(req, "HEAD");
     struct body_error error;
     struct body_range part;
+    const bool is_found = json_pointer_find(
+        (struct body_range){row.value.at, row.value.at + row.value.n}, pointer, &part, &error);
 
+    if (is_found && !head && !runner_answer_admit(runner, body_range_bytes(part))) {
+        return;
+    }
+    (void)request_take(runner->request);
     value_answer_add_etag(req, row.mod_revision);
-    if (!json_pointer_find((struct body_range){row.value.at, row.value.at + row.value.n}, pointer,
-                           &part, &error)) {
+    if (!is_found) {
         respond_error(req, loop, error.status, error.code, error.message, OUTCOME_NONE);
     } else if (!preferences_match_holds(req, row.mod_revision)) {
         respond_error(req, loop, 412, "changed", preferences_mismatch_text(req), OUTCOME_NONE);
-    } else if (head || value_answer_admit(req, loop, body_range_bytes(part))) {
+    } else {
         respond_begin(req, loop, is_known ? 304 : 200);
         respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
         respond_body(req, part.at, body_range_bytes(part), head);
@@ -51,11 +57,10 @@ static void pointer_done(struct runner *runner)
     if (native_call_failed(runner, false)) {
         return;
     }
-    h2o_req_t *req = request_take(runner->request);
     if (runner->call.record == NULL) {
-        value_answer_error(req, runner->loop, TIERS_NOT_FOUND);
+        value_answer_error(request_take(runner->request), runner->loop, TIERS_NOT_FOUND);
     } else {
-        part_answer(req, runner->loop, row_of_record(runner->call.record),
+        part_answer(runner, row_of_record(runner->call.record),
                     ((struct pointing *)runner)->pointer);
     }
 }

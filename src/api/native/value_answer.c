@@ -90,14 +90,17 @@ static void record_keep(h2o_req_t *req, const struct tiers_record *record)
     *hook = record;
 }
 
-bool value_answer_admit(h2o_req_t *req, struct loop *loop, size_t bytes)
+size_t value_answer_bytes(const struct uri_query *query, const struct tiers_record *record)
 {
-    if (bytes < BUFFERS_LARGE_BYTES || buffers_admit(loop, bytes)) {
-        return true;
+    size_t bytes;
+
+    if (query->raw && !query->meta) {
+        return record->value_len;
     }
-    metrics_add(METRIC_REFUSED_BUSY, 1);
-    respond_unavailable(req, loop, "busy", "too many large answers are under way", OUTCOME_NONE);
-    return false;
+    if (!json_text_measure(tiers_record_value(record), record->value_len, &bytes)) {
+        return (size_t)record->value_len / 3 * 4;
+    }
+    return bytes;
 }
 
 /* Counts an answer of this size. False: the record is released, and the request waits or was refused. */
@@ -105,7 +108,7 @@ static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_aske
                       const struct tiers_record *record, size_t bytes)
 {
     if (asked->room != NULL) {
-        buffers_count(loop, bytes);
+        buffers_count(loop, asked->head ? 0 : bytes);
         room_leave(asked->room);
         return true;
     }
@@ -113,11 +116,7 @@ static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_aske
         return true;
     }
     tiers_record_release(record);
-    if (asked->query.revision != 0) { /* Its value has come from the history */
-        metrics_add(METRIC_REFUSED_BUSY, 1);
-        respond_no_room(req, loop);
-        return false;
-    }
+    assert(asked->query.revision == 0); /* A read of the history comes with its room */
     room_await(req, loop, bytes, short_path_get_again,
                memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*asked)), asked, sizeof(*asked)));
     return false;
@@ -274,12 +273,8 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
                      const struct tiers_record *record)
 {
     const struct kv_row row = row_of_record(record);
-    size_t value_bytes;
 
-    if (!json_text_measure(row.value.at, row.value.n, &value_bytes)) {
-        value_bytes = row.value.n / 3 * 4;
-    }
-    if (!room_find(req, loop, asked, record, value_bytes)) {
+    if (!room_find(req, loop, asked, record, value_answer_bytes(&asked->query, record))) {
         return;
     }
     struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_release);

@@ -34,7 +34,7 @@ void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, 
                             ...) __attribute__((format(printf, 4, 5)));
 /* Answers a read that failed with this status of the engine. */
 void value_answer_error(h2o_req_t *req, struct loop *loop, int status);
-/* Returns false after a 503 if there is no room for such a large answer. */
-bool value_answer_admit(h2o_req_t *req, struct loop *loop, size_t bytes);
+/* The size of the value in the form that the query asks for. */
+size_t value_answer_bytes(const struct uri_query *query, const struct tiers_record *record);
 
 #endif

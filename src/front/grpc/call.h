@@ -78,8 +78,8 @@ void grpc_message_end(struct grpc_call *call);
 /* Whether the client has taken enough of what was sent before. If not, the endpoint of a stream sends nothing
  * more, and goes on in `sent`. */
 bool grpc_has_room(struct grpc_call *call);
-/* Stands for the call's connection. */
-const void *grpc_connection(struct grpc_call *call);
+/* The connection outlives the call. */
+const struct connection *grpc_connection(struct grpc_call *call);
 /* The code is gRPC's; 0: all went well. The text is copied; NULL: none. */
 void grpc_end(struct grpc_call *call, int code, const char *text);
 

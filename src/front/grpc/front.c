@@ -127,7 +127,9 @@ static void leaderless_end(struct grpc_session *session)
 void grpc_look(struct connection *connection, uint64_t now_ms)
 {
     struct grpc_session *session = connection->grpc;
-    const uint32_t idle_ms_max = session->front->loop->server->options.idle_timeout_ms;
+    const struct http_server *server = session->front->loop->server;
+    const uint32_t idle_ms_max = session->n_streams == 0 ? http_server_keepalive_ms(server)
+                                                         : server->options.idle_timeout_ms;
 
     connection->answer_bytes = session->unsent_bytes + session->rest_bytes;
     connection->held_bytes =

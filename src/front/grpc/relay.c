@@ -15,6 +15,8 @@
 /* Of a response. One with more is reset. */
 #define FIELDS_MAX 64
 #define READ_BYTES (32u << 10)
+/* What a stream may hold if memory is short: see is_short_of_memory(). */
+#define SHORT_READ_BYTES 1024
 
 struct relay {
     h2o_socket_t *socket;
@@ -144,13 +146,29 @@ static void response_take(struct grpc_stream *stream, const char *bytes, size_t 
     }
 }
 
+/* Whether the budget is full, and the connection has enough to send. The responses are in the budget already, and
+ * large copies for many streams would overdraw it. */
+static bool is_short_of_memory(const struct grpc_stream *stream)
+{
+    const struct budget *budget = stream->call.loop->server->budget;
+
+    return stream->session->unsent_bytes >= READ_BYTES && budget_used(budget) >= budget_max(budget);
+}
+
 static void on_readable(h2o_socket_t *socket, const char *error)
 {
     struct grpc_stream *stream = socket->data;
     char bytes[READ_BYTES];
-    const ssize_t n = recv(h2o_socket_get_fd(socket), bytes, sizeof(bytes), MSG_DONTWAIT);
+    const bool is_short = is_short_of_memory(stream);
 
     (void)error; /* recv() finds it, too */
+    if (is_short && grpc_stream_unsent(stream) > 0) {
+        stream->wants_room = true; /* on_sent() follows when these bytes have left */
+        h2o_socket_read_stop(socket);
+        return;
+    }
+    const ssize_t n = recv(h2o_socket_get_fd(socket), bytes,
+                           is_short ? SHORT_READ_BYTES : READ_BYTES, MSG_DONTWAIT);
     if (n > 0) {
         response_take(stream, bytes, (size_t)n);
     } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {

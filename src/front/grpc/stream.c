@@ -289,9 +289,9 @@ static void result_count(const struct grpc_stream *stream)
     }
 }
 
-const void *grpc_connection(struct grpc_call *call)
+const struct connection *grpc_connection(struct grpc_call *call)
 {
-    return stream_of(call)->session;
+    return stream_of(call)->session->connection;
 }
 
 void grpc_end(struct grpc_call *call, int code, const char *text)

@@ -198,7 +198,6 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 
 void http_configure(struct http_server *server)
 {
-    const struct http_server_options *options = &server->options;
     h2o_globalconf_t *config = &server->config;
     h2o_hostconf_t *host;
     h2o_handler_t *handler;
@@ -210,7 +209,7 @@ void http_configure(struct http_server *server)
     config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
     config->http1.req_timeout =
         REQUEST_MS_MAX; /* server/patrol.c ends idle and stalled connections */
-    config->http2.idle_timeout = options->idle_timeout_ms;
+    config->http2.idle_timeout = http_server_keepalive_ms(server);
     config->http2.max_concurrent_requests_per_connection = SIZE_MAX; /* The guard has the limit */
     host = h2o_config_register_host(config, h2o_iovec_init(H2O_STRLIT("default")), 65535);
     handler = h2o_create_handler(h2o_config_register_path(host, "/", 0), sizeof(*handler));

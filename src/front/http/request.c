@@ -1,6 +1,7 @@
 /* See request.h. */
 #include "front/http/request.h"
 
+#include "front/http/connection.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
 #include "front/loop/runner.h"
@@ -128,6 +129,7 @@ void *runner_new(struct request *request, size_t bytes, runner_done *done)
 
     memset(runner, 0, bytes);
     runner_open(runner, request, done);
+    runner->room.reader = connection_of(request->req);
     return runner;
 }
 
@@ -189,7 +191,8 @@ void room_await(h2o_req_t *req, struct loop *loop, size_t bytes, room_go_on *go_
     struct awaiting *awaiting =
         h2o_mem_alloc_shared(&req->pool, sizeof(*awaiting), awaiting_disposed);
 
-    *awaiting = (struct awaiting){.req = req, .go_on = go_on, .own = own};
+    *awaiting = (struct awaiting){
+        .room.reader = connection_of(req), .req = req, .go_on = go_on, .own = own};
     if (room_ask(&awaiting->room, loop, bytes, awaiting_ended)) {
         go_on(own, req, loop, &awaiting->room);
     }

@@ -36,6 +36,7 @@ struct http_server {
     struct rooms_shared rooms;
     struct {                                              /* For buffers.c */
         _Atomic size_t held_bytes;                        /* By the connections of all loops */
+        _Atomic size_t request_bytes;                     /* The same, without answers */
         _Atomic uint64_t refused_ms;                      /* When an answer last found no room */
         void (*look)(struct loop *loop, uint64_t now_ms); /* Measures what its connections hold */
     } buffers;
@@ -96,7 +97,9 @@ struct connection {
     uint64_t busy_ms; /* Since when every check found it receiving or answering; or 0 */
     struct connection_mark stall_mark, pace_mark;
     bool sends_slowly, reads_slowly; /* In the last second or so */
-    uint64_t waiting_ms;             /* Since when it waits, and what had been sent then */
+    uint64_t lead_bytes;             /* How far its reading is ahead of the slowest rate allowed */
+    uint64_t reading_ms; /* When it was last found to have read answers for a second; or 0 */
+    uint64_t waiting_ms; /* Since when it waits, and what had been sent then */
     size_t written_mark;
 };
 
@@ -142,12 +145,13 @@ struct loop {
         uint64_t check_ms;                                    /* When the next check is due */
         uint64_t looked_ms;                                   /* Time of the last check */
         size_t standing_bytes, answer_bytes; /* What it has counted in the budget */
-        size_t held_bytes;                   /* Its part of the server's */
+        size_t held_bytes, request_bytes;    /* Its parts of the server's */
         size_t small_bytes;                  /* Of answer_bytes: its part of rooms.granted */
         size_t spare_bytes;                  /* Of answer_bytes: for the next answers */
         size_t made_bytes;                   /* Answers and messages since the last check */
-        _Atomic size_t largest_bytes; /* Any thread: the most that one of its connections holds */
-        uint64_t pressed_ms;          /* Since when requests wait for memory; or 0 */
+        /* Any thread: the most that one of its connections holds; the same without answers */
+        _Atomic size_t largest_bytes, largest_request_bytes;
+        uint64_t pressed_ms; /* Since when requests wait for memory; or 0 */
         uint64_t warned_ms;
     } buffers;
     struct rooms rooms;
@@ -184,6 +188,12 @@ struct loop {
     _Atomic bool stopping;        /* Any thread */
     _Atomic uint64_t drain_until; /* Any thread: monotonic ms */
 };
+
+/* How long a connection without a request stays open. */
+static inline uint32_t http_server_keepalive_ms(const struct http_server *server)
+{
+    return server->options.idle_timeout_ms + server->options.idle_grace_ms;
+}
 
 /* Lets the loop watch a descriptor that someone else owns. NULL: there are no more descriptors. */
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);

@@ -42,8 +42,8 @@ struct http_server_options {
     uint32_t request_timeout_ms;     /* Of a write or consistent read; then 503, outcome unknown */
     /* A connection is closed after this time without a request, or without progress. */
     uint32_t idle_timeout_ms;
-    /* Bodies and answers in progress, over all loops. Beyond it, the connections that hold the most
-     * are closed. */
+    uint32_t idle_grace_ms; /* Added to that time for a connection between two requests */
+    /* Bodies and answers in progress, over all loops. Beyond it, requests wait. */
     uint64_t buffers_bytes_max;
     bool forward;                    /* Ask the leader for clients instead of redirecting them */
     bool console;                    /* Serve /ui/ */

@@ -175,6 +175,11 @@ static void give_up(struct request *request, int status, const char *cause)
     request->refused(request, status);
 }
 
+void request_give_up(struct request *request, int status)
+{
+    give_up(request, status, NULL);
+}
+
 /* ---- Operations ---- */
 
 /* Collects operations. They leave at the end of the loop's round, all at once, so that the Raft
@@ -663,6 +668,12 @@ static void cut_off_end(struct loop *loop, uint64_t now_us)
     }
 }
 
+static bool waits_behind_answers(const struct request *request)
+{
+    return request->reader != NULL && request->outcome_known &&
+           request->reader->reading_ms > request->began_us / 1000;
+}
+
 void request_expire(struct loop *loop)
 {
     uint64_t limit = (uint64_t)loop->server->options.request_timeout_ms * 1000;
@@ -679,9 +690,8 @@ void request_expire(struct loop *loop)
     }
     for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;
          request = loop->waiting_oldest) {
-        if (request->no_timeout) {
-            /* The replica ends this request. It moves to the end of the list, so that it does not
-             * hide younger ones. */
+        if (request->no_timeout || waits_behind_answers(request)) {
+            /* The request moves to the end of the list, so that it does not hide younger ones. */
             request_unlist(request);
             request->began_us = now;
             request_list(request);

@@ -49,7 +49,9 @@ struct request {
     bool peeks;         /* `read` counts as no access, and moves no value */
     bool takes_busy;    /* `read_replied` gets TIERS_BUSY; otherwise the read waits for its turn */
     bool outcome_known; /* After a timeout it is certain that nothing was applied */
-    bool no_timeout;    /* The replica has its own timeout for this request */
+    /* Set once it may wait for memory. Its time then begins anew while this connection reads earlier answers */
+    const struct connection *reader;
+    bool no_timeout; /* The replica has its own timeout for this request */
     /* With either, it fails once the node is cut off, so that its client can go elsewhere in time */
     bool needs_leader, renews;
     uint64_t began_us;
@@ -113,6 +115,8 @@ void request_leave(struct request *request);
 
 /* Its timeout begins anew. */
 void request_restart(struct request *request);
+/* Answers a waiting request with this error of the replica. */
+void request_give_up(struct request *request, int status);
 /* Take and give back a reference. */
 void request_retain(struct request *request);
 void request_release(struct request *request);

@@ -210,6 +210,20 @@ static void room_refuse(struct room *room)
     room->ended(room, false);
 }
 
+/* The room's time is over. If its client has been reading earlier answers, it waits again, behind all others. */
+static void room_expire(struct room *room, uint64_t now_ms)
+{
+    const uint32_t timeout_ms = room->loop->server->options.request_timeout_ms;
+
+    if (room->reader == NULL || room->reader->reading_ms + timeout_ms <= room->until_ms) {
+        room_refuse(room);
+        return;
+    }
+    queue_leave(room);
+    room->until_ms = now_ms + timeout_ms;
+    queue_join(room);
+}
+
 /* An owner may remove other rooms. So the search begins anew after each. Returns whether a wait has ended. */
 static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
 {
@@ -223,7 +237,7 @@ static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
             return true;
         }
         if (now_ms >= room->until_ms) {
-            room_refuse(room);
+            room_expire(room, now_ms);
             return true;
         }
     }
@@ -262,7 +276,7 @@ void rooms_turn(struct loop *loop)
         }
     }
     while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
-        room_refuse(overdue);
+        room_expire(overdue, now_ms);
     }
     h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
 }

@@ -21,8 +21,10 @@ struct loop;
 
 /* Part of a larger struct. Begins as zeros. */
 struct room {
-    /* Set these three before room_ask() */
+    /* Set these four before room_ask() */
     struct connection *sender; /* The room is for a body from this connection; else NULL */
+    /* The room is for an answer to this connection, or NULL. It waits on while the client reads earlier answers */
+    const struct connection *reader;
     bool is_for_history;
     bool is_patient; /* request_timeout does not end the waiting */
 

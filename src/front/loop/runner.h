@@ -21,6 +21,8 @@ struct runner {
     struct request *request; /* Borrowed */
     struct loop *loop;
     runner_done *done;
+    struct room
+        room; /* For the answer. The owner may set its reader, if that outlives the runner */
 
     /* The rest is for the runner's own files. */
     enum kv_step step;     /* That is being carried out */
@@ -46,6 +48,12 @@ void runner_open(struct runner *runner, struct request *request, runner_done *do
 void runner_close(struct runner *runner);
 /* After a function that begins the call, and after KV_STEP_OUTSIDE. `done` comes now or later. */
 void runner_run(struct runner *runner);
+/* For `done` of a read, whose answer will have this size. True: runner.room holds the bytes, unless they are few.
+ * False: the call frees its result, waits for the room and reads again, and `done` comes once more. A call that
+ * kv_call_rewind() cannot rewind must be begun again by the caller, but not run. */
+bool runner_room_find(struct runner *runner, size_t bytes);
+/* The same for an answer that is sent at once. True: it is counted, as by buffers_admit(). */
+bool runner_answer_admit(struct runner *runner, size_t bytes);
 /* Before a call of kv_scan() is run: takes one of the node's places for scans, until the call is done. False: none is
  * free. */
 bool runner_scan_admit(struct runner *runner);

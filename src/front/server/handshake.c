@@ -269,7 +269,7 @@ void handshake_begin(struct connection *connection)
         return;
     }
     *connection->handshake = (struct handshake){
-        .until_ms = clock_now_ms() + connection->loop->server->options.idle_timeout_ms};
+        .until_ms = clock_now_ms() + http_server_keepalive_ms(connection->loop->server)};
     h2o_socket_dont_read(connection->socket, 1);
     h2o_socket_read_start(connection->socket, on_first_byte);
 }

@@ -3,6 +3,7 @@
 #include "front/server/patrol.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "core/watch/feed.h"
 #include "front/grpc/front.h"
 #include "front/http/h2o/guard.h"
@@ -28,6 +29,8 @@
 /* After requests have waited for memory for this time, clients below that rate are cut. */
 #define PRESSED_MS       1000
 #define SLOW_BYTES_PER_S (64u << 10)
+/* TCP and HTTP/2 open their windows in steps, so a steady reader seems to pause. A lead excuses such a pause. */
+#define LEAD_BYTES_MAX (4 * (uint64_t)SLOW_BYTES_PER_S)
 
 /* Estimates. A request has libh2o's struct and pool, beside its body. */
 #define REQUEST_BYTES 6144
@@ -151,7 +154,7 @@ static void held_publish(struct loop *loop)
 {
     struct http_server *server = loop->server;
     const size_t other = other_bytes(loop);
-    size_t standing = 0, answers = 0, small = 0, largest = 0;
+    size_t standing = 0, answers = 0, small = 0, largest = 0, largest_request = 0;
 
     for (const struct connection *connection = loop->connections; connection != NULL;
          connection = connection->next) {
@@ -161,6 +164,8 @@ static void held_publish(struct loop *loop)
             answers += connection->answer_bytes;
             small += room_small_bytes(server, connection->answer_bytes);
             largest = bytes > largest ? bytes : largest;
+            largest_request =
+                connection->held_bytes > largest_request ? connection->held_bytes : largest_request;
         }
     }
     const size_t before = loop->buffers.standing_bytes, now = standing + other;
@@ -171,11 +176,14 @@ static void held_publish(struct loop *loop)
     budget_give(server->budget, without(loop->buffers.answer_bytes, answers));
     server->rooms.granted += small - loop->buffers.small_bytes;
     server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
+    server->buffers.request_bytes += standing - loop->buffers.request_bytes;
+    loop->buffers.request_bytes = standing;
     loop->buffers.standing_bytes = now;
     loop->buffers.answer_bytes = answers;
     loop->buffers.small_bytes = small;
     loop->buffers.held_bytes = standing + answers;
     loop->buffers.largest_bytes = largest;
+    loop->buffers.largest_request_bytes = largest_request;
     loop->buffers.spare_bytes = loop->buffers.made_bytes = 0;
 }
 
@@ -252,6 +260,23 @@ static struct slowness mark_move(const struct connection *connection, struct con
         .reads = tells && connection->answering && mark->taken - old.taken < least};
 }
 
+/* Compares what the client has moved since the last call with the slowest rate allowed. */
+static void pace_judge(struct connection *connection, uint64_t now)
+{
+    const struct connection_mark old = connection->pace_mark;
+    const struct slowness slow =
+        mark_move(connection, &connection->pace_mark, now, SLOW_BYTES_PER_S);
+    const uint64_t taken = connection->lead_bytes + connection->pace_mark.taken - old.taken;
+    const uint64_t due = SLOW_BYTES_PER_S * (now - old.ms) / 1000;
+
+    connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
+    connection->reads_slowly = slow.reads && taken < due;
+    connection->lead_bytes = number_least(without(taken, due), LEAD_BYTES_MAX);
+    if (connection->answering && !connection->reads_slowly) {
+        connection->reading_ms = now;
+    }
+}
+
 /* Notes whether the client is slow. Returns whether it moved almost nothing during the idle timeout. */
 static bool is_stalled(struct connection *connection, uint64_t now)
 {
@@ -266,10 +291,7 @@ static bool is_stalled(struct connection *connection, uint64_t now)
         connection->pace_mark = connection->stall_mark;
     }
     if (now - connection->pace_mark.ms >= PRESSED_MS) {
-        const struct slowness slow =
-            mark_move(connection, &connection->pace_mark, now, SLOW_BYTES_PER_S);
-        connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
-        connection->reads_slowly = slow.reads;
+        pace_judge(connection, now);
     }
     if (now - connection->stall_mark.ms < connection->loop->server->options.idle_timeout_ms) {
         return false;
@@ -291,7 +313,7 @@ static bool is_idle(struct connection *connection, uint64_t now)
         connection->waiting_ms = now;
     }
     return connection->waiting && h2o_socket_is_reading(connection->socket) &&
-           now - connection->waiting_ms >= connection->loop->server->options.idle_timeout_ms;
+           now - connection->waiting_ms >= http_server_keepalive_ms(connection->loop->server);
 }
 
 /* ---- Cutting ---- */
@@ -307,34 +329,63 @@ static void connection_cut(struct connection *connection, const char *reason)
     intake_abandon(connection);
 }
 
-/* Requests and the first bytes of bodies arrive without asking. They may exceed the budget by a quarter, so that
- * they cost nobody the connection while a large answer leaves. */
-static bool is_overdrawn(const struct http_server *server)
-{
-    const size_t most = buffers_held_bytes_max(server), held = server->buffers.held_bytes;
+enum excess { EXCESS_NONE, EXCESS_REQUESTS, EXCESS_ANSWERS };
 
-    return held > most || (held > most / 2 && budget_used(server->budget) > most + most / 4);
+/* Whether the budget, less `ignored_bytes`, is exceeded by over a quarter, and connections have a large part in that.
+ * Answers that have asked for room never take so much. */
+static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
+{
+    const size_t most = buffers_held_bytes_max(server);
+
+    return server->buffers.held_bytes > most / 2 &&
+           without(budget_used(server->budget), ignored_bytes) > most + most / 4;
+}
+
+/* Requests and the first bytes of bodies arrive without asking, also when admitted answers fill the budget. So they
+ * have a limit of their own. Small answers do not ask either, and can overdraw the budget. */
+static enum excess excess_find(const struct http_server *server)
+{
+    const size_t request_bytes = server->buffers.request_bytes;
+
+    if (request_bytes > buffers_held_bytes_max(server)) {
+        return EXCESS_REQUESTS;
+    }
+    return is_overdrawn(server, request_bytes) ? EXCESS_ANSWERS : EXCESS_NONE;
+}
+
+/* Nobody is cut for its answers because others have sent too many requests. */
+static size_t blamed_bytes(const struct connection *connection, enum excess excess)
+{
+    return connection->held_bytes + (excess == EXCESS_ANSWERS ? connection->answer_bytes : 0);
+}
+
+static size_t blamed_bytes_max(const struct loop *loop, enum excess excess)
+{
+    return excess == EXCESS_ANSWERS ? loop->buffers.largest_bytes
+                                    : loop->buffers.largest_request_bytes;
 }
 
 /* Another loop may have a far larger connection, and cuts that one. */
-static bool has_largest(const struct loop *loop)
+static bool has_largest(const struct loop *loop, enum excess excess)
 {
     const struct http_server *server = loop->server;
 
     for (size_t i = 0; i < server->options.loops; i++) {
-        if (server->loops[i].buffers.largest_bytes / 2 > loop->buffers.largest_bytes) {
+        if (blamed_bytes_max(&server->loops[i], excess) / 2 > blamed_bytes_max(loop, excess)) {
             return false;
         }
     }
-    return loop->buffers.largest_bytes > 0;
+    return blamed_bytes_max(loop, excess) > 0;
 }
 
 static void largest_cut(struct loop *loop)
 {
-    while (is_overdrawn(loop->server) && has_largest(loop)) {
+    enum excess excess;
+
+    while ((excess = excess_find(loop->server)) != EXCESS_NONE && has_largest(loop, excess)) {
         struct connection *connection = loop->connections;
         while (connection->cut ||
-               connection->held_bytes + connection->answer_bytes != loop->buffers.largest_bytes) {
+               blamed_bytes(connection, excess) != blamed_bytes_max(loop, excess)) {
             connection = connection->next;
         }
         connection_cut(connection,
@@ -363,12 +414,12 @@ static struct connection *slow_find(const struct loop *loop, bool readers)
     return found;
 }
 
-/* While requests wait for memory, slow clients give way. */
+/* While requests wait for memory or the budget is overdrawn, slow clients give way. */
 static void slow_cut(struct loop *loop, uint64_t now)
 {
     const struct http_server *server = loop->server;
     const bool was_refused = server->buffers.refused_ms + PRESSED_MS > now;
-    const size_t wanted = budget_wanted(server->budget) + was_refused;
+    const size_t wanted = budget_wanted(server->budget) + was_refused + is_overdrawn(server, 0);
     const size_t all = wanted + budget_wanted(server->rooms.bodies);
     struct connection *connection;
 

@@ -6,7 +6,7 @@
  *
  * - a connection that has data to move, but moved almost none during the idle timeout;
  * - slow clients, once requests have waited for memory for a second;
- * - the connections that hold the most, if all of them together exceed the budget.
+ * - the connections that hold the most, if open requests alone exceed the budget, or all else does by a quarter.
  *
  * An HTTP/2 connection with other requests loses only the streams that wait for the client (guard_cut()).
  *

@@ -61,6 +61,9 @@ void config_close(struct config *config);
 
 /* Bytes of the largest write that the settings allow, as the replica counts them. */
 uint64_t config_write_bytes_max(const struct config *config);
+/* How much longer than idle_timeout a connection may rest between requests. Jobs and load balancers reuse connections
+ * after exactly a minute, so the default must outlast that. A value that is set gets no grace. */
+uint32_t config_idle_grace_ms(const struct config *config);
 
 /* The settings that matter to most users; `all`: every setting, with its range and when to change
  * it. */

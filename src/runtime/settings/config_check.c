@@ -174,6 +174,13 @@ static int restore_check(struct config_objection *objection, const struct config
 /* As command/codec.c has it: a head, and for each key a head, the key and its value. In a body a
  * key takes quotes, colon and comma in place of its head, so that the encoded command may be longer
  * than the body. A longer key than 511 bytes is not counted: settings of earlier releases stay valid. */
+uint32_t config_idle_grace_ms(const struct config *config)
+{
+    enum { GRACE_MS = 15000 };
+
+    return config->sources[CONFIG_SETTING_idle_timeout] == CONFIG_FROM_DEFAULT ? GRACE_MS : 0;
+}
+
 uint64_t config_write_bytes_max(const struct config *config)
 {
     enum { HEAD = 16, KEY_HEAD = 24, KEY_BYTES_MAX = 511, KEYS_MAX = 4096, KEY_JSON = 6 };

@@ -257,7 +257,8 @@
       "Time after which a waiting write or consistent read is answered with 503.",                 \
       "Set it below the timeout of your clients, so that they get the answer.")                    \
     X(ms, idle_timeout, "60s", 100, 86400000, LIMITS, MORE,                                        \
-      "Time after which a connection without traffic is closed.",                                  \
+      "Time after which a connection without traffic is closed; if not set, 75s between "          \
+      "requests.",                                                                                 \
       "Raise it if clients reconnect too often.")                                                  \
     X(ms, drain_timeout, "5s", 0, 600000, LIMITS, MORE,                                            \
       "Time that running requests have to finish at shutdown.",                                    \

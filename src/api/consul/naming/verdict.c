@@ -7,6 +7,8 @@
 #include "api/consul/poll.h"
 #include "front/http/caller.h"
 #include "front/http/preferences.h"
+#include "front/http/respond.h"
+#include "front/loop/buffers.h"
 #include "security/services.h"
 #include "state/naming/registry.h"
 
@@ -47,24 +49,33 @@ static bool wants_text(h2o_req_t *req)
             preferences_choose(req, "text/plain"));
 }
 
-static void json_send(h2o_req_t *req, struct loop *loop, int status, struct text *json)
+static room_go_on room_found;
+
+/* `room` is NULL unless the request has waited for it. */
+static void json_send(struct judgement *verdict, h2o_req_t *req, struct loop *loop,
+                      struct room *room, struct text *json)
 {
     if (json->n > RENDER_BYTES_MAX) {
         free(json->bytes);
         answer_too_large(req, loop);
+        return;
+    }
+    if (room != NULL) {
+        buffers_count(loop, json->n);
+        room_leave(room);
     } else if (!answer_has_room(loop, json->n)) {
         free(json->bytes);
-        answer_busy(req, loop);
-    } else {
-        answer_json_status(req, loop, status, json);
+        room_await(req, loop, json->n, room_found, verdict);
+        return;
     }
+    answer_json_status(req, loop, verdict->status, json);
 }
 
-static void verdict_read(struct runner *runner)
+static void verdict_send(struct judgement *verdict, h2o_req_t *req, struct loop *loop,
+                         struct room *room)
 {
-    struct judgement *verdict = runner->call.context;
-    struct loop *loop = runner->loop;
-    h2o_req_t *req = request_take(runner->request);
+    verdict->status = 404;
+    verdict->text = NULL;
     const char *node = naming_agent(req, loop);
     const bool is_id = verdict->is_id;
     struct naming_query query = {.subject = is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
@@ -86,14 +97,28 @@ static void verdict_read(struct runner *runner)
                     verdict->text != NULL ? verdict->text
                                           : "No such service was registered from this address");
     } else {
-        json_send(req, loop, verdict->status, &json);
+        json_send(verdict, req, loop, room, &json);
     }
+}
+
+static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    if (room == NULL) {
+        respond_no_room(req, loop);
+        return;
+    }
+    verdict_send(own, req, loop, room);
+}
+
+static void verdict_read(struct runner *runner)
+{
+    verdict_send(runner->call.context, request_take(runner->request), runner->loop, NULL);
 }
 
 void naming_verdict(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)
 {
     struct judgement *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
-    *verdict = (struct judgement){
-        .poll = {.read = verdict_read}, .service = service, .is_id = is_id, .status = 404};
+    *verdict =
+        (struct judgement){.poll = {.read = verdict_read}, .service = service, .is_id = is_id};
     poll_begin(req, loop, &verdict->poll);
 }

@@ -341,6 +341,36 @@ static void clients_that_say_nothing_are_closed(void **state)
     grpc_client_close(client);
 }
 
+static void connections_between_requests_get_a_grace_in_each_protocol(void **state)
+{
+    static const char get[] = "GET /livez HTTP/1.1\r\nhost: x\r\n\r\n";
+    struct fixture *f = *state;
+    char address[32];
+
+    f->options.idle_timeout_ms = 500;
+    f->options.idle_grace_ms = 3600000;
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    snprintf(address, sizeof(address), "127.0.0.1:%u", http_server_port(f->server));
+    const int http1 = raw_connect(address), http2 = raw_connect(address);
+    raw_http2_begin(http2);
+    for (uint32_t stream = 1; stream <= 5; stream += 2) {
+        expect_echo(client, "a", 1);
+        raw_send(http1, get, strlen(get));
+        free(raw_read_until(http1, "ok\n"));
+        raw_http2_request(http2, stream, "GET", "/livez");
+        free(raw_read_until(http2, "ok\n"));
+        /* A stalled request gets no grace. Its end shows that the idle timeout has passed. */
+        const int stalled = raw_connect(address);
+        raw_send(stalled, "GET", 3);
+        assert_true(wire_wait_closed(stalled, WAIT_MS_MAX));
+        close(stalled);
+    }
+    assert_false(grpc_client_is_sent_away(client));
+    close(http1);
+    close(http2);
+    grpc_client_close(client);
+}
+
 static void a_stop_ends_streams_and_lets_calls_finish(void **state)
 {
     struct fixture *f = grpc_start(state);
@@ -480,6 +510,7 @@ int main(void)
         TEST(pings_are_answered_however_often_they_come),
         TEST(clients_are_told_the_limit_of_headers),
         TEST(clients_that_say_nothing_are_closed),
+        TEST(connections_between_requests_get_a_grace_in_each_protocol),
         TEST(a_stop_ends_streams_and_lets_calls_finish),
         TEST(http_2_carries_large_bodies_both_ways),
         TEST(calls_and_plain_requests_share_a_connection),

@@ -92,6 +92,18 @@ static void a_file_of_comments_only_changes_nothing(void **unused)
 
 /* --------------------------------------------------------------------------------------- values */
 
+static void only_the_default_idle_timeout_gets_a_grace(void **unused)
+{
+    struct loaded loaded = LOAD("--direct-io");
+    assert_loads(&loaded);
+    assert_int_equal(loaded.config.idle_timeout + config_idle_grace_ms(&loaded.config), 75000);
+    config_close(&loaded.config);
+    loaded = LOAD("--idle-timeout=60s");
+    assert_loads(&loaded);
+    assert_int_equal(config_idle_grace_ms(&loaded.config), 0);
+    config_close(&loaded.config);
+}
+
 static void sizes_times_and_flags_take_their_units(void **unused)
 {
     struct loaded loaded = LOAD("--hot-bytes=3MiB", "--warm-bytes", "2TiB", "--warm-map-bytes=4TiB",
@@ -486,6 +498,7 @@ int main(void)
         cmocka_unit_test(the_file_may_be_named_in_the_environment),
         cmocka_unit_test(a_file_of_comments_only_changes_nothing),
         cmocka_unit_test(sizes_times_and_flags_take_their_units),
+        cmocka_unit_test(only_the_default_idle_timeout_gets_a_grace),
         cmocka_unit_test(a_bad_number_names_setting_source_and_range),
         cmocka_unit_test(a_bad_size_names_setting_source_and_range),
         cmocka_unit_test(a_bad_time_names_setting_source_and_range),
