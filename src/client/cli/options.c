@@ -172,7 +172,8 @@ static const struct cli_option options[] = {
      "if the old member is alive."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
      "Delete keys even if the source shows none at all. For a file: let --delete cover all keys, "
-     "or trust that a list of the HTTP API is complete."},
+     "trust that a list of the HTTP API is complete, or skip the check against a schema that does "
+     "not name the subfolder."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "export",
      "Delete keys in etcd even if the cluster shows none at all."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollback",

@@ -123,7 +123,8 @@ static int by_key(const void *a, const void *b)
 static bool stays(const struct cli *cli, const struct input *input, const struct tierkv_row *stored)
 {
     return !(cli->delete &&input->prefix != NULL &&
-             text_begins(stored->key, stored->key_len, input->prefix)) &&
+             text_begins(stored->key, stored->key_len, input->prefix) &&
+             !input_skips(input, stored)) &&
            bsearch(stored, input->rows, input->n, sizeof(*stored), by_key) == NULL;
 }
 
