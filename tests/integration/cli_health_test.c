@@ -57,6 +57,18 @@ static void volume_lose(size_t node)
     json_decref(status);
 }
 
+static void an_outage_after_the_write_of_a_command_is_no_exit_code_3(void **state)
+{
+    cluster = cluster_start(3, flags);
+    EXPECT(0, "", "put", "k", "old");
+    EXPECT(0, "", "put", "k", "new");
+    EXPECT(0, "", "erase", "k"); /* All members have told that they know this command */
+    cluster_node_kill(cluster, (cluster_wait_leader(cluster) + 1) % 3);
+    WAIT_UNTIL(SAYS("members that do not answer", "erase", "--wait", "k", "-t", "3s"));
+    expect(5, "had begun to write");
+    cluster_stop(cluster);
+}
+
 static void health_follows_a_cluster_to_its_end(void **state)
 {
     cluster = cluster_start(3, flags);
@@ -166,6 +178,8 @@ static void tokens_suffice_although_an_empty_node_knows_no_users(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(an_outage_after_the_write_of_a_command_is_no_exit_code_3,
+                                  cluster_teardown),
         cmocka_unit_test_teardown(health_follows_a_cluster_to_its_end, cluster_teardown),
         cmocka_unit_test_teardown(one_command_brings_back_a_voter_or_an_observer, cluster_teardown),
         cmocka_unit_test_teardown(tokens_suffice_although_an_empty_node_knows_no_users,

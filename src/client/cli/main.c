@@ -7,6 +7,7 @@
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
 #include "client/cli/screen.h"
+#include "client/library/call.h"
 
 #include <fcntl.h>
 #include <jansson.h>
@@ -139,6 +140,23 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     return -1;
 }
 
+/* Runs the verb. CLI_UNAVAILABLE promises that nothing was written, so an outage after a write gets another code.
+ * Exempt are verbs that pass on the code of a command, and copies between stores, which go on where they stopped. */
+static int verb_run(struct cli *cli, const struct cli_verb *verb, char **arguments, int n)
+{
+    const int code = verb->run(cli, arguments, n);
+    const bool is_copy = copy_options.from_etcd != NULL || copy_options.from_consul != NULL ||
+                         copy_options.to_etcd != NULL;
+    if (code != CLI_UNAVAILABLE || verb->has_command || is_copy || cli->client == NULL ||
+        !cli->client->has_written) {
+        return code;
+    }
+    fputs("tierkv: the command had begun to write, so some or all of its changes may have been "
+          "made\n",
+          stderr);
+    return CLI_OUTCOME_UNKNOWN;
+}
+
 int main(int argc, char **argv)
 {
     if (!reserve_descriptors() || !screen_open()) {
@@ -157,7 +175,7 @@ int main(int argc, char **argv)
     }
     code = verb->is_local ? CLI_OK : identity_connect(&cli);
     if (code == CLI_OK) {
-        code = verb->run(&cli, argv + first, argc - first);
+        code = verb_run(&cli, verb, argv + first, argc - first);
     }
     progress_clear();
     json_decref(cli.rules);

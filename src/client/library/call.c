@@ -88,8 +88,8 @@ struct progress {
     bool met;                /* A server has answered or accepted a connection */
     bool has_id;             /* The tries carry client->once */
     bool unknown;            /* A try of a write may have been carried out */
-    bool doubted;            /* So may a try that a proxy has concealed: see doubt_update() */
-    int error;               /* Result of the last try */
+    bool doubted; /* So may a try that libcurl or a proxy has concealed: see doubt_update() */
+    int error;    /* Result of the last try */
 };
 
 static void once_make(char *header, size_t size)
@@ -173,6 +173,18 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
     return unknown;
 }
 
+/* Whether the node that redirects had begun the change before it lost the leadership. */
+static bool redirect_is_in_doubt(const struct exchange_answer *answer)
+{
+    if (answer->body == NULL) {
+        return false;
+    }
+    json_t *root = json_loadb(answer->body, answer->body_len, 0, NULL);
+    const bool unknown = row_says(json_object_get(root, "error"), "outcome", "unknown");
+    json_decref(root);
+    return unknown;
+}
+
 /* Whether every server refuses this request, whatever its state. Then earlier tries were refused,
  * too. */
 static bool refuses_for_good(long status)
@@ -212,6 +224,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
             snprintf(client->error_text, sizeof(client->error_text), "%s names %s as the leader",
                      endpoint, answer->redirect);
         }
+        progress->doubted |= call->write && redirect_is_in_doubt(answer);
         progress->error = TIERKV_UNAVAILABLE;
         return call->search && client->forwards ? judge_gone(client, call, progress)
                                                 : VERDICT_FOLLOW;
@@ -271,6 +284,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_ELSEWHERE;
     case 507:
+        progress->unknown |= call->write && unknown;
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_STOP;
     default:
@@ -285,7 +299,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
 }
 
 /* A proxy may show any page when a node fails in the middle of a request, also with 200 or 404. Only its
- * refusals and "no server" (503) mean that no node got the request. */
+ * refusals mean that no node got this copy of the request. Its 503 may follow a try at a node that has died. */
 static enum verdict judge_foreign(struct tierkv_client *client, const struct call *call,
                                   const char *endpoint, const struct exchange_answer *answer,
                                   struct progress *progress)
@@ -301,6 +315,7 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
     client->status = is_too_large ? status : 0; /* The caller may send smaller parts */
     progress->unknown |= call->write && !refuses_for_good(status) && status != 401 &&
                          status != 403 && status != 408 && status != 429 && status != 503;
+    progress->doubted |= call->write && !is_too_large && (status == 503 || answer->resent);
     progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
     progress->error = is_too_large ? TIERKV_REFUSED : TIERKV_UNAVAILABLE;
     return is_too_large ? VERDICT_STOP : VERDICT_ELSEWHERE;
@@ -312,17 +327,33 @@ static bool proxy_may_repeat(const struct call *call)
     return call->write && strcmp(call->method, "POST") != 0;
 }
 
-/* Behind a proxy, a node's "not applied" or redirect speaks only for that node. The cluster's judgement of a request
+/* Whether libcurl or a proxy may have sent the write to a node before the try that this node has answered. */
+static bool may_conceal_try(const struct call *call, const struct exchange_answer *answer,
+                            const struct progress *progress)
+{
+    /* Proxies that are written in Go also repeat a POST, if it has an id. */
+    const bool is_repeatable =
+        proxy_may_repeat(call) || (progress->has_id && answer->status == 503);
+    return answer->resent || (answer->is_relayed && is_repeatable);
+}
+
+/* A node's "not applied" or redirect speaks only for the try that it got. The cluster's judgement of a request
  * with an id ends the doubt, since it repeats the first result. Without an id, the write itself may be why its
  * condition fails. */
-static void doubt_update(const struct exchange_answer *answer, struct progress *progress)
+static void doubt_update(const struct call *call, const struct exchange_answer *answer,
+                         enum verdict verdict, struct progress *progress)
 {
     const long status = answer->status;
     const bool is_judged = progress->error == TIERKV_REFUSED || progress->error == TIERKV_CHANGED ||
                            progress->error == TIERKV_NOT_FOUND || progress->error == TIERKV_GONE;
     const bool is_of_state = status == 404 || status == 409 || status == 412;
-    progress->doubted = (progress->doubted || answer->is_relayed) &&
-                        (!is_judged || (is_of_state && !progress->has_id));
+    if (verdict == VERDICT_STOP && is_judged && (progress->has_id || !is_of_state)) {
+        progress->doubted = false;
+    } else if (verdict == VERDICT_AGAIN) {
+        progress->doubted |= answer->resent;
+    } else {
+        progress->doubted |= may_conceal_try(call, answer, progress);
+    }
 }
 
 static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
@@ -349,8 +380,8 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
     if (answer->failure == EXCHANGE_ANSWERED) {
         client->status = answer->status;
         const enum verdict verdict = judge_status(client, call, endpoint, answer, progress);
-        if (proxy_may_repeat(call) && verdict != VERDICT_AGAIN) {
-            doubt_update(answer, progress);
+        if (call->write) {
+            doubt_update(call, answer, verdict, progress);
         }
         return verdict;
     }
@@ -609,7 +640,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     if (progress.doubted && !progress.unknown) {
         const size_t n = strlen(client->error_text);
         snprintf(client->error_text + n, sizeof(client->error_text) - n,
-                 "; the proxy may have tried another node first");
+                 "; an earlier attempt may have reached a node");
     }
     return progress.unknown || progress.doubted ? TIERKV_OUTCOME_UNKNOWN : progress.error;
 }
@@ -626,5 +657,6 @@ int call_run(struct tierkv_client *client, const struct call *call,
         client->repeat = repeat;
         status = tries_run(client, call, ret_answer);
     }
+    client->has_written |= call->write && (status == 0 || status == TIERKV_OUTCOME_UNKNOWN);
     return status;
 }

@@ -29,6 +29,7 @@ struct tierkv_client {
     bool may_forward; /* False for a node, which must reach the leader itself */
     bool forwards;    /* The endpoints are to forward requests to the leader */
     bool was_cut;     /* A try of the last call has ended as by a proxy's idle timeout */
+    bool has_written; /* A write of this client has happened, or may have */
     uint64_t forward_term; /* Forwarding ends with this term; 0: never */
     uint32_t timeout_ms;
     bool long_keys;

@@ -7,8 +7,8 @@
  * a broken connection: it would try again, and would not know the outcome.
  *
  * libcurl keeps the connections and chooses an open one. If a kept connection turns out to be dead,
- * libcurl repeats the request on a new one. Therefore `sent` is set by libcurl's "about to send"
- * callback, not by the result of the last try.
+ * libcurl repeats the request on a new one. Therefore `sent` and `resent` are set by libcurl's
+ * "about to send" callback, not by the result of the last try.
  *
  * A proxy without TLS may speak only one version of HTTP. If it proves that it could not read a request, it gets
  * that and all later ones in the other version.
@@ -74,7 +74,7 @@ struct reception {
     char *body;
     size_t length, capacity;
     size_t received; /* Also what was passed on */
-    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped, held_back, probed;
+    bool no_memory, too_long, sent, sent_on_kept, resent, passed_on, stopped, held_back, probed;
 };
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
@@ -170,6 +170,7 @@ static int on_sending(void *context, char *to, char *from, int to_port, int from
     }
     long n_new = 0;
     curl_easy_getinfo(reception->curl, CURLINFO_NUM_CONNECTS, &n_new);
+    reception->resent = reception->sent;
     reception->sent = true;
     reception->sent_on_kept |= n_new == 0;
     return CURL_PREREQFUNC_OK;
@@ -635,6 +636,7 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     }
 out:
     answer.sent = reception.sent;
+    answer.resent = reception.resent;
     answer.passed_on = reception.passed_on;
     free(reception.body);
     free(url);
@@ -690,6 +692,7 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
     dialect->is_http1 = !lacks_http1;
     request_send(exchange, &again, ret_answer, &(bool){false});
     ret_answer->sent |= was_sent;
+    ret_answer->resent |= was_sent;
     if (lacks_http1 && ret_answer->failure == EXCHANGE_BROKEN && !ret_answer->passed_on) {
         dialect->endpoint[0] = '\0'; /* It speaks neither */
         *ret_answer = first;

@@ -56,8 +56,9 @@ enum exchange_failure {
 
 struct exchange_answer {
     enum exchange_failure failure;
-    bool sent;         /* The request may have reached a server */
-    bool passed_on;    /* `sink` got something */
+    bool sent;      /* The request may have reached a server */
+    bool resent;    /* The request went out before, on a connection that broke without an answer */
+    bool passed_on; /* `sink` got something */
     const char *cause; /* Of a failure; valid until the next exchange */
     long status;       /* 0 unless some server has answered */
     char *body;        /* Followed by a NUL; NULL if nothing came */

@@ -112,6 +112,7 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
         return status;
     }
     turns->met = turns->met || client->met;
+    bool may_hold = false;
     for (;;) {
         const uint64_t turn_began_ms = exchange_now_ms(), wait_ms = left_ms(turns);
         status =
@@ -119,6 +120,7 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
                       number_least(wait_ms, client->forwards ? FORWARDED_TURN_MS_MAX : TURN_MS_MAX),
                       ret_lock);
         turns->met = turns->met || client->met;
+        may_hold |= status == TIERKV_OUTCOME_UNKNOWN;
         if (!lock_turns_go_on(client, turns, status)) {
             break;
         }
@@ -128,7 +130,9 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
         call_sleep(client, pause_ms < rest_ms ? pause_ms : rest_ms);
     }
     free(target);
-    return status;
+    const bool is_outage =
+        status == TIERKV_UNAVAILABLE || status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT;
+    return may_hold && is_outage ? TIERKV_OUTCOME_UNKNOWN : status;
 }
 
 int tierkv_lock(struct tierkv_client *client, const void *key, size_t key_len,

@@ -27,6 +27,13 @@ static int put(void)
     return tierkv_put(client, "k", 1, "v", 1, NULL);
 }
 
+static int post(void)
+{
+    const struct tierkv_operation operation = {
+        .change = TIERKV_CHANGE_PUT, .key = "k", .key_len = 1, .value = "v", .value_len = 1};
+    return tierkv_txn(client, NULL, 0, &operation, 1, NULL);
+}
+
 static int text_append(void *text, const void *bytes, size_t n)
 {
     strncat(text, bytes, n);
@@ -38,7 +45,7 @@ static void an_answer_of_a_proxy_means_unavailable(void **state)
 {
     static const int statuses[] = {401, 403, 413, 408, 429, 503, 200,
                                    302, 307, 404, 410, 412, 502, 504};
-    const size_t n_refusals = 6;
+    const size_t n_refusals = 5;
     for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++) {
         struct story story = {
             .answers = {{.status = statuses[i],
@@ -74,12 +81,16 @@ static void a_write_is_repeated_only_with_an_id(void **state)
     story_close();
 }
 
-static void any_write_is_repeated_while_a_proxy_has_no_server(void **state)
+static void only_the_cluster_ends_the_doubt_after_a_503_of_a_proxy(void **state)
 {
-    struct story story = {.answers = {{.status = 503, .is_foreign = true}, done}, .n_answers = 2};
+    const struct stub_answer page = {.status = 503, .is_foreign = true};
+    struct story story = {.answers = {page, done, page, {.status = 412}, page, done},
+                          .n_answers = 6};
     story_open(&story);
-    assert_int_equal(tierkv_transfer(client, NULL), 0);
+    assert_int_equal(put(), 0);
+    assert_int_equal(put(), TIERKV_CHANGED);
     assert_int_equal(stub_connections(stub), 1);
+    assert_int_equal(tierkv_transfer(client, NULL), TIERKV_OUTCOME_UNKNOWN);
     story_close();
 }
 
@@ -107,53 +118,139 @@ static void a_success_without_headers_counts_only_while_errors_lack_them_too(voi
 
 /* Speaks only HTTP/1.1, and closes the connection when it has got the second write. */
 struct old_proxy {
+    const char *later_status; /* With headers, for all further writes. NULL: it stops listening */
     int fd;
+    pthread_t thread;
     unsigned n_writes;
 };
+
+static void old_proxy_serve(struct old_proxy *proxy, int fd)
+{
+    for (char bytes[4096] = ""; read(fd, bytes, sizeof(bytes)) > 0;) {
+        if (memcmp(bytes, "PRI", 3) == 0) {
+            const char *refusal = "HTTP/1.1 400 Bad Request\r\n\r\n";
+            send(fd, refusal, strlen(refusal), MSG_NOSIGNAL);
+            shutdown(fd, SHUT_WR);
+        }
+        if (memcmp(bytes, "POST", 4) != 0 && memcmp(bytes, "PUT", 3) != 0) {
+            continue;
+        }
+        if (++proxy->n_writes == 2) {
+            return;
+        }
+        char answer[256];
+        snprintf(answer, sizeof(answer),
+                 "HTTP/1.1 %s\r\nRetry-After: 3599\r\nContent-Length: 14\r\n\r\n{\"revision\":1}",
+                 proxy->n_writes == 1 ? "200 OK\r\ntierkv-term: 1" : proxy->later_status);
+        send(fd, answer, strlen(answer), MSG_NOSIGNAL);
+    }
+}
 
 static void *old_proxy_run(void *context)
 {
     struct old_proxy *proxy = context;
     for (int fd; (fd = accept(proxy->fd, NULL, NULL)) >= 0; close(fd)) {
-        for (char bytes[4096] = ""; read(fd, bytes, sizeof(bytes)) > 0;) {
-            const bool is_write = memcmp(bytes, "POST", 4) == 0;
-            if (is_write && ++proxy->n_writes == 2) {
-                break;
-            }
-            const char *answer =
-                is_write ? "HTTP/1.1 200 OK\r\ntierkv-term: 1\r\nContent-Length: 2\r\n\r\n{}"
-                : memcmp(bytes, "PRI", 3) == 0 ? "HTTP/1.1 400 Bad Request\r\n\r\n"
-                                               : "";
-            send(fd, answer, strlen(answer), MSG_NOSIGNAL);
-            if (!is_write && *answer != '\0') {
-                shutdown(fd, SHUT_WR);
-            }
+        old_proxy_serve(proxy, fd);
+        if (proxy->n_writes == 2 && proxy->later_status == NULL) {
+            shutdown(proxy->fd, SHUT_RDWR);
         }
     }
     return NULL;
 }
 
-static void a_write_without_an_id_passes_a_proxy_of_http_1_once(void **state)
+static void old_proxy_open(struct old_proxy *proxy)
 {
-    struct old_proxy proxy = {.fd = socket(AF_INET, SOCK_STREAM, 0)};
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t length = sizeof(address);
     char endpoint[32];
-    pthread_t thread;
-    assert_int_equal(bind(proxy.fd, (struct sockaddr *)&address, length), 0);
-    assert_int_equal(getsockname(proxy.fd, (struct sockaddr *)&address, &length), 0);
-    assert_int_equal(listen(proxy.fd, 8), 0);
-    assert_int_equal(pthread_create(&thread, NULL, old_proxy_run, &proxy), 0);
+    proxy->fd = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(proxy->fd, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(getsockname(proxy->fd, (struct sockaddr *)&address, &length), 0);
+    assert_int_equal(listen(proxy->fd, 8), 0);
+    assert_int_equal(pthread_create(&proxy->thread, NULL, old_proxy_run, proxy), 0);
     snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%u", ntohs(address.sin_port));
     client = open_client(endpoint, ENOUGH_MS);
-    const int first = tierkv_transfer(client, NULL), second = tierkv_transfer(client, NULL);
+}
+
+static void old_proxy_close(struct old_proxy *proxy)
+{
     tierkv_client_close(client);
-    shutdown(proxy.fd, SHUT_RDWR);
-    pthread_join(thread, NULL);
-    close(proxy.fd);
+    shutdown(proxy->fd, SHUT_RDWR);
+    pthread_join(proxy->thread, NULL);
+    close(proxy->fd);
+}
+
+static void a_write_without_an_id_passes_a_proxy_of_http_1_once(void **state)
+{
+    struct old_proxy proxy = {.later_status = "200 OK\r\ntierkv-term: 1"};
+    old_proxy_open(&proxy);
+    const int first = tierkv_transfer(client, NULL), second = tierkv_transfer(client, NULL);
+    old_proxy_close(&proxy);
     assert_int_equal(first, 0);
     assert_int_equal(second, TIERKV_OUTCOME_UNKNOWN);
     assert_int_equal(proxy.n_writes, 2);
+}
+
+static void a_write_that_libcurl_has_sent_again_may_have_happened(void **state)
+{
+    static const struct {
+        const char *status;
+        int result;
+    } cases[] = {{"503 Node\r\ntierkv-term: 1", TIERKV_OUTCOME_UNKNOWN},
+                 {"507 Node\r\ntierkv-term: 1", TIERKV_OUTCOME_UNKNOWN},
+                 {"412 Node\r\ntierkv-term: 1", TIERKV_CHANGED},
+                 {"200 Node\r\ntierkv-term: 1", 0},
+                 {"429 Proxy", TIERKV_OUTCOME_UNKNOWN},
+                 {"502 Proxy", TIERKV_OUTCOME_UNKNOWN},
+                 {"503 Proxy", TIERKV_OUTCOME_UNKNOWN},
+                 {"504 Proxy", TIERKV_OUTCOME_UNKNOWN},
+                 {NULL, TIERKV_OUTCOME_UNKNOWN}};
+    int (*const writes[])(void) = {put, post};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        for (size_t j = 0; j < sizeof(writes) / sizeof(writes[0]); j++) {
+            struct old_proxy proxy = {.later_status = cases[i].status};
+            old_proxy_open(&proxy);
+            const int first = writes[j]();
+            client->timeout_ms = cases[i].status != NULL ? ENOUGH_MS : FAIL_MS;
+            const int second = writes[j]();
+            old_proxy_close(&proxy);
+            assert_int_equal(first, 0);
+            assert_int_equal(second, cases[i].result);
+        }
+    }
+}
+
+static void a_proxy_may_have_repeated_a_post_with_an_id(void **state)
+{
+    struct story story = {.answers = {{.status = 503,
+                                       .header = "retry-after",
+                                       .header_value = "3599",
+                                       .server = "Caddy"}},
+                          .n_answers = 1};
+    story_open(&story);
+    assert_int_equal(post(), TIERKV_OUTCOME_UNKNOWN);
+    story_close();
+}
+
+static void an_unknown_outcome_outlasts_a_redirect_and_a_turn_of_a_lock(void **state)
+{
+    const struct stub_answer corrupt = {.status = 500,
+                                        .body = "{\"error\":{\"code\":\"corrupt\"}}"};
+    struct story story = {.answers = {{.status = 307,
+                                       .body = unknown.body,
+                                       .header = "location",
+                                       .header_value = "http://"},
+                                      {.status = 507},
+                                      {.status = 500},
+                                      corrupt},
+                          .n_answers = 4};
+    const struct tierkv_lock_options options = {.ttl_ms = ENOUGH_MS, .wait_ms = ENOUGH_MS};
+    struct tierkv_holding holding;
+    stub_dead_endpoint(strchr(story.answers[0].header_value, '\0'));
+    story_open(&story);
+    assert_int_equal(put(), TIERKV_OUTCOME_UNKNOWN);
+    assert_int_equal(tierkv_lock(client, "k", 1, &options, &holding), TIERKV_OUTCOME_UNKNOWN);
+    story_close();
 }
 
 static void the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_election(void **state)
@@ -274,7 +371,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_of_a_proxy_means_unavailable),
         cmocka_unit_test(a_write_is_repeated_only_with_an_id),
-        cmocka_unit_test(any_write_is_repeated_while_a_proxy_has_no_server),
+        cmocka_unit_test(only_the_cluster_ends_the_doubt_after_a_503_of_a_proxy),
+        cmocka_unit_test(a_write_that_libcurl_has_sent_again_may_have_happened),
+        cmocka_unit_test(a_proxy_may_have_repeated_a_post_with_an_id),
+        cmocka_unit_test(an_unknown_outcome_outlasts_a_redirect_and_a_turn_of_a_lock),
         cmocka_unit_test(a_success_without_headers_counts_only_while_errors_lack_them_too),
         cmocka_unit_test(a_write_without_an_id_passes_a_proxy_of_http_1_once),
         cmocka_unit_test(the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_election),
