@@ -339,6 +339,8 @@ static inline int driver_read(struct driver *driver, driver_read_done done, void
 
 /* Whether a majority of the voters has answered that read round, or a later one. */
 bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
+/* Begins a read round that asks every voter, if this node leads. The round of a read may ask only a majority. */
+void driver_round_ask_all(struct driver *driver);
 
 /* Only one change of the configuration at a time: RAFT_CANTCHANGE while another is under way. */
 int driver_server_add(struct driver *driver, raft_id id, const char *address, int role);

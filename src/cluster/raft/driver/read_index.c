@@ -58,6 +58,13 @@ static void begin_round(struct driver *driver, bool asks_all)
     driver_timer_arm(driver);
 }
 
+void driver_round_ask_all(struct driver *driver)
+{
+    if (driver_is_leader(driver)) {
+        begin_round(driver, true);
+    }
+}
+
 bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;

@@ -270,12 +270,11 @@ int change_ask_alive(struct replica *replica, struct change *change, raft_id id,
         change->found_dead = true;
         return 0;
     }
-    /* The driver does not repeat a round that a majority has answered, so this begins another
-     * one. */
+    /* The question or its answer may get lost. */
     if (change->asked_again_ms == 0 ||
         now - change->asked_again_ms >= driver->raft.heartbeat_timeout) {
         change->asked_again_ms = now;
-        driver_read(driver, read_ignore, NULL);
+        driver_round_ask_all(driver);
     }
     return CHANGE_WAITS;
 }

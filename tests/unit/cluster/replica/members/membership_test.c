@@ -1,6 +1,8 @@
 /* Members leave, are replaced, move, and hand leadership over. */
 #include "unit/cluster/replica/nodes_fixture.h"
 
+#include "lib/relay.h"
+
 static int replace_member(struct fixture *fixture, const char *name, const struct node *with)
 {
     struct replica_change change = {.join = join_request(with)};
@@ -143,6 +145,55 @@ static void a_node_that_lost_its_disk_replaces_itself(void **state)
     wait_for_agreement(fixture);
     assert_int_equal(replace_member(fixture, lost->name, lost), 0);
     expect_voters(wait_for_leader(fixture), 3);
+}
+
+static char address_behind_relay[64];
+static _Atomic bool writes_go_on;
+
+static void listen_behind_relay(struct replica_options *options)
+{
+    options->raft_listen = address_behind_relay;
+}
+
+static void bytes_delay(void)
+{
+    poll(NULL, 0, 30);
+}
+
+static void *writes_run(void *leader)
+{
+    struct node writer = {.replica = ((struct node *)leader)->replica, .reply = inbox_new()};
+    while (writes_go_on) {
+        (void)put(&writer, "a", "1");
+        poll(NULL, 0, 20);
+    }
+    inbox_free(writer.reply);
+    return NULL;
+}
+
+/* While entries flow, commits and reads do without the distant voter. */
+static void a_distant_member_counts_as_alive_under_steady_writes(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *distant = &fixture->nodes[2], *second = &fixture->nodes[3];
+    struct relay *relay = relay_start(distant->raft_address);
+    memcpy(address_behind_relay, distant->raft_address, sizeof(address_behind_relay));
+    snprintf(distant->raft_address, sizeof(distant->raft_address), "%s", relay_address(relay));
+    distant->options_adjust = listen_behind_relay;
+    struct node *leader = three_nodes(fixture);
+    node_start(second, false);
+    relay_precede(relay, bytes_delay);
+
+    pthread_t writer;
+    put_settled(fixture, "a", "0");
+    writes_go_on = true;
+    assert_int_equal(pthread_create(&writer, NULL, writes_run, leader), 0);
+    const int result = replace_member(fixture, distant->name, second);
+    writes_go_on = false;
+    pthread_join(writer, NULL);
+    nodes_stop(fixture);
+    relay_stop(relay);
+    assert_int_equal(result, REPLICA_CONFLICT);
 }
 
 /* A second machine that was given no --node-id, say. */
@@ -339,6 +390,7 @@ int main(void)
         TEST(a_dead_member_is_replaced_in_one_request_that_may_be_repeated),
         TEST(nothing_is_replaced_by_a_stranger_if_there_is_no_such_member),
         TEST(a_node_that_lost_its_disk_replaces_itself),
+        TEST(a_distant_member_counts_as_alive_under_steady_writes),
         TEST(a_living_member_keeps_its_name_and_its_place),
         TEST(a_change_that_was_begun_and_lost_has_an_unknown_outcome),
         TEST(leadership_is_handed_to_the_voter_that_is_named),
