@@ -72,6 +72,19 @@ static inline int bound_alone(const char *address, uint16_t port)
     return fd;
 }
 
+/* Returns a listener whose queue is full, so that the kernel drops every further attempt to connect. */
+static inline int silent_listener(const char *address, uint16_t port)
+{
+    union several_name name;
+    const socklen_t length = several_name_of(address, port, &name);
+    const int fd = bound_alone(address, port);
+    const int filler = socket(name.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(listen(fd, 0), 0);
+    assert_int_equal(connect(filler, &name.any, length), 0);
+    close(filler);
+    return fd;
+}
+
 /* Whether the machine has an IPv6 loopback address. Without one, tests of IPv6 are skipped. */
 static inline bool has_ipv6_loopback(void)
 {

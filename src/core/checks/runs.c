@@ -2,6 +2,7 @@
 #include "core/checks/runs.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "runtime/address.h"
 #include "runtime/networks.h"
 
@@ -14,10 +15,13 @@
 #define EVENTS_MAX 256
 #define AGAIN_MS   100
 #define BODY_MS    500 /* After the status: the body is only for the output */
+/* libcurl's limit for connecting lies this far behind the run's own, which runs_turn() enforces. */
+#define CONNECT_GRACE_MS 250
 
 struct run_place {
     struct run *run; /* NULL: it is forgotten */
     size_t index;
+    uint64_t requested_ms; /* When the present transfer was made */
     struct check_definition definition;
     json_t *texts; /* Of the definition */
     struct probe probe;
@@ -67,6 +71,7 @@ static void place_report(struct run_place *place, CURLcode code)
 
 static bool place_request(struct runs *runs, struct run_place *place)
 {
+    place->requested_ms = clock_now_ms();
     return probe_open(&place->probe) &&
            curl_multi_add_handle(runs->transfers, place->probe.transfer) == CURLM_OK;
 }
@@ -218,10 +223,30 @@ uint64_t runs_due_ms(const struct runs *runs)
     return runs->due_ms;
 }
 
+/* Tells libcurl how much time each run has left: it gives a silent address half of that, and then tries the next one.
+ * The limit always stays ahead, since it must not count a pause, or end a transfer that waits for the resolver. */
+static void connect_limits_renew(struct runs *runs)
+{
+    const uint64_t now_ms = clock_now_ms();
+    for (size_t i = 0; i < runs->n; i++) {
+        const struct run_place *place = runs->places[i];
+        if (place->probe.is_connected) {
+            continue;
+        }
+        uint64_t limit_ms = 0; /* libcurl's default */
+        if (place_is_wanted(place)) {
+            const uint64_t end_ms = place->run->began_ms + place->definition.timeout_ms;
+            limit_ms = number_most(end_ms, now_ms) + CONNECT_GRACE_MS - place->requested_ms;
+        }
+        curl_easy_setopt(place->probe.transfer, CURLOPT_CONNECTTIMEOUT_MS, (long)limit_ms);
+    }
+}
+
 void runs_work(struct runs *runs)
 {
     struct epoll_event events[EVENTS_MAX];
     int left;
+    connect_limits_renew(runs);
     const int n = epoll_wait(runs->epoll, events, EVENTS_MAX, 0);
     for (int i = 0; i < n; i++) {
         curl_multi_socket_action(runs->transfers, events[i].data.fd, 0, &left);

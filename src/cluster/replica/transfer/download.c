@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/number.h"
+#include "cluster/peer/dial.h"
 #include "cluster/replica/transfer/last_copies.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "runtime/log.h"
@@ -21,6 +22,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#define CONNECT_MS_MAX 30000
 #define RETRY_MS_LEAST 200
 #define RETRY_MS_MOST  5000
 #define RECALL_MS_MAX  120000
@@ -69,16 +71,19 @@ static bool socket_connect(struct download *download)
     if (resolver_wait(&address, RESOLVER_FOREVER, &download->thread.stopping, &found) != 0) {
         return download_fail(download, "the address %s cannot be resolved", download->address);
     }
-    int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP);
-    bool ok = false;
-    if (fd >= 0) {
-        transfer_socket_configure(fd);
-        wait_begin(download);
-        ok = socket_publish(download, fd) && connect(fd, found->ai_addr, found->ai_addrlen) == 0;
-    }
-    download->is_refused = !ok && errno == ECONNREFUSED;
+    (void)socket_publish(download, -1); /* Closes the earlier connection */
+    wait_begin(download);
+    const int fd = dial(found, CONNECT_MS_MAX, &download->thread.stopping);
     free(found);
-    return ok || download_fail(download, "%s: %s", download->address, strerror(errno));
+    download->is_refused = fd == -ECONNREFUSED;
+    if (fd < 0) {
+        return download_fail(download, "%s: %s", download->address, strerror(-fd));
+    }
+    transfer_socket_configure(fd);
+    if (!socket_publish(download, fd)) {
+        return download_fail(download, "%s: %s", download->address, strerror(ECANCELED));
+    }
+    return true;
 }
 
 static bool sender_call(struct download *download)

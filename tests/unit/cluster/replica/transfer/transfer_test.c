@@ -2,6 +2,7 @@
 #include "unit/cluster/replica/nodes_fixture.h"
 
 #include "lib/folder_copy.h"
+#include "lib/several_addresses.h"
 #include "runtime/log.h"
 
 #include <dirent.h>
@@ -77,6 +78,30 @@ static struct node *leave_behind(struct fixture *fixture, struct node **ret_lead
     wait_for_truncation(leader, before);
     *ret_leader = leader;
     return away;
+}
+
+static void listen_at_last_address(struct replica_options *options)
+{
+    static char address[64];
+    snprintf(address, sizeof(address), "127.0.0.1%s", strchr(options->raft_address, ':'));
+    options->raft_listen = address;
+}
+
+static void the_state_comes_from_a_name_whose_first_addresses_fail(void **state)
+{
+    static const char *const addresses[] = {"127.0.0.2", "127.0.0.3", "127.0.0.1", NULL};
+    struct fixture *fixture = *state;
+    struct node *leader = &fixture->nodes[0];
+    const uint16_t port = (uint16_t)port_free();
+    const int silent = silent_listener(addresses[0], port);
+    several_addresses = addresses;
+    snprintf(leader->raft_address, sizeof(leader->raft_address), SEVERAL ":%u", port);
+    leader->options_adjust = listen_at_last_address;
+    struct node *away = leave_behind(fixture, &leader);
+    node_start(away, false);
+    wait_for_state(away);
+    wait_for_agreement(fixture);
+    close(silent);
 }
 
 static void a_follower_that_was_away_for_long_gets_the_state_and_goes_on(void **state)
@@ -414,6 +439,7 @@ int main(void)
     log_configure(LOG_LEVEL_WARNING, LOG_FORMAT_LOGFMT);
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        TEST(the_state_comes_from_a_name_whose_first_addresses_fail),
         TEST(a_follower_that_was_away_for_long_gets_the_state_and_goes_on),
         TEST(a_follower_without_room_says_so_and_goes_on_once_it_has_some),
         TEST(a_follower_that_was_away_is_continued_from_the_log_on_disk),

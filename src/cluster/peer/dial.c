@@ -1,0 +1,90 @@
+/* See dial.h. */
+#include "cluster/peer/dial.h"
+
+#include "base/clock.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* The next attempt begins after this time, or as soon as one fails. */
+#define STAGGER_MS 250
+/* Further addresses wait until one of the attempts has failed. */
+#define ATTEMPTS_MAX 64
+
+struct attempts {
+    struct pollfd sockets[ATTEMPTS_MAX];
+    size_t n;
+    int error; /* The errno to report if all attempts fail */
+};
+
+static void failure_note(struct attempts *attempts, int error)
+{
+    if (attempts->error != ECONNREFUSED) {
+        attempts->error = error;
+    }
+}
+
+static void attempt_begin(struct attempts *attempts, const struct addrinfo *address)
+{
+    const int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0) {
+        failure_note(attempts, errno);
+        return;
+    }
+    if (connect(fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS) {
+        failure_note(attempts, errno);
+        close(fd);
+        return;
+    }
+    attempts->sockets[attempts->n++] = (struct pollfd){.fd = fd, .events = POLLOUT};
+}
+
+/* Waits for STAGGER_MS at most, and takes out attempts that have ended. Returns a connected socket, or -1. */
+static int attempts_await(struct attempts *attempts)
+{
+    if (attempts->n == 0 || poll(attempts->sockets, attempts->n, STAGGER_MS) <= 0) {
+        return -1;
+    }
+    for (size_t i = attempts->n; i-- > 0;) {
+        if (attempts->sockets[i].revents == 0) {
+            continue;
+        }
+        const int fd = attempts->sockets[i].fd;
+        attempts->sockets[i] = attempts->sockets[--attempts->n];
+        int error = 0;
+        if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof(error)}) != 0) {
+            error = errno;
+        }
+        if (error == 0) {
+            return fd;
+        }
+        failure_note(attempts, error);
+        close(fd);
+    }
+    return -1;
+}
+
+int dial(const struct addrinfo *addresses, uint64_t timeout_ms, const atomic_bool *stopping)
+{
+    const uint64_t end_ms = clock_now_ms() + timeout_ms;
+    struct attempts attempts = {.error = EADDRNOTAVAIL};
+    const struct addrinfo *next = addresses;
+    int fd = -1;
+    while (fd < 0 && (next != NULL || attempts.n > 0)) {
+        if (*stopping || clock_now_ms() >= end_ms) {
+            attempts.error = *stopping ? ECANCELED : ETIMEDOUT;
+            break;
+        }
+        if (next != NULL && attempts.n < ATTEMPTS_MAX) {
+            attempt_begin(&attempts, next);
+            next = next->ai_next;
+        }
+        fd = attempts_await(&attempts);
+    }
+    for (size_t i = 0; i < attempts.n; i++) {
+        close(attempts.sockets[i].fd);
+    }
+    return fd >= 0 ? fd : -attempts.error;
+}
