@@ -19,6 +19,7 @@
 
 #include "base/array.h"
 #include "base/number.h"
+#include "client/library/connector.h"
 #include "client/library/handshake.h"
 #include "tierkv/client.h"
 
@@ -59,6 +60,7 @@ struct exchange {
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
     exchange_resolver *resolver; /* May be NULL */
+    struct connector connector;
     struct dialect dialect;
     const struct credentials *credentials;
     char detail[CURL_ERROR_SIZE]; /* libcurl's text for the last failure */
@@ -505,9 +507,13 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
 
     while (status == CURLM_OK && !exchange_cancelled(exchange)) {
         size_t received = reception->received;
+        const size_t n_addresses = exchange->connector.n_addresses;
         status = curl_multi_perform(exchange->multi, &running);
         if (status != CURLM_OK || running == 0) {
             break;
+        }
+        if (exchange->connector.n_addresses > n_addresses) {
+            continue; /* libcurl 7.88 sets no timer for the next address */
         }
         if (!is_alive) {
             /* Only a closed connection surely tells the server that nobody waits. */
@@ -537,10 +543,42 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     return reception->held_back ? CURLE_GOT_NOTHING : code;
 }
 
+/* The time until then, but at least 1 ms, since 0 means no limit to libcurl. */
+static uint64_t ms_until(uint64_t end_ms)
+{
+    const uint64_t now_ms = exchange_now_ms();
+    return end_ms > now_ms ? end_ms - now_ms : 1;
+}
+
+/* Runs the transfer, and connects for it if it needs a new connection to a host name: see connector.h. */
+static CURLcode connect_and_perform(struct exchange *exchange, const struct reception *reception)
+{
+    const struct exchange_request *request = reception->request;
+    struct connector *connector = &exchange->connector;
+    const uint64_t end_ms = exchange_now_ms() + request->timeout_ms;
+    connector_begin(connector, exchange->curl, endpoint_address(request->endpoint));
+    CURLcode code = perform(exchange, reception);
+    if (code != CURLE_COULDNT_CONNECT || connector->n_addresses == 0) {
+        return code;
+    }
+    code = connector_dial(connector, number_least(request->connect_timeout_ms, ms_until(end_ms)),
+                          &exchange->cancelled);
+    if (code != CURLE_OK) {
+        return code;
+    }
+    if (request->sink == NULL) {
+        curl_easy_setopt(exchange->curl, CURLOPT_TIMEOUT_MS, (long)ms_until(end_ms));
+    }
+    curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, 1L);
+    code = perform(exchange, reception);
+    connector_end(connector);
+    return code;
+}
+
 static CURLcode resolve_and_perform(struct exchange *exchange, const struct reception *reception)
 {
     if (exchange->resolver == NULL) {
-        return perform(exchange, reception);
+        return connect_and_perform(exchange, reception);
     }
     const struct exchange_request *request = reception->request;
     struct curl_slist found = {.data = exchange->resolver(endpoint_address(request->endpoint),
@@ -551,7 +589,7 @@ static CURLcode resolve_and_perform(struct exchange *exchange, const struct rece
                                             : CURLE_COULDNT_RESOLVE_HOST;
     }
     curl_easy_setopt(exchange->curl, CURLOPT_RESOLVE, *found.data != '\0' ? &found : NULL);
-    const CURLcode code = perform(exchange, reception);
+    const CURLcode code = connect_and_perform(exchange, reception);
     curl_easy_setopt(exchange->curl, CURLOPT_RESOLVE, NULL);
     free(found.data);
     return code;
@@ -685,9 +723,8 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
         return;
     }
     const struct exchange_answer first = *ret_answer;
-    const uint64_t now_ms = exchange_now_ms();
     struct exchange_request again = *request;
-    again.timeout_ms = end_ms > now_ms ? end_ms - now_ms : 1;
+    again.timeout_ms = ms_until(end_ms);
     snprintf(dialect->endpoint, sizeof(dialect->endpoint), "%s", request->endpoint);
     dialect->is_http1 = !lacks_http1;
     request_send(exchange, &again, ret_answer, &(bool){false});

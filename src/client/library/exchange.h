@@ -1,5 +1,5 @@
-/* One HTTP request and its answer. In this folder only exchange.c, handshake.c and endpoint.c call
- * libcurl. */
+/* One HTTP request and its answer. In this folder only exchange.c, connector.c, handshake.c and
+ * endpoint.c call libcurl. */
 #ifndef TIERKV_CLIENT_LIBRARY_EXCHANGE_H
 #define TIERKV_CLIENT_LIBRARY_EXCHANGE_H
 

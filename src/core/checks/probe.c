@@ -9,10 +9,12 @@
 #include "runtime/networks.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define HEADERS_BYTES_MAX 32768 /* Of a response. Further ones are not read */
 
@@ -61,6 +63,13 @@ static curl_socket_t socket_open(void *context, curlsocktype purpose, struct cur
     probe->is_allowed = true;
     const int fd = socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
     probe->is_void = fd < 0 && errno != EAFNOSUPPORT;
+    struct stat status;
+    const bool is_named = strstr(probe->definition->url, text) == NULL;
+    if (is_named && fd >= 0 && fstat(fd, &status) == 0) {
+        probe->attempt.fd = fd;
+        probe->attempt.inode = status.st_ino;
+        probe->attempt.began_ms = clock_now_ms();
+    }
     return fd;
 }
 
@@ -254,6 +263,25 @@ bool probe_open(struct probe *probe)
                                         : SET(CONNECT_ONLY, 1L)) &&
            (*probe->definition->server_name == '\0' || server_name_prepare(probe)) &&
            SET(CURLU, probe->url) && SET(HTTPHEADER, probe->headers);
+}
+
+bool probe_address_skip(struct probe *probe)
+{
+    const int fd = probe->attempt.fd;
+    if (probe->attempt.began_ms == 0 ||
+        clock_now_ms() - probe->attempt.began_ms < probe->definition->timeout_ms / 4) {
+        return false;
+    }
+    struct stat status;
+    if (fstat(fd, &status) != 0 || status.st_ino != probe->attempt.inode) {
+        return false;
+    }
+    struct tcp_info info;
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)}) != 0 ||
+        info.tcpi_state != TCP_SYN_SENT) {
+        return false;
+    }
+    return shutdown(fd, SHUT_RDWR) == 0;
 }
 
 bool probe_follow(struct probe *probe)

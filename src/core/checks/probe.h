@@ -50,6 +50,12 @@ struct probe {
     CURLU *url;
     bool is_resolving; /* Ending the transfer now would leave the resolver's thread behind */
     bool is_connected;
+    /* The newest socket, while it connects to an address of a host name. libcurl may have closed it */
+    struct {
+        int fd;
+        ino_t inode;
+        uint64_t began_ms; /* 0: there is none */
+    } attempt;
     bool is_void;         /* This node had no socket */
     bool is_cut;          /* The body was longer than the output */
     uint64_t answered_ms; /* When the status and the headers of HTTP had come; 0: not yet */
@@ -63,6 +69,9 @@ struct probe {
 
 /* Makes the transfer, in place of an earlier one. False: out of memory. probe_close() follows in either case. */
 bool probe_open(struct probe *probe);
+/* Gives up an address that has been silent for a quarter of the timeout, so that libcurl tries the name's next one.
+ * Returns whether it did. */
+bool probe_address_skip(struct probe *probe);
 /* After a transfer. True: it has ended with a redirect, and probe_open() makes the next one. */
 bool probe_follow(struct probe *probe);
 /* The result of a transfer that has ended with this code, and its cause. */

@@ -2,7 +2,6 @@
 #include "core/checks/runs.h"
 
 #include "base/clock.h"
-#include "base/number.h"
 #include "runtime/address.h"
 #include "runtime/networks.h"
 
@@ -15,13 +14,13 @@
 #define EVENTS_MAX 256
 #define AGAIN_MS   100
 #define BODY_MS    500 /* After the status: the body is only for the output */
-/* libcurl's limit for connecting lies this far behind the run's own, which runs_turn() enforces. */
-#define CONNECT_GRACE_MS 250
 
 struct run_place {
     struct run *run; /* NULL: it is forgotten */
     size_t index;
-    uint64_t requested_ms; /* When the present transfer was made */
+    bool has_skipped; /* A silent address was given up */
+    bool
+        is_patient; /* No other address has answered, so the rest of the time goes to the silent one */
     struct check_definition definition;
     json_t *texts; /* Of the definition */
     struct probe probe;
@@ -71,14 +70,16 @@ static void place_report(struct run_place *place, CURLcode code)
 
 static bool place_request(struct runs *runs, struct run_place *place)
 {
-    place->requested_ms = clock_now_ms();
     return probe_open(&place->probe) &&
            curl_multi_add_handle(runs->transfers, place->probe.transfer) == CURLM_OK;
 }
 
 static void place_transfer_end(struct runs *runs, struct run_place *place, CURLcode code)
 {
-    if (place_is_wanted(place) && probe_follow(&place->probe)) {
+    const bool begins_again =
+        code == CURLE_COULDNT_CONNECT && place->has_skipped && !place->is_patient;
+    place->is_patient |= begins_again;
+    if (place_is_wanted(place) && (begins_again || probe_follow(&place->probe))) {
         curl_multi_remove_handle(runs->transfers, place->probe.transfer);
         if (place_request(runs, place)) {
             return;
@@ -167,8 +168,34 @@ void run_forget(struct runs *runs, struct run *run)
     }
 }
 
+/* Moves the probes that still connect to a host name on to its next address, where that is due. */
+static void addresses_advance(struct runs *runs)
+{
+    bool is_connecting = false;
+    for (size_t i = 0; i < runs->n; i++) {
+        struct run_place *place = runs->places[i];
+        if (place->probe.is_connected || place->probe.attempt.began_ms == 0) {
+            continue;
+        }
+        is_connecting = true;
+        if (!place->is_patient && probe_address_skip(&place->probe)) {
+            place->has_skipped = true;
+        }
+    }
+    if (!is_connecting) {
+        return;
+    }
+    /* Between two addresses, libcurl 7.88 has neither a socket nor a timer. Only this call reaches such a transfer. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    curl_multi_socket_all(runs->transfers, &(int){0});
+#pragma GCC diagnostic pop
+    runs_work(runs);
+}
+
 void runs_turn(struct runs *runs, uint64_t paused_ms)
 {
+    addresses_advance(runs);
     const uint64_t now_ms = clock_now_ms();
     for (size_t i = runs->n; i-- > 0;) {
         struct run_place *place = runs->places[i];
@@ -223,30 +250,10 @@ uint64_t runs_due_ms(const struct runs *runs)
     return runs->due_ms;
 }
 
-/* Tells libcurl how much time each run has left: it gives a silent address half of that, and then tries the next one.
- * The limit always stays ahead, since it must not count a pause, or end a transfer that waits for the resolver. */
-static void connect_limits_renew(struct runs *runs)
-{
-    const uint64_t now_ms = clock_now_ms();
-    for (size_t i = 0; i < runs->n; i++) {
-        const struct run_place *place = runs->places[i];
-        if (place->probe.is_connected) {
-            continue;
-        }
-        uint64_t limit_ms = 0; /* libcurl's default */
-        if (place_is_wanted(place)) {
-            const uint64_t end_ms = place->run->began_ms + place->definition.timeout_ms;
-            limit_ms = number_most(end_ms, now_ms) + CONNECT_GRACE_MS - place->requested_ms;
-        }
-        curl_easy_setopt(place->probe.transfer, CURLOPT_CONNECTTIMEOUT_MS, (long)limit_ms);
-    }
-}
-
 void runs_work(struct runs *runs)
 {
     struct epoll_event events[EVENTS_MAX];
     int left;
-    connect_limits_renew(runs);
     const int n = epoll_wait(runs->epoll, events, EVENTS_MAX, 0);
     for (int i = 0; i < n; i++) {
         curl_multi_socket_action(runs->transfers, events[i].data.fd, 0, &left);

@@ -3,9 +3,9 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/dial.h"
 #include "base/file.h"
 #include "base/number.h"
-#include "cluster/peer/dial.h"
 #include "cluster/replica/transfer/last_copies.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "runtime/log.h"

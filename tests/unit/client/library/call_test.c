@@ -1,5 +1,6 @@
 /* libtierkv behind a proxy: whose answers count, and what it does if the leader is out of reach. */
 #include "client/library/call.h"
+#include "lib/several_addresses.h"
 #include "unit/client/library/story.h"
 
 #include <netinet/in.h>
@@ -140,7 +141,8 @@ static void old_proxy_serve(struct old_proxy *proxy, int fd)
         }
         char answer[256];
         snprintf(answer, sizeof(answer),
-                 "HTTP/1.1 %s\r\nRetry-After: 3599\r\nContent-Length: 14\r\n\r\n{\"revision\":1}",
+                 "HTTP/1.1 %s\r\nRetry-After: 3599\r\nContent-Length: 31\r\n\r\n"
+                 "{\"revision\":1,\"succeeded\":true}",
                  proxy->n_writes == 1 ? "200 OK\r\ntierkv-term: 1" : proxy->later_status);
         send(fd, answer, strlen(answer), MSG_NOSIGNAL);
     }
@@ -168,7 +170,7 @@ static void old_proxy_open(struct old_proxy *proxy)
     assert_int_equal(getsockname(proxy->fd, (struct sockaddr *)&address, &length), 0);
     assert_int_equal(listen(proxy->fd, 8), 0);
     assert_int_equal(pthread_create(&proxy->thread, NULL, old_proxy_run, proxy), 0);
-    snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%u", ntohs(address.sin_port));
+    snprintf(endpoint, sizeof(endpoint), "localhost:%u", ntohs(address.sin_port));
     client = open_client(endpoint, ENOUGH_MS);
 }
 
@@ -266,6 +268,29 @@ static void the_endpoint_forwards_to_a_leader_out_of_reach_until_the_next_electi
         assert_string_equal(story.last.forward, i < 2 ? "true" : "");
     }
     story_close();
+}
+
+static void a_name_is_reached_although_its_first_addresses_are_silent(void **state)
+{
+    static const char *const addresses[] = {"127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.1",
+                                            NULL};
+    struct story story = {.answers = {done}, .n_answers = 1};
+    stub = stub_start(tell, &story);
+    const uint16_t port = (uint16_t)strtoul(strchr(stub_endpoint(stub), ':') + 1, NULL, 10);
+    const int first = silent_listener(addresses[0], port),
+              second = silent_listener(addresses[1], port);
+    char endpoint[32];
+    snprintf(endpoint, sizeof(endpoint), SEVERAL ":%u", port);
+    several_addresses = addresses;
+    client = open_client(endpoint, ENOUGH_MS);
+    assert_int_equal(put(), 0);
+    assert_int_equal(put(), 0);
+    assert_int_equal(stub_connections(stub), 1);
+    stub_cut(stub);
+    assert_int_equal(put(), 0);
+    story_close();
+    close(first);
+    close(second);
 }
 
 static void a_load_balancer_can_choose_another_node_for_a_retry(void **state)
@@ -369,6 +394,7 @@ static void the_words_of_an_error_count_only_without_its_fields(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_name_is_reached_although_its_first_addresses_are_silent),
         cmocka_unit_test(an_answer_of_a_proxy_means_unavailable),
         cmocka_unit_test(a_write_is_repeated_only_with_an_id),
         cmocka_unit_test(only_the_cluster_ends_the_doubt_after_a_503_of_a_proxy),

@@ -18,7 +18,7 @@ static void result_keep(struct run *run, enum probe_result result, const char *c
 
 static void a_check_passes_although_the_first_addresses_are_silent(void **state)
 {
-    static const char *const addresses[] = {"127.0.0.2", "127.0.0.3", "127.0.0.1", NULL};
+    static const char *const addresses[] = {"127.0.0.2", "127.0.0.3", "127.0.0.4", NULL};
     const uint16_t port = (uint16_t)port_free();
     const int fds[] = {silent_listener(addresses[0], port), silent_listener(addresses[1], port),
                        bound_alone(addresses[2], port)};

@@ -1,9 +1,9 @@
-/* Connects to the first address of a host that answers. It blocks, so the Raft loop uses connect.h instead.
+/* Connects to the first address of a host that answers. It blocks, so the Raft loop uses peer/connect.h instead.
  *
  * The attempts begin one after the other and overlap, as in RFC 8305. So a silent address costs little time, and a
  * distant one is not given up early. */
-#ifndef TIERKV_CLUSTER_PEER_DIAL_H
-#define TIERKV_CLUSTER_PEER_DIAL_H
+#ifndef TIERKV_BASE_DIAL_H
+#define TIERKV_BASE_DIAL_H
 
 #include <netdb.h>
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
 /* See dial.h. */
-#include "cluster/peer/dial.h"
+#include "base/dial.h"
 
 #include "base/clock.h"
 
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 /* The next attempt begins after this time, or as soon as one fails. */
-#define STAGGER_MS 250
+#define STAGGER_MS 100
 /* Further addresses wait until one of the attempts has failed. */
 #define ATTEMPTS_MAX 64
 

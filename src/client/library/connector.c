@@ -1,0 +1,79 @@
+/* See connector.h. */
+#include "client/library/connector.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+static void address_note(struct connector *connector, const struct curl_sockaddr *address)
+{
+    const size_t i = connector->n_addresses;
+    if (i == CONNECTOR_ADDRESSES_MAX || address->addrlen > sizeof(connector->names[i])) {
+        return;
+    }
+    memcpy(&connector->names[i], &address->addr, address->addrlen);
+    connector->addresses[i] = (struct addrinfo){.ai_family = address->family,
+                                                .ai_addr = (struct sockaddr *)&connector->names[i],
+                                                .ai_addrlen = address->addrlen};
+    if (i > 0) {
+        connector->addresses[i - 1].ai_next = &connector->addresses[i];
+    }
+    connector->n_addresses++;
+}
+
+static curl_socket_t on_socket_wanted(void *context, curlsocktype purpose,
+                                      struct curl_sockaddr *address)
+{
+    struct connector *connector = context;
+    const int fd = connector->fd;
+    (void)purpose;
+    if (fd < 0) {
+        address_note(connector, address);
+        return CURL_SOCKET_BAD;
+    }
+    connector->fd = -1;
+    return fd;
+}
+
+static int on_socket_taken(void *context, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)context;
+    (void)fd;
+    (void)purpose;
+    return CURL_SOCKOPT_ALREADY_CONNECTED;
+}
+
+void connector_begin(struct connector *connector, CURL *curl, const char *address)
+{
+    connector->n_addresses = 0;
+    connector->fd = -1;
+    if (*address == '[' || address[strspn(address, "0123456789.:")] == '\0') {
+        return;
+    }
+    curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, on_socket_wanted);
+    curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, connector);
+    curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_socket_taken);
+    /* libcurl then offers IPv6 and IPv4 in turn. */
+    curl_easy_setopt(curl, CURLOPT_HAPPY_EYEBALLS_TIMEOUT_MS, 0L);
+}
+
+CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms,
+                        const atomic_bool *cancelled)
+{
+    connector->fd = dial(connector->addresses, timeout_ms, cancelled);
+    switch (connector->fd) {
+    case -ETIMEDOUT:
+        return CURLE_OPERATION_TIMEDOUT;
+    case -ECANCELED:
+        return CURLE_ABORTED_BY_CALLBACK;
+    default:
+        return connector->fd >= 0 ? CURLE_OK : CURLE_COULDNT_CONNECT;
+    }
+}
+
+void connector_end(struct connector *connector)
+{
+    if (connector->fd >= 0) {
+        close(connector->fd);
+    }
+}
