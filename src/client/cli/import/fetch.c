@@ -3,7 +3,9 @@
 #include "client/cli/import/fetch.h"
 
 #include "base/array.h"
+#include "base/number.h"
 #include "client/cli/cli.h"
+#include "client/library/connector.h"
 #include "client/library/handshake.h"
 
 #include <curl/curl.h>
@@ -23,6 +25,8 @@ struct fetch {
     size_t n_endpoints, at_endpoint;
     CURL *curl;
     CURLM *multi;
+    struct connector connector;
+    bool has_dialed; /* For this request */
     struct curl_slist *headers;
     char *request_body;
 
@@ -246,6 +250,7 @@ void fetch_stop(struct fetch *fetch)
 {
     if (fetch->runs) {
         curl_multi_remove_handle(fetch->multi, fetch->curl);
+        connector_end(&fetch->connector);
         fetch->runs = false;
     }
 }
@@ -270,6 +275,8 @@ bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
     fetch->cause[0] = '\0';
     fetch->silence_ms = request->silence_ms;
     fetch->silent_ms = 0;
+    fetch->has_dialed = false;
+    connector_begin(&fetch->connector, fetch->curl, strstr(fetch_endpoint(fetch), "//") + 2);
     fetch->runs =
         request_set(fetch, request) && curl_multi_add_handle(fetch->multi, fetch->curl) == CURLM_OK;
     return fetch->runs;
@@ -325,11 +332,35 @@ static void room_make(struct fetch *fetch)
     }
 }
 
+/* Connects to the addresses that libcurl has found, and begins the transfer again: see connector.h. */
+static CURLcode fetch_dial(struct fetch *fetch)
+{
+    static const atomic_bool never_cancelled = false;
+    const uint64_t limit_ms =
+        fetch->silence_ms != 0 ? number_least(fetch->silence_ms, CONNECT_MS) : CONNECT_MS;
+    fetch->has_dialed = true;
+    fetch->cause[0] = '\0';
+    const CURLcode code = connector_dial(&fetch->connector, limit_ms, &never_cancelled);
+    if (code != CURLE_OK) {
+        return code;
+    }
+    curl_multi_remove_handle(fetch->multi, fetch->curl);
+    return curl_multi_add_handle(fetch->multi, fetch->curl) == CURLM_OK ? CURLE_OK
+                                                                        : CURLE_OUT_OF_MEMORY;
+}
+
+/* FETCH_QUIET: the transfer has got a connection, and runs again. */
 static enum fetch_event fetch_finish(struct fetch *fetch)
 {
     int left;
     const CURLMsg *message = curl_multi_info_read(fetch->multi, &left);
     CURLcode code = message != NULL ? message->data.result : CURLE_OUT_OF_MEMORY;
+    if (code == CURLE_COULDNT_CONNECT && fetch->connector.n_addresses > 0 && !fetch->has_dialed) {
+        code = fetch_dial(fetch);
+        if (code == CURLE_OK) {
+            return FETCH_QUIET;
+        }
+    }
     fetch_stop(fetch);
     if (code == CURLE_OK) {
         return FETCH_ENDED;
@@ -349,8 +380,16 @@ enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms)
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC), now_ms;
     for (;;) {
         int running = 0;
+        const size_t n_addresses = fetch->connector.n_addresses;
         if (curl_multi_perform(fetch->multi, &running) != CURLM_OK || running == 0) {
-            return fetch_finish(fetch);
+            const enum fetch_event event = fetch_finish(fetch);
+            if (event != FETCH_QUIET) {
+                return event;
+            }
+            continue;
+        }
+        if (fetch->connector.n_addresses > n_addresses) {
+            continue; /* libcurl 7.88 sets no timer for the next address */
         }
         if (fetch->received > received || fetch_status(fetch) != status) {
             fetch->silent_ms = 0;
