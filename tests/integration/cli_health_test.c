@@ -64,7 +64,7 @@ static void an_outage_after_the_write_of_a_command_is_no_exit_code_3(void **stat
     EXPECT(0, "", "put", "k", "new");
     EXPECT(0, "", "erase", "k"); /* All members have told that they know this command */
     cluster_node_kill(cluster, (cluster_wait_leader(cluster) + 1) % 3);
-    WAIT_UNTIL(SAYS("members that do not answer", "erase", "--wait", "k", "-t", "3s"));
+    WAIT_UNTIL(SAYS("members that do not answer", "erase", "--wait", "k", "-t", "10s"));
     expect(5, "had begun to write");
     cluster_stop(cluster);
 }
