@@ -212,12 +212,33 @@ class Rivals(Fixture):
             self.load(code, "aborted the rollout of last/", "last/", revert, *words.split(" "))
             wait(lambda: host.has("old"))
         self.load(0, "aborted .* earlier change.*held", "last/", {"added": 1}, "--hosts=h0")
-        self.load(4, "has a rollout already", "last/team/", {"x": 1}, "--rollout=1")
+        self.load(4, "has a rollout already", "last/team/", {"x": 1}, "--hosts=h0")
         self.load(0, "aborted .* earlier change.*0 keys", "last/", {"v": "old"})
         self.load(0, "", "", {"last": {"v": "old"}, "unfollowed": 0})
         self.hold("last/v")
         self.load(4, "nothing was written", "", {"last": {"v": "old"}, "unfollowed": 1}, "--wait")
         self.assertFalse(self.runs("last"))
+
+    def test_rollouts_of_sibling_folders_take_turns(self) -> None:
+        def queue(name: str) -> subprocess.Popen[str]:
+            driver = self.start("import", file, f"--into=kin/{name}/", "--rollout=1", "--bake=0")
+            wait(lambda: self.runs(f"kin/{name}"))
+            return driver
+
+        self.fleet("kin", 1)
+        file = self.stage.write("kin.json", {"x": "new"})
+        self.load(0, "", "kin/b/", {"x": "old"})
+        self.load(0, "held", "kin/a/", {"x": "new"}, "--hosts=h0")
+        self.load(0, "", "kin/b/", {"x": "new"}, "--rollout=1", "--dry-run")
+        self.load(4, "outlasted --step-timeout", "kin/b/", {"x": "new"}, "--rollout=1", "--step-timeout=1s")
+        reverted = queue("b")
+        self.load(0, "aborted the rollout of kin/b/", "kin/b/", {"x": "old"})
+        self.finish(reverted, 4, "aborted while it waited")
+        drivers = [queue("b"), queue("c")]
+        self.tierkv(0, "", "rollout", "promote", "kin", "--force")
+        for driver in drivers:
+            self.finish(driver, 0, "waiting for another rollout.*1 of 1 hosts healthy")
+        self.assertEqual([self.row(f"kin/{name}/x")["value"] for name in "abc"], ["new"] * 3)
 
     def test_a_revert_waits_until_the_canary_is_back(self) -> None:
         self.load(0, "", "slow/", {"v": "old"})

@@ -16,6 +16,8 @@ struct driver {
     const struct rollout_options *options;
     const struct plan *changes;
     char *prefix;
+    char *subfolder; /* Below the prefix, if one has all changed keys; or NULL */
+    bool is_queued;  /* The rollout of another subfolder has the key of the plan */
     struct stage stage;
     struct fleet fleet;
     FILE *out;

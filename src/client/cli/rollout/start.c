@@ -1,6 +1,7 @@
 /* Starts a rollout: see driver.h. A later import can abort only a rollout that has a plan. So a rollout in steps writes
  * its plan before the slow checks, at step 0, which selects no host. */
 #include "base/number.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/identity.h"
@@ -48,12 +49,18 @@ static bool prefix_try(struct driver *driver, const char *text, size_t n, int *r
     return *ret_status == 0 && driver->fleet.n > 0;
 }
 
+/* The length of the deepest folder that has all changed keys. */
+static size_t folder_length(const struct driver *driver, const char *common)
+{
+    return fleet_folder_length(
+        common, number_least(strlen(common), driver->changes->operations[0].key_len - 1));
+}
+
 /* The longest prefix that has all changed keys, and that hosts follow. A manual canary prefers the one that the user has named,
  * and will name again. Without the rights on a prefix, nobody can tell whether hosts follow it. */
 static int prefix_find(struct driver *driver, const char *into, const char *common)
 {
-    const size_t longest = fleet_folder_length(
-        common, number_least(strlen(common), driver->changes->operations[0].key_len - 1));
+    const size_t longest = folder_length(driver, common);
     const size_t first =
         into != NULL && *into != '\0' ? number_least(strlen(into), longest) : longest;
     int status = 0;
@@ -307,7 +314,7 @@ static int stage_start(struct driver *driver, bool may_retry)
                                        cli->dry_run ? CALL_DRY : 0);
     /* A dry run has left its rivals in place. */
     if (status == 0 || (status == TIERKV_CHANGED && cli->dry_run &&
-                        driver->options->outset->rivals.has_displaced)) {
+                        (driver->is_queued || driver->options->outset->rivals.has_displaced))) {
         return CLI_OK;
     }
     int code = tierkv_client_status(cli->client) == 413
@@ -329,8 +336,25 @@ static int stage_start(struct driver *driver, bool may_retry)
     return code;
 }
 
+/* Whether this rollout may wait for another one with the same plan's key. Only one in steps has a timeout for that. */
+static bool may_queue(const struct driver *driver, const struct rival *rival)
+{
+    if (driver->subfolder == NULL || driver->options->hosts != NULL) {
+        return false;
+    }
+    const json_t *changes = json_object_get(rival->stage.plan, "changes");
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const char *name = json_string_value(json_object_get(json_array_get(changes, i), "name"));
+        if (name != NULL &&
+            text_begins(name, strlen(name), driver->subfolder + strlen(driver->prefix))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Aborts the other rollout or refuses, if it is in the way. One that only shares hosts is not: they serve the older one first. */
-static int rival_settle(const struct driver *driver, const struct rival *rival)
+static int rival_settle(struct driver *driver, const struct rival *rival)
 {
     static const char *const relations[] = {
         [RIVALRY_NONE] = "",
@@ -348,6 +372,10 @@ static int rival_settle(const struct driver *driver, const struct rival *rival)
     if (rivalry == RIVALRY_NONE && strcmp(rival->prefix, driver->prefix) != 0) {
         return CLI_OK;
     }
+    if (rivalry == RIVALRY_NONE && may_queue(driver, rival)) {
+        driver->is_queued = true;
+        return CLI_OK;
+    }
     if (rivalry != RIVALRY_NONE && outset->is_import) {
         const int code = rivals_displace_one(&outset->rivals, rival, rivalry);
         if (code != CLI_NO) {
@@ -358,7 +386,7 @@ static int rival_settle(const struct driver *driver, const struct rival *rival)
 }
 
 /* Refuses if a rollout from before that revision stays in the way, or if the comparison is outdated. */
-static int precedence_check(const struct driver *driver, uint64_t revision)
+static int precedence_check(struct driver *driver, uint64_t revision)
 {
     struct rollout_outset *outset = driver->options->outset;
     struct rivals *rivals = &outset->rivals;
@@ -393,17 +421,107 @@ static int hosts_prepare(struct driver *driver)
     return hosts_print(driver);
 }
 
-/* Clears the way, and writes the plan. */
-static int stage_claim(struct driver *driver)
+/* For stage_promote(). An import has checked the whole already, but a put has not. */
+static int fit_note(struct driver *driver)
 {
-    const bool is_import = driver->options->outset->is_import;
-    for (unsigned n_tries = 1;; n_tries++) {
+    enum whole_verdict verdict;
+    const int status = whole_judge(driver->cli, NULL, driver->changes, &verdict);
+    if (status != 0) {
+        return cli_report(driver->cli, status);
+    }
+    json_t *facts = json_pack("{sb sb}", "fits", verdict == WHOLE_FITS, "files",
+                              driver->cli->client->writes_files);
+    return json_object_update_new(driver->stage.plan, facts) == 0 ? CLI_OK : cli_no_memory();
+}
+
+/* Returns when the plan's key is free, the lease has ended, or a signal has come. An outage only takes time. */
+static int vacancy_await(const struct driver *driver, uint64_t lease, uint64_t until_ms)
+{
+    struct cli *cli = driver->cli;
+    while (supervisor_end() < 0 && tierkv_lease_renew(cli->client, lease) != TIERKV_NOT_FOUND) {
+        struct stage other = {0};
+        const int status = stage_read(cli->client, driver->prefix, &other);
+        if (status == 0 && other.plan == NULL) {
+            return CLI_OK;
+        }
+        const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+        if (now_ms >= until_ms) {
+            const int code = status != 0 ? cli_report(cli, status)
+                                         : rival_refuse(cli, driver->prefix, &other,
+                                                        ", which has outlasted --step-timeout");
+            stage_free(&other);
+            return code;
+        }
+        stage_free(&other);
+        supervisor_sleep(now_ms + START_PAUSE_MS);
+    }
+    return CLI_OK;
+}
+
+/* Waits for the rollout of another subfolder. Meanwhile a plan stands in the own subfolder, which no host follows, so that
+ * a later import can abort this one. */
+static int turn_await(struct driver *driver, uint64_t until_ms)
+{
+    struct cli *cli = driver->cli;
+    struct driver waiter = {.cli = cli,
+                            .options = driver->options,
+                            .changes = driver->changes,
+                            .prefix = driver->subfolder};
+    int code = plan_make(&waiter);
+    if (code == CLI_OK) {
+        code = fit_note(&waiter);
+    }
+    if (code == CLI_OK) {
+        code = stage_start(&waiter, false);
+    }
+    if (code != CLI_OK) {
+        stage_free(&waiter.stage);
+        return code;
+    }
+    driver_say(driver, "waiting for another rollout on the hosts of %s\n", driver->prefix);
+    code = vacancy_await(driver, waiter.stage.lease, until_ms);
+    const int status = stage_abort(cli->client, waiter.prefix, &waiter.stage, "its wait has ended");
+    stage_free(&waiter.stage);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (status == TIERKV_CHANGED || supervisor_end() >= 0) {
+        return refuse("the rollout was aborted while it waited");
+    }
+    /* The hosts may still have the other candidate. */
+    driver->options->outset->rivals.has_displaced = true;
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}
+
+/* Aborts the rollouts that are in the way, or waits for them. */
+static int way_clear(struct driver *driver, uint64_t until_ms)
+{
+    for (;;) {
+        driver->is_queued = false;
         int code = precedence_check(driver, UINT64_MAX);
+        if (code != CLI_OK || !driver->is_queued || driver->cli->dry_run) {
+            return code;
+        }
+        code = turn_await(driver, until_ms);
         if (code != CLI_OK) {
             return code;
         }
-        code = stage_start(driver, is_import && n_tries < START_TRIES_MAX);
-        if (code != CLI_NO || !is_import || n_tries == START_TRIES_MAX) {
+    }
+}
+
+/* Clears the way, and writes the plan. */
+static int stage_claim(struct driver *driver)
+{
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + driver->options->step_timeout_ms;
+    const bool retries = driver->options->outset->is_import || driver->subfolder != NULL;
+    for (unsigned n_tries = 1;; n_tries++) {
+        int code = way_clear(driver, until_ms);
+        if (code != CLI_OK) {
+            return code;
+        }
+        const bool may_retry = retries && n_tries < START_TRIES_MAX;
+        code = stage_start(driver, may_retry);
+        if (code != CLI_NO || !may_retry) {
             return code;
         }
         call_sleep(driver->cli->client, START_PAUSE_MS);
@@ -436,19 +554,6 @@ static int start_confirm(struct driver *driver)
     return code;
 }
 
-/* For stage_promote(). An import has checked the whole already, but a put has not. */
-static int fit_note(struct driver *driver)
-{
-    enum whole_verdict verdict;
-    const int status = whole_judge(driver->cli, NULL, driver->changes, &verdict);
-    if (status != 0) {
-        return cli_report(driver->cli, status);
-    }
-    json_t *facts = json_pack("{sb sb}", "fits", verdict == WHOLE_FITS, "files",
-                              driver->cli->client->writes_files);
-    return json_object_update_new(driver->stage.plan, facts) == 0 ? CLI_OK : cli_no_memory();
-}
-
 /* Finds the prefix and makes the plan. Rivals end first: a reverted change must stop, even if this rollout cannot start. */
 static int start_prepare(struct driver *driver, const char *into, const char *common)
 {
@@ -462,6 +567,10 @@ static int start_prepare(struct driver *driver, const char *into, const char *co
         return code;
     }
     rivals->claimed = driver->prefix;
+    const size_t n = folder_length(driver, common);
+    if (n > strlen(driver->prefix) && (driver->subfolder = strndup(common, n)) == NULL) {
+        return cli_no_memory();
+    }
     code = changes_check(driver);
     if (code != CLI_OK) {
         return code;
@@ -522,5 +631,6 @@ int rollout_drive(const struct plan *plan, const struct rollout_options *options
     stage_free(&driver.stage);
     options->outset->rivals.claimed = NULL;
     free(driver.prefix);
+    free(driver.subfolder);
     return code;
 }
