@@ -47,6 +47,11 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
                               size_t key_len, struct tiers_read *read,
                               const struct tiers_record **ret_record);
 
+/* As tiers_reader_peek, but may wait for the warm tier's disk. TIERS_PENDING: only the cold disk has the value, and
+ * no read has begun. */
+int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                           size_t key_len, const struct tiers_record **ret_record);
+
 /* The metadata of a key's present version. Counts as no access. May wait for the warm tier's disk, but never for the
  * cold one. TIERS_NOT_FOUND: there is no such key. */
 int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,

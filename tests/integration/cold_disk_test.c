@@ -227,6 +227,54 @@ static void a_node_is_not_ready_while_its_cold_directory_is_gone(void **state)
     nodes_stop();
 }
 
+static bool fillers_make_cold(const char *key)
+{
+    static unsigned n_rounds;
+
+    values_put(textf("filler/%u/", n_rounds++ % 40), 5);
+    ask(NODE(cluster, 0), "GET /key?prefix=%s&values=false&details=true", key);
+    return answered("~'tier':'cold'");
+}
+
+static void a_plain_field_is_replaced_without_the_cold_disk(void **state)
+{
+    static const char *const keys[] = {"web/tls/a", "web/s", "web/t", "apps/s"};
+    static const char *const plain[] = {"-----BEGIN X-----\nAA\n", "80", "a text", "a text"};
+    static char value[VALUE_BYTES];
+    struct random random = random_new();
+
+    nodes_start(1, false);
+    for (size_t i = 0; i < 2; i++) {
+        eventually(NODE(cluster, 0),
+                   "PUT /rules/r%zu {'prefix':'%s','format':'yaml','schema':{'type':'object',"
+                   "'properties':{'s':{'type':'string'},'t':{'type':'string'},"
+                   "'tls':{'additionalProperties':{'type':'string'}}}}}",
+                   200, "", i, i == 0 ? "web/" : "apps/");
+    }
+    random_fill(&random, value, sizeof(value));
+    for (size_t i = 0; i < sizeof(value) - 1; i++) {
+        value[i] = (char)('a' + (unsigned char)value[i] % 26);
+    }
+    value[sizeof(value) - 1] = '\0';
+    for (size_t i = 0; i < 4; i++) {
+        if (i == 3) { /* A file */
+            value[0] = 't';
+            value[1] = ':';
+            value[2] = ' ';
+        }
+        expect(NODE(cluster, 0, .body = value), "PUT /v1/kv/%s", 200, "", keys[i]);
+    }
+    for (size_t i = 0; i < 4; i++) {
+        WAIT_UNTIL(fillers_make_cold(keys[i]));
+    }
+    expect(NODE(cluster, 0, .body = "t: [1"), "PUT /v1/kv/apps/s", 400, "~breaks rule");
+    /* A read of the cold disk would find the file, and refuse its put. */
+    for (size_t i = 0; i < 4; i++) {
+        expect(NODE(cluster, 0, .body = plain[i]), "PUT /v1/kv/%s", 200, "", keys[i]);
+    }
+    nodes_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +282,7 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(
             a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told, teardown),
+        cmocka_unit_test_teardown(a_plain_field_is_replaced_without_the_cold_disk, teardown),
         cmocka_unit_test_teardown(a_hanging_cold_disk_loses_no_replaced_version, teardown),
         cmocka_unit_test_teardown(a_lone_node_whose_cold_disk_fails_names_it_in_every_api,
                                   teardown),

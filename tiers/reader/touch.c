@@ -63,6 +63,36 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
     return status;
 }
 
+int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                           size_t key_len, const struct tiers_record **ret_record)
+{
+    if (!engine_key_valid(reader->tiers, space, key, key_len)) {
+        return TIERS_INVALID;
+    }
+    struct query query = {.space = space,
+                          .key = key,
+                          .key_len = key_len,
+                          .hash = record_key_hash(space, key, key_len)};
+    const struct tiers_record *record = NULL;
+    const enum hot_found found =
+        hot_peek(reader->tiers->hot, query.hash, space, key, key_len, &record);
+    if (found == HOT_HIT) {
+        reader->tier = TIERS_TIER_HOT;
+        *ret_record = record;
+        return 0;
+    }
+    if (found == HOT_TOMBSTONE) {
+        tiers_record_release(record);
+    }
+    struct warm_item item;
+    enum stage stage = STAGE_WARM;
+    const bool was_quiet = reader->quiet;
+    reader->quiet = true;
+    const int status = reader_lookup(reader, &query, true, ret_record, &item, &stage);
+    reader->quiet = was_quiet;
+    return status;
+}
+
 static int meta_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                      size_t key_len, bool may_wait, struct tiers_meta *ret_meta)
 {

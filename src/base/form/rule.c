@@ -564,6 +564,12 @@ enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct for
     return !may_be_file && resembles_field(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
 }
 
+bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key)
+{
+    return !plain_is_file(rule, key) && !resembles_document(rule, key) &&
+           whole_find(rule, key) == WHOLE_NOT;
+}
+
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
 {
     const enum claim claim = claim_find(rule, key);

@@ -33,6 +33,8 @@ bool form_rule_names(const struct form_rule *rule, const struct form_key *key);
 /* What a stored key proves to its neighbours, and what it is itself. Its value may be NULL: it was not read. */
 enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key);
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key);
+/* Whether nothing in the key or its value suggests a file, be it valid or broken. */
+bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key);
 /* Whether a stored key is part of the file that the rule's fields make. */
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key);
 /* Whether a file of an imported folder holds a fitting field, by the schema and the store. `is_into_section`: the

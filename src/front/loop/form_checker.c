@@ -202,6 +202,7 @@ struct turn {
     uint64_t until_us;
     size_t n_seen;
     bool is_cut_short;
+    bool needs_cold; /* The value may be a file, and a cold value was skipped */
     int status;
 };
 
@@ -225,20 +226,18 @@ static bool fellow_ask(void *context, const struct command_op *put)
 }
 
 /* The neighbours are the keys of its folder, else those of the rule, else those of the same write. */
-static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
-                                bool of_neighbours)
+static enum form_kind neighbours_ask(const struct form_rule *rule, const struct form_key *key)
 {
     const struct turn *turn = rule->store;
     struct form_job *job = turn->job;
 
-    if (!of_neighbours) {
-        return form_store_own_kind(turn->store, rule, key);
-    }
     const char *slash = memrchr(key->key, '/', key->key_len);
     const size_t n = slash != NULL ? (size_t)(slash + 1 - key->key) : 0;
     const size_t root = form_rule_folder(rule, key->key, key->key_len);
     if (job->asked_prefix == rule->prefix && job->asked_len == n &&
-        memcmp(job->asked_folder, key->key, n) == 0) {
+        memcmp(job->asked_folder, key->key, n) == 0 &&
+        !(job->answer_has_skipped && turn->store->reads_cold)) {
+        turn->store->has_skipped |= job->answer_has_skipped;
         return job->answer;
     }
     struct fellows fellows = {.rule = rule,
@@ -253,7 +252,41 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     job->asked_prefix = rule->prefix;
     job->asked_folder = key->key;
     job->asked_len = (uint32_t)n;
+    job->answer_has_skipped = turn->store->has_skipped;
     return job->answer = fellows.kind;
+}
+
+static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
+                                bool of_neighbours)
+{
+    struct turn *turn = rule->store;
+    const enum form_kind kind =
+        of_neighbours ? neighbours_ask(rule, key) : form_store_own_kind(turn->store, rule, key);
+
+    turn->needs_cold = turn->store->has_skipped && !form_rule_is_plain(rule, key);
+    return kind;
+}
+
+/* A plain value that fits does not wait for the cold disk. Any other is judged again, if cold values may matter. */
+static enum form_result put_judge(struct turn *turn, const struct rule *rule,
+                                  const struct command_op *put, struct form_fault *ret_fault)
+{
+    struct form_store *store = turn->store;
+    struct form_rule form = form_of(turn->job, rule);
+
+    form.store_ask = store_ask;
+    form.store = turn;
+    enum form_result result = rule_check(turn->schemas, form, rule, put, ret_fault);
+    if (store == NULL || !store->has_skipped) {
+        return result;
+    }
+    store->has_skipped = false;
+    if (result == FORM_BROKEN || turn->needs_cold) {
+        store->reads_cold = true;
+        result = rule_check(turn->schemas, form, rule, put, ret_fault);
+        store->reads_cold = false;
+    }
+    return result;
 }
 
 static int refuse(struct replica_operation *operation, const struct rule *rule,
@@ -289,10 +322,7 @@ static bool put_check(void *context, const struct command_op *put)
     }
     const size_t n = rules_of(job, put, rules);
     for (size_t i = 0; i < n && turn->status == 0; i++) {
-        struct form_rule form = form_of(job, rules[i]);
-        form.store_ask = store_ask;
-        form.store = turn;
-        const enum form_result result = rule_check(turn->schemas, form, rules[i], put, &fault);
+        const enum form_result result = put_judge(turn, rules[i], put, &fault);
         turn->status = turn->store != NULL && turn->store->has_failed ? REPLICA_BUSY
                        : result == FORM_FITS                          ? 0
                        : result == FORM_BROKEN ? refuse(job->operation, rules[i], put, &fault)

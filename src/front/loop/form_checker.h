@@ -32,6 +32,7 @@ struct form_job {
     const char *asked_prefix, *asked_folder;
     uint32_t asked_len;
     enum form_kind answer;
+    bool answer_has_skipped;
 };
 
 /* What waits counts in the budget. Borrows both. NULL: out of memory or threads. */

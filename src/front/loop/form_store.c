@@ -94,8 +94,13 @@ enum form_kind form_store_folder_kind(struct form_store *store, const struct for
     struct question question = {.rule = rule, .start = folder, .n = n};
 
     page_read(store, &question, true);
-    if (question.lacks_value && question.kind != FORM_SETTING) {
+    if (!question.lacks_value || question.kind == FORM_SETTING) {
+        return question.kind;
+    }
+    if (store->reads_cold) {
         page_read(store, &question, false);
+    } else {
+        store->has_skipped = true;
     }
     return question.kind;
 }
@@ -138,8 +143,16 @@ enum form_kind form_store_own_kind(struct form_store *store, const struct form_r
         form_key_has_hint(&(struct form_key){.flags = meta.flags})) {
         return FORM_SETTING;
     }
-    const int status =
-        tiers_reader_peek(store->reader, TIERS_SPACE_USER, key->key, key->key_len, &read, &record);
+    int status =
+        tiers_reader_peek_warm(store->reader, TIERS_SPACE_USER, key->key, key->key_len, &record);
+    if (status == TIERS_PENDING && !store->reads_cold) {
+        store->has_skipped = true;
+        return FORM_UNKNOWN;
+    }
+    if (status == TIERS_PENDING) {
+        status = tiers_reader_peek(store->reader, TIERS_SPACE_USER, key->key, key->key_len, &read,
+                                   &record);
+    }
     record_done(&read, status, record);
     if (!answer_await(store, &question)) {
         tiers_reader_cancel(store->reader, &read);

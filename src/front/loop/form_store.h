@@ -9,7 +9,9 @@
 struct form_store {
     struct tiers *tiers;
     struct tiers_reader *reader; /* Opened for the first question */
-    bool has_failed; /* An answer is void, but a later try may succeed. The owner resets it */
+    bool has_failed;  /* An answer is void, but a later try may succeed. The owner resets it */
+    bool reads_cold;  /* The owner allows a wait for the cold disk */
+    bool has_skipped; /* A cold value might have changed an answer. The owner resets it */
 };
 
 enum form_kind form_store_own_kind(struct form_store *store, const struct form_rule *rule,
