@@ -341,7 +341,9 @@ static void a_vanished_overlay_keeps_the_old_state(void **state)
     run(0, "", TIERKV "del --prefix vo/");
     WAIT_UNTIL(has("log", "the old state stays") || has("v.env", "default"));
     stop(pid, SIGTERM, 0);
-    run(1, "which had 2", TIERKV "render vb vo --to v.env");
+    run(0, "which had 2", TIERKV "render vb vo --to v.env");
+    run(0, "from the cache", TIERKV "render vb vo --to v.env --cache v.cache");
+    run(1, "--require-keys", TIERKV "render vb vo --to v3.env --cache v.cache --require-keys");
     assert_true(has("v.env", "A=own"));
     run(0, "own", TIERKV "exec vb vo --cache v.cache -- printenv A");
     run(0, "A=own", TIERKV "render vb vo --cache v.cache --to v2.env; cat v2.env");
@@ -351,9 +353,19 @@ static void a_vanished_overlay_keeps_the_old_state(void **state)
     run(0, "A=default",
         WITH_T "t put vo/a 1; t put vo/b 1; t render vb vo --to v.env\n"
                "t del vo/a; t del vo/b; t render vb vo --to v.env; cat v.env");
-    run(1, "which had 3",
+    run(0, "which had 3",
         WITH_T "for k in a b1 b2; do t put vo/$k 1; done; t render vb vo --to v.env\n"
                "t del --prefix vo/b; t del vo/a; t render vb vo --to v.env");
+}
+
+static void another_spelling_wins_in_spring_and_warns_elsewhere(void **state)
+{
+    put("sb/server.port", "80");
+    put("so/server/port", "81");
+    run(0, "\"server/port\" does not replace \"server.port\"", TIERKV "render sb so --to sp.yaml");
+    assert_false(has("sp.yaml", "---"));
+    put("sb/spring/application/name", "shop");
+    run(0, "---\nserver:\n  port: 81", TIERKV "render sb so --to sp.yaml; cat sp.yaml");
 }
 
 static void a_mount_of_the_folder_above_follows_sync(void **state)
@@ -559,6 +571,7 @@ int main(void)
         cmocka_unit_test(no_helper_file_reads_as_configuration),
         cmocka_unit_test(the_files_of_an_older_release_are_taken_over),
         cmocka_unit_test(a_vanished_overlay_keeps_the_old_state),
+        cmocka_unit_test(another_spelling_wins_in_spring_and_warns_elsewhere),
         cmocka_unit_test(a_mount_of_the_folder_above_follows_sync),
         cmocka_unit_test(context_keeps_distant_lines_out_of_a_pipe),
         cmocka_unit_test(hosts_spread_over_the_nodes),

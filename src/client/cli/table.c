@@ -126,7 +126,10 @@ static const char sync_details[] =
     "A reader that enters DIR once sees one revision. With --follow, SIGHUP restores the "
     "files.\n"
     "In a container, mount the directory above DIR. A mount of DIR itself misses each switch,\n"
-    "and loses its files.\n" DELIVERY_DETAILS;
+    "and loses its files.\n"
+    "Let the application read DIR, not the directory above, which also holds other revisions.\n"
+    "A watch of DIR misses switches, so tell the application by --reload: Traefik takes "
+    "SIGHUP.\n" DELIVERY_DETAILS;
 
 static const char render_details[] =
     "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a name\n"

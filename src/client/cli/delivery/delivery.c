@@ -228,6 +228,9 @@ static uint64_t cause_of(const struct delivery *delivery, const struct snapshot 
     const struct standing *standing = &delivery->standing;
     uint64_t newest = 0;
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        if (delivery->n_lookouts == 0 && snapshot->layers[i].n < delivery->census.n_keys[i]) {
+            return snapshot->position.revision; /* The remaining keys do not date a deletion */
+        }
         const uint64_t seen = i < delivery->n_lookouts ? lookout_change(delivery->lookouts[i]) : 0;
         newest = seen <= snapshot->position.revision ? number_most(newest, seen) : newest;
         for (size_t k = 0; k < snapshot->layers[i].n; k++) {
@@ -408,13 +411,18 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     }
     /* A bad value must not keep a service from starting again. */
     const bool lacks_start =
-        code == CLI_NO && !delivery->output->has_state &&
-        (delivery->cli->follow || census_misses_overlay(&delivery->census, &live));
-    if (has_cache && (is_unserved || lacks_start)) {
+        code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
+    /* Nor must a vanished overlay fail the single run that precedes a service. */
+    const bool lacks_overlay = code == CLI_NO && !delivery->cli->follow && live.layers[0].n > 0 &&
+                               cli_item(delivery->cli, "require-keys") == NULL &&
+                               census_misses_overlay(&delivery->census, &live);
+    if (has_cache && (is_unserved || lacks_start || lacks_overlay)) {
         delivery->revision_read = 0; /* So that the keys are read again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
                 cached.position.revision, cache);
         code = deliver(delivery, &cached, false);
+    } else if (lacks_overlay && delivery->output->has_state) {
+        code = reload_run(delivery);
     }
     snapshot_free(&live);
     snapshot_free(&cached);

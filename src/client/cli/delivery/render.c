@@ -45,6 +45,9 @@ static int layers_join(const struct render *render, const struct snapshot *snaps
         fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
         return CLI_NO;
     }
+    if (layers_have_respelling(snapshot->layers, PREFIXES_MAX, render->format, &error)) {
+        fprintf(stderr, "tierkv: warning: %s: %s\n", cli->to, error.message);
+    }
     return CLI_OK;
 }
 

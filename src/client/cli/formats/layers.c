@@ -130,6 +130,13 @@ static bool is_condition(const struct setting *setting, bool is_nested)
            setting->value_len > 0 && !outline_is_vacant(setting);
 }
 
+static bool is_below_spring(const struct setting *setting)
+{
+    const char *name = setting->name + syntax_document_folder_len(setting);
+    return strncmp(name, "spring/", strlen("spring/")) == 0 ||
+           strncmp(name, "spring.", strlen("spring.")) == 0;
+}
+
 /* Whether `other` has each condition of `settings`, in the same spelling. */
 static bool conditions_are_in(const struct settings *settings, const struct settings *other)
 {
@@ -335,6 +342,9 @@ static enum pairing pairing_find(const struct settings *layers, size_t n,
             if (is_condition(&layer->list[i], is_yaml || is_dotted)) {
                 return PAIRING_CONDITION;
             }
+            if (pairing == PAIRING_NUMBER && is_below_spring(&layer->list[i])) {
+                pairing = PAIRING_CONDITION;
+            }
         }
         if (is_yaml && is_object(layer)) {
             pairing = PAIRING_OBJECT;
@@ -436,4 +446,46 @@ bool layers_merge(const struct settings *layers, size_t n, const struct format *
     settings_sort(joined);
     documents_free(&merger.result);
     return ok;
+}
+
+/* Whether `upper` spells a property of `lower` differently, and so does not replace it. */
+static bool respelling_find(const struct settings *lower, const struct settings *upper,
+                            struct format_error *ret_warning)
+{
+    struct settings below = {0}, above = {0};
+    const bool ok = spellings_collect(lower, OVERLAY_NESTED, &below) &&
+                    spellings_collect(upper, OVERLAY_NESTED, &above);
+    bool is_found = false;
+
+    for (size_t i = 0; ok && !is_found && i < below.n; i++) {
+        const struct setting *one = &below.list[i];
+        const struct setting *rival = settings_find(&above, one->name, one->name_len);
+        is_found = rival != NULL && settings_find(upper, one->value, one->value_len) == NULL;
+        if (is_found) {
+            (void)syntax_fail(ret_warning, 0,
+                              "the overlay's \"%s\" does not replace \"%s\"; if they are one "
+                              "setting, spell them alike",
+                              rival->value, one->value);
+        }
+    }
+    settings_free(&below);
+    settings_free(&above);
+    return is_found;
+}
+
+bool layers_have_respelling(const struct settings *layers, size_t n, const struct format *format,
+                            struct format_error *ret_warning)
+{
+    if (format != format_named("yaml") ||
+        pairing_find(layers, n, format, false) != PAIRING_NUMBER) {
+        return false;
+    }
+    for (size_t upper = 1; upper < n; upper++) {
+        for (size_t lower = 0; lower < upper && layers[upper].n > 0; lower++) {
+            if (respelling_find(&layers[lower], &layers[upper], ret_warning)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

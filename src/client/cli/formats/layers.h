@@ -8,5 +8,8 @@
  * NULL for a template. Fails if dotted names collide, or if it is unclear which object a document changes. */
 bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
                   bool is_dotted, struct settings *joined, struct format_error *ret_error);
+/* Whether merged YAML keeps two keys that may be one setting, such as maxSize and max-size. Names the first pair. */
+bool layers_have_respelling(const struct settings *layers, size_t n, const struct format *format,
+                            struct format_error *ret_warning);
 
 #endif
