@@ -1,0 +1,43 @@
+/* Remembers which check has found damage: see damage_site.h. */
+#include "base/damage_site.h"
+
+#include <stdio.h>
+
+static _Thread_local const char *noted_file; /* NULL: there is no note */
+static _Thread_local int noted_line;
+
+void damage_site_note(const char *file, int line)
+{
+    noted_file = file;
+    noted_line = line;
+}
+
+/* Returns the last folder and the name of a path. The rest depends on where the program was built. */
+static const char *path_end(const char *path)
+{
+    const char *folder = path;
+    const char *name = path;
+    for (const char *at = path; *at != '\0'; at++) {
+        if (*at == '/') {
+            folder = name;
+            name = at + 1;
+        }
+    }
+    return folder;
+}
+
+struct damage_site damage_site_take(void)
+{
+    struct damage_site site = {""};
+    if (noted_file != NULL) {
+        snprintf(site.text, sizeof(site.text), " (found at %s:%d)", path_end(noted_file),
+                 noted_line);
+    }
+    damage_site_clear();
+    return site;
+}
+
+void damage_site_clear(void)
+{
+    noted_file = NULL;
+}
