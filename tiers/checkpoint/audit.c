@@ -1,8 +1,13 @@
-/* See checkpoint/audit.h. A record's checksum is not enough: earlier releases have demoted damaged values unchecked. */
+/* Checks the cold records of a checkpoint against the digests in the index. See checkpoint/audit.h.
+ *
+ * A record's own checksum is not enough: earlier releases have demoted damaged values unchecked.
+ */
 #include "checkpoint/audit.h"
 
 #include "record/record.h"
 
+/* Checks one record. Calls `dead` if no item points to it, and `misfit` if its revision or digest
+ * differs from the item's. A record whose value cannot be decoded is left out of `live_bytes`. */
 static int record_audit(void *context, const struct cold_item *record)
 {
     struct checkpoint_audit *audit = context;

@@ -8,22 +8,26 @@
 #include "warm/warm.h"
 
 struct checkpoint_audit {
-    /* The item that may point to this record. Records come in the order of their places. TIERS_NOT_FOUND: none. */
+    /* Looks up the item that may point to this record, or returns TIERS_NOT_FOUND. Records come in
+     * the order of segment and offset. */
     int (*find)(void *context, const struct cold_item *record, struct warm_item *ret_item);
-    /* Learns of a live record that has passed its checksum, but does not fit its digest. */
+    /* Called for a live record that passes its checksum, but does not match its item's digest. */
     int (*misfit)(void *context, const struct cold_item *record, const struct warm_item *item);
-    /* Learns of a record that no item points to. May be NULL. */
+    /* Called for a record that no item points to. May be NULL. */
     void (*dead)(void *context, const struct cold_location *place);
     void *context;
-    uint64_t
-        live_bytes; /* Of the live records so far, misfits included. A missing one shows here */
-    struct cold_stream stream; /* The caller feeds it */
+    /* The total size of the live records so far, including those given to `misfit`. A missing
+     * record makes it too low. */
+    uint64_t live_bytes;
+    struct cold_stream stream; /* The caller feeds the segment's bytes into this parser */
 };
 
-/* Set the functions and their context before, and the rest to zero. At the end free the stream. */
+/* Starts the check of a segment. Before the first call, set the callbacks and `context`, and zero
+ * the other fields. Free `stream` after the last segment. */
 void checkpoint_audit_begin(struct checkpoint_audit *audit, uint64_t segment);
 
-/* Calls `report`, if there is one. */
+/* Describes the item's value as a struct tiers_damaged, and passes that to `report`. Returns the
+ * callback's result, or 0 if `report` is NULL. */
 int checkpoint_report(int (*report)(void *context, const struct tiers_damaged *damaged),
                       void *context, enum tiers_space space, const void *key, size_t key_len,
                       const struct warm_item *item);

@@ -16,9 +16,10 @@
 #include <string.h>
 
 #define HEAT_WORDS_A_FRAME 4096
-/* Writes that take less room beside a checkpoint are no reason to end it. */
+/* A checkpoint is not aborted for lack of disk space until writes have used this much since its
+ * opening. */
 #define TAKEN_BYTES_MIN (1u << 20)
-/* The caller's log may take this much at once. */
+/* Extra disk space to keep free, because the caller's log may allocate this much at once. */
 #define MARGIN_BYTES_MIN (24u << 20)
 
 static void checkpoint_free(struct tiers_checkpoint *checkpoint)
@@ -99,7 +100,8 @@ void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
     checkpoint->lost_context = context;
 }
 
-/* The more room has gone since the opening, the earlier it gives way. A flush may take twice the size of its records. */
+/* Compares the free disk space with a margin, which grows with the space used since the checkpoint
+ * was opened. Unflushed records count double, because a flush may take twice their size. */
 bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint)
 {
     struct tiers *tiers = checkpoint->tiers;
@@ -128,7 +130,8 @@ static int begin_write(struct tiers_checkpoint *checkpoint)
 {
     unsigned char payload[CHECKPOINT_BEGIN_BYTES] = CHECKPOINT_MAGIC;
     const struct tiers_position position = checkpoint->position;
-    /* The lowest version, so that earlier releases read what they can. */
+    /* Announce the lowest version that fits the content, so that earlier releases can read the
+     * stream if possible. */
     little_endian_put(payload + 8, CHECKPOINT_VERSION + warm_copy_needs(checkpoint->copy), 8);
     little_endian_put(payload + 16, position.index, 8);
     little_endian_put(payload + 24, position.revision, 8);
@@ -173,6 +176,7 @@ static int row_write_alone(struct tiers_checkpoint *checkpoint, enum warm_copy_t
     return error;
 }
 
+/* Appends a row to the current frame. Sends that frame first if the row does not fit. */
 static int row_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table table,
                      const void *key, size_t key_len, const void *row, size_t row_len)
 {
@@ -196,7 +200,8 @@ static int row_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table t
     return 0;
 }
 
-/* After a lost value that may not travel, it only looks for more of them. */
+/* Checks a row, replaces a damaged value, and writes the row. After a lost value that is not
+ * allowed, rows are only checked, so that all losses are reported. */
 static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table table,
                     struct warm_copy_row *row)
 {
@@ -204,7 +209,7 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         return 0;
     }
     if (table < WARM_COPY_SEGMENTS) {
-        const int error = row->item.stored != NULL /* Else it stands in for a lost one */
+        const int error = row->item.stored != NULL /* NULL: a substitute for a lost item */
                               ? checkpoint_row_repair(checkpoint, (enum tiers_space)table, row)
                               : checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
         if (error) {
@@ -218,6 +223,8 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
                : row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
 }
 
+/* Writes one item that survives the salvage of a damaged index. Starts a new frame when the key
+ * space changes. */
 static int readable_take(void *context, enum tiers_space space, const MDB_val *key,
                          const struct warm_item *item)
 {
@@ -236,7 +243,7 @@ static int readable_take(void *context, enum tiers_space space, const MDB_val *k
                : row_take(checkpoint, (enum warm_copy_table)space, &row);
 }
 
-/* One pass gives the keys of both tables. */
+/* Writes the user and system keys that survive the salvage of a damaged index, both in one pass. */
 static int readable_write(struct tiers_checkpoint *checkpoint)
 {
     uint64_t state_hash;
@@ -259,7 +266,9 @@ static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table
     return error == TIERS_NOT_FOUND ? rows_flush(checkpoint) : error;
 }
 
-/* The dictionaries go first if the receiver takes them there. It can then check each value as it arrives. */
+/* Writes all tables of the index, and checks that the digests add up to the state hash. The
+ * dictionaries go first if the stream's version allows it, so that the receiver can check each
+ * value as it arrives. */
 static int tables_write(struct tiers_checkpoint *checkpoint)
 {
     const unsigned first =
@@ -275,7 +284,8 @@ static int tables_write(struct tiers_checkpoint *checkpoint)
                                                                                     : error;
 }
 
-/* A transfer that resumes behind the index does not read it again. */
+/* Writes the first frame and the index. If a transfer resumes after the end of the index, only
+ * restores the counters, and does not read the index again. */
 static int index_write(struct tiers_checkpoint *checkpoint)
 {
     struct checkpoint_index_end *end = &checkpoint->index_end;
@@ -314,6 +324,8 @@ static int heat_write(struct tiers_checkpoint *checkpoint)
     return error;
 }
 
+/* Passes bytes on to the caller's sink, except those that a resumed stream skips. Returns
+ * TIERS_NO_SPACE if the open checkpoint is about to fill the disk. */
 static int bytes_pass(void *context, const void *bytes, size_t n)
 {
     struct tiers_checkpoint *checkpoint = context;
@@ -329,6 +341,8 @@ static int bytes_pass(void *context, const void *bytes, size_t n)
                                   n - skipped);
 }
 
+/* Writes the stream without its first `skip` bytes: the index, the cold segments, the heat unless
+ * `is_repeatable`, and the end frame. */
 static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
                         tiers_checkpoint_sink sink, void *context, bool is_repeatable)
 {

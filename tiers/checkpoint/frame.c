@@ -1,5 +1,5 @@
-/* See checkpoint/frame.h. One thread per writer or reader. The buffer grows to the largest
- * frame. */
+/* Writes and reads the frames of a checkpoint: see checkpoint/frame.h. One thread per writer or
+ * reader. The reader's buffer grows to the largest frame. */
 #include "checkpoint/frame.h"
 
 #include "base/array.h"

@@ -21,17 +21,19 @@ enum checkpoint_frame_type {
     CHECKPOINT_FRAME_BEGIN = 1, /* Magic, version, position */
     CHECKPOINT_FRAME_ROWS,      /* u32 table, then rows: u32 key bytes, u32 row bytes, key, row */
     CHECKPOINT_FRAME_SEGMENT,   /* u64 segment id, u64 offset, bytes of the file */
-    /* u64 words in the whole sketch, u64 number of the first one here, words */
+    /* A part of the keys' read counters: u64 total of words, u64 index of this frame's first word,
+     * words */
     CHECKPOINT_FRAME_HEAT,
-    CHECKPOINT_FRAME_END, /* u64 rows */
+    CHECKPOINT_FRAME_END, /* u64 number of rows in the stream */
 };
 
-#define CHECKPOINT_MAGIC                "TKVSTAT" /* With its zero byte */
-#define CHECKPOINT_VERSION              1  /* The first; each enum warm_copy_needs has the next */
+#define CHECKPOINT_MAGIC "TKVSTAT" /* 8 bytes, with the terminating zero */
+/* The lowest version. A stream's version is this plus its enum warm_copy_needs. */
+#define CHECKPOINT_VERSION              1
 #define CHECKPOINT_BEGIN_BYTES          40 /* Magic, u64 version, index, revision, state hash */
 #define CHECKPOINT_ROWS_PREFIX_BYTES    4
 #define CHECKPOINT_SEGMENT_PREFIX_BYTES 16
-#define CHECKPOINT_ROW_BYTES            8 /* Before each key and its row */
+#define CHECKPOINT_ROW_BYTES            8 /* The two lengths before each key and its row */
 
 /* Frames have at most this size. A larger row gets a frame of its own. */
 #define CHECKPOINT_FRAME_BYTES 262144u
@@ -51,13 +53,14 @@ struct checkpoint_reader {
     tiers_checkpoint_source source;
     void *context;
     uint32_t number;
-    uint64_t offset; /* Of the next frame */
+    uint64_t offset; /* The offset of the next frame in the stream */
     uint32_t type;   /* Type of the last frame read */
     unsigned char *payload;
     size_t n;
     size_t capacity;
 };
-/* Returns 0, the code of the source, TIERS_CORRUPT or TIERS_NO_MEMORY. */
+/* Reads and checks the next frame, and sets `type`, `payload` and `n`. Returns 0, the error of the
+ * source, TIERS_CORRUPT or TIERS_NO_MEMORY. */
 int checkpoint_frame_read(struct checkpoint_reader *reader);
 void checkpoint_reader_free(struct checkpoint_reader *reader);
 

@@ -1,8 +1,11 @@
-/* Puts what checkpoint/receive.h has checked into new directories. Runs on the caller's thread and blocks.
+/* Stores a received checkpoint in new directories, while checkpoint/receive.h checks it. Runs on
+ * the caller's thread and blocks.
  *
  * Writes everything as it arrives and syncs it at the end: rows into a new index (warm/copy.c),
- * segments into files. With a ticket it also syncs on the way, and then notes its progress (progress.h). A later
- * installation resumes there, and cuts off or replaces what the files have beyond it. */
+ * segments into files. If the caller identifies the checkpoint by a *ticket*, it also syncs at
+ * intervals, and then records its progress (progress.h). A later installation resumes there, and
+ * truncates or replaces what the files have beyond that point.
+ */
 #include "base/bytes.h"
 #include "base/file.h"
 #include "base/number.h"
@@ -26,7 +29,7 @@
 /* After this many bytes of a segment the disk starts to write them, so that the sync at the end is
  * short. */
 #define WRITE_BACK_BYTES (4u << 20)
-/* Between two notes of the progress: this part of the bytes so far, within limits. */
+/* The progress is recorded whenever the stream has grown by 1/STEP_PARTS, within these limits. */
 #define STEP_PARTS     32
 #define STEP_BYTES_MIN (512u << 10)
 #define STEP_BYTES_MAX (256u << 20)
@@ -38,14 +41,14 @@ struct install {
     enum warm_copy_needs needs;
     int create_flags;
     struct warm_fill *fill;
-    struct warm_read *read; /* Of the fill, after the last row */
-    int cold_fd;            /* The directory */
-    uint64_t segment;       /* The one being written; 0: none yet */
-    int segment_fd;         /* -1: none */
-    uint64_t segment_end;   /* Bytes written to it so far */
-    int warm_fd;            /* The directory */
-    int heat_fd;            /* -1: none */
-    uint64_t heat_end;      /* Words written so far */
+    struct warm_read *read; /* Reads the new index, after its last row is stored */
+    int cold_fd;            /* The cold directory */
+    uint64_t segment;       /* The id of the segment being written; 0: none yet */
+    int segment_fd;         /* The file of that segment; -1: none is open */
+    uint64_t segment_end;   /* Bytes written to the segment so far */
+    int warm_fd;            /* The warm directory */
+    int heat_fd;            /* The heat file; -1: not yet created */
+    uint64_t heat_end;      /* 64-bit words written to the heat file so far */
     XXH3_state_t *heat_hash;
 };
 
@@ -59,7 +62,8 @@ static int index_result(const struct checkpoint_receiver *receiver, int error)
                                  tiers_strerror(error));
 }
 
-/* Streams without runs have their dictionaries last, so their values are checked only then. */
+/* Whether the installation records its progress. A stream of the old format without runs cannot
+ * resume: its dictionaries come last, so its values are checked only then. */
 static bool is_resumable(const struct install *install)
 {
     return install->noted.ticket != 0 && install->needs >= WARM_COPY_RUNS;
@@ -91,6 +95,8 @@ static int row_store(struct checkpoint_receiver *receiver, enum warm_copy_table 
     return index_result(receiver, warm_fill_row(install->fill, table, row));
 }
 
+/* Checks the warm values of one key space that are compressed with a dictionary. Needed if the
+ * dictionaries arrived after the values. */
 static int open_inline_check(struct install *install, enum tiers_space space)
 {
     struct checkpoint_receiver *receiver = &install->receiver;
@@ -127,7 +133,7 @@ static int item_find(void *context, const struct cold_item *record, struct warm_
 
 /* ---- Files ---- */
 
-/* Completes the file that is being written. */
+/* Syncs and closes the segment file that is being written, if any. */
 static int installed_segment_end(struct install *install)
 {
     if (install->segment_fd < 0) {
@@ -161,6 +167,8 @@ static int segment_begin(struct install *install, uint64_t id)
     return 0;
 }
 
+/* Appends the current frame to its segment's file, which it creates at the segment's first frame.
+ */
 static int segment_store(struct install *install)
 {
     const unsigned char *in = install->receiver.reader.payload;
@@ -212,7 +220,7 @@ static int heat_begin(struct install *install, uint64_t words)
     return heat_put(install, header, sizeof(header), 0);
 }
 
-/* Writes the words as they arrive, and their checksum after the last one. */
+/* Appends the words of the current frame to the heat file, and the checksum after the last word. */
 static int heat_store(struct install *install)
 {
     const unsigned char *in = install->receiver.reader.payload;
@@ -244,6 +252,8 @@ static int progress_fail(const struct install *install)
                            "cannot make the progress durable: %s", strerror(cause));
 }
 
+/* Syncs the index and the current segment, and then writes the progress file. Does nothing until
+ * enough bytes have arrived, or while warm values are still unchecked. */
 static int progress_note(struct install *install)
 {
     const struct checkpoint_receiver *receiver = &install->receiver;
@@ -274,6 +284,7 @@ static int progress_note(struct install *install)
                : progress_fail(install);
 }
 
+/* Reports the lost values in the stored part of the index again, for a resumed installation. */
 static int markers_report(struct install *install)
 {
     struct checkpoint_receiver *receiver = &install->receiver;
@@ -295,7 +306,7 @@ static int markers_report(struct install *install)
     return error;
 }
 
-/* The size of the segments before the present one. */
+/* Returns the total size of the segment files before the current segment. */
 static uint64_t earlier_bytes(const struct install *install)
 {
     uint64_t bytes = 0, id;
@@ -314,7 +325,8 @@ static uint64_t earlier_bytes(const struct install *install)
     return bytes;
 }
 
-/* Checks the last segment again, since the audit needs its dictionary and the start of its last record. */
+/* Reopens the last segment, and truncates it to the recorded size. Checks its bytes again, because
+ * the check of later frames needs the segment's dictionary and the start of its last record. */
 static int segment_resume(struct install *install)
 {
     struct checkpoint_receiver *receiver = &install->receiver;
@@ -340,6 +352,8 @@ static int segment_resume(struct install *install)
                : progress_fail(install);
 }
 
+/* Restores the state of an interrupted installation from its progress file. Returns TIERS_STALE if
+ * the stored part is missing, belongs to another stream, or is damaged. */
 static int install_resume(struct checkpoint_receiver *receiver)
 {
     struct install *install = receiver->context;
@@ -366,7 +380,7 @@ static int install_resume(struct checkpoint_receiver *receiver)
                : error;
 }
 
-/* ---- The whole ---- */
+/* ---- The installation from start to end ---- */
 
 static int frame_store(struct checkpoint_receiver *receiver)
 {
@@ -435,6 +449,8 @@ static int directories_open(struct install *install, const char *warm_dir, const
 
 static const struct tiers_checkpoint_place no_ticket;
 
+/* Implements all variants of tiers_checkpoint_install. Uses only `findings`, `room` and
+ * `takes_damage` of `choices`. */
 static int install_run(const char *warm_dir, const char *cold_dir,
                        const struct tiers_checkpoint_place *from, tiers_checkpoint_source source,
                        void *context, struct checkpoint_receiver choices,

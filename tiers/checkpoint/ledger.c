@@ -1,5 +1,8 @@
-/* See checkpoint/ledger.h. A merge sort: whenever memory is full, its entries become a sorted run of the file. A heap
- * then has the first entry of each run. */
+/* Sorts rows by an external merge sort: see checkpoint/ledger.h.
+ *
+ * Whenever memory is full, its entries are sorted and appended to a temporary file as one *run*.
+ * For reading, a min-heap orders the runs by their first entries.
+ */
 #include "checkpoint/ledger.h"
 
 #include "base/array.h"
@@ -19,7 +22,7 @@
 #define WRITE_BYTES      (256u << 10)
 
 struct run {
-    uint64_t next, end; /* In the file */
+    uint64_t next, end; /* File offsets of the run's next unread byte, and of its end */
     unsigned char *buffer;
     size_t capacity, at, n;
 };
@@ -29,9 +32,9 @@ struct ledger {
     size_t memory_bytes;
     unsigned char *memory;
     size_t capacity, used;
-    size_t *places; /* Of the entries in `memory` */
+    size_t *places; /* The offsets of the entries in `memory` */
     size_t places_capacity, n_places, n_dropped;
-    int fd; /* -1: all is in memory */
+    int fd; /* The temporary file; -1 while all entries are in memory */
     uint64_t file_bytes;
     struct run *runs;
     size_t runs_capacity, n_runs;
@@ -99,6 +102,7 @@ static int file_make(struct ledger *ledger)
     return ledger->fd >= 0 && file_unlink(AT_FDCWD, path) == 0 ? 0 : TIERS_IO;
 }
 
+/* Sorts the entries in memory, appends them to the file as a new run, and empties the memory. */
 static int run_write(struct ledger *ledger)
 {
     const uint64_t begin = ledger->file_bytes;
@@ -159,7 +163,8 @@ static const struct ledger_entry *run_first(const struct run *run)
     return entry_at(run->buffer, run->at);
 }
 
-/* Makes the buffer have this many bytes. The run has them. */
+/* Refills the run's buffer, unless it holds `bytes` unread bytes. The run must have that many left.
+ */
 static int run_hold(const struct ledger *ledger, struct run *run, size_t bytes)
 {
     if (run->n - run->at >= bytes) {

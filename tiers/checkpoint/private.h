@@ -1,4 +1,8 @@
-/* Shared by the files that write a checkpoint. */
+/* Declarations shared by the files that write a checkpoint.
+ *
+ * A *writing* is one call that writes the stream. A checkpoint has several writings if a transfer
+ * resumes. A *marker* is a row that has the key and metadata of a lost value.
+ */
 #ifndef TIERS_CHECKPOINT_PRIVATE_H
 #define TIERS_CHECKPOINT_PRIVATE_H
 
@@ -7,16 +11,20 @@
 #include "mover/trouble.h"
 #include "recover/readable.h"
 
-/* Rows that go in place of damaged values: see repairs.c. */
+/* The state for replacing the rows of damaged values in the stream: see repairs.c. */
 struct checkpoint_repairs {
-    uint64_t segments[MOVER_TROUBLES_MAX]; /* Damaged, and left out. Sorted */
+    /* The sorted ids of the damaged segments, which the stream leaves out. */
+    uint64_t segments[MOVER_TROUBLES_MAX];
     size_t n_segments;
-    uint64_t *digests; /* Of the values that were lost or waiting at opening. Sorted */
+    /* The sorted digests of the values that were lost or awaited repair when the checkpoint was
+     * opened. */
+    uint64_t *digests;
     size_t n_digests;
-    struct checkpoint_patch *patches; /* Of earlier writings, by row */
+    /* The rows that writings have replaced so far, in stream order. */
+    struct checkpoint_patch *patches;
     size_t n_patches, patches_capacity, next_patch;
-    uint64_t rows_reached; /* By any writing */
-    uint64_t n_lost;       /* In this writing */
+    uint64_t rows_reached; /* The highest number of rows that any writing has checked */
+    uint64_t n_lost;       /* The lost values that the current writing has met */
     struct tiers_reader *reader;
     unsigned char *row;
     size_t row_capacity;
@@ -25,58 +33,68 @@ struct checkpoint_repairs {
 struct tiers_checkpoint {
     struct tiers *tiers;
     struct warm_copy *copy;
-    struct warm_readable *readable; /* See tiers_checkpoint_skip_hidden; else NULL */
+    /* The salvaged view of a damaged index. NULL without tiers_checkpoint_skip_hidden. */
+    struct warm_readable *readable;
     struct tiers_position position;
-    uint64_t free_bytes; /* Of the warm tier's disk, at opening */
+    uint64_t free_bytes; /* Free space on the warm tier's disk when the checkpoint was opened */
     bool allows_lost;
     tiers_checkpoint_report lost;
     void *lost_context;
-    bool is_spoiled;          /* A writing has ended with TIERS_BUSY, or has remade a segment */
-    uint64_t segment_reached; /* The last one that any writing has begun */
+    /* Further writings must fail: one has ended with TIERS_BUSY, or has reconstructed a damaged
+     * segment. */
+    bool is_spoiled;
+    uint64_t segment_reached; /* The highest id of a segment that any writing has begun */
     struct checkpoint_repairs repairs;
     bool has_heat;
     struct checkpoint_index_end {
-        uint64_t offset, rows; /* 0: no writing has come so far */
+        /* The stream's bytes and rows up to the end of the index; 0 until a writing gets there. */
+        uint64_t offset, rows;
         uint32_t frames;
     } index_end;
 
-    /* The present writing. */
+    /* The remaining fields belong to the current writing. */
     tiers_checkpoint_sink sink;
     void *context;
-    bool is_repeatable; /* By tiers_checkpoint_write_again */
-    uint64_t skip;      /* Bytes that the sink is not to get */
-    uint64_t passed;    /* Bytes so far, but for skipped segments */
+    bool is_repeatable; /* The caller is tiers_checkpoint_write_again */
+    uint64_t skip;      /* Bytes still to skip before the sink gets any */
+    uint64_t passed;    /* Bytes of the stream produced so far, without skipped segments */
     struct checkpoint_writer writer;
-    unsigned char *payload; /* Of the frame that is being filled */
+    unsigned char *payload; /* The payload of the frame that is being filled; it has `n` bytes */
     size_t n;
     uint64_t rows;
-    uint64_t digests; /* Their sum */
+    uint64_t digests; /* The sum of the digests of the rows so far */
 };
 
-/* In checkpoint.c. Lets the program know, and returns TIERS_CORRUPT for that; passes any other result on. */
+/* Returns `error`, the result of reading the index. If it is TIERS_CORRUPT, first tells the engine
+ * that its index is damaged. */
 int checkpoint_index_result(struct tiers_checkpoint *checkpoint, int error);
 
-/* In repairs.c. Call it before the snapshot is taken. 0, TIERS_BUSY, TIERS_NO_MEMORY. */
+/* Records which segments and values are known to be damaged. Call it before the snapshot is taken.
+ * Returns 0, TIERS_BUSY or TIERS_NO_MEMORY. */
 int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs);
 void checkpoint_repairs_close(struct checkpoint_repairs *repairs);
-/* Reports the values of the snapshot that are known to be lost. TIERS_CORRUPT: there are some. */
+/* Reports the values of the snapshot that are known to be lost. Returns TIERS_CORRUPT if there are
+ * any. */
 int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint);
 bool checkpoint_leaves_out(const struct tiers_checkpoint *checkpoint, uint64_t segment);
 /* Whether the stream has another row in place of this cold item. */
 bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct warm_item *item);
-/* Has the row's value repaired, and waits for that. TIERS_CORRUPT: it is lost. TIERS_BUSY: the key has another version by
- * now, or the repair takes long. */
+/* Requests a repair of the row's value, waits for it, and returns the good record. The caller
+ * releases the record. Returns TIERS_CORRUPT if the value is lost, and TIERS_BUSY if the key has
+ * another version by now or the repair takes too long. */
 int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record);
-/* Gives the row the bytes of this item, valid until the next call. */
+/* Encodes `item`, and points `row->bytes` to the result, which is valid until the next call. */
 int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
                           const struct warm_item *item);
-/* Checks the next row, which is an item. If its value is damaged, changes the row to a good copy or a marker, valid until the
- * next call. TIERS_BUSY: there is neither. */
+/* Checks the value of the next row, which must be an item. If the value is damaged, changes the row
+ * to a good copy or a marker, valid until the next call. Returns TIERS_BUSY if neither can be sent
+ * now. */
 int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                           struct warm_copy_row *row);
 
-/* In segments.c. */
+/* Checks the cold segments, and writes them to the stream. Returns TIERS_BUSY after damage that it
+ * could not replace. */
 int checkpoint_segments_write(struct tiers_checkpoint *checkpoint);
 
 #endif

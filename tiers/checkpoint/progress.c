@@ -1,4 +1,5 @@
-/* See checkpoint/progress.h. */
+/* Writes and reads the progress file of an unfinished installation. checkpoint/progress.h has the
+ * format. */
 #include "checkpoint/progress.h"
 
 #include "base/bytes.h"

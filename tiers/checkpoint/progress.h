@@ -6,20 +6,22 @@
 
 #include "checkpoint/receive.h"
 
-/* Nothing but uint64_t. */
+/* The content of the file. All fields must consist of uint64_t, because the struct is stored word
+ * by word. */
 struct checkpoint_progress {
-    struct tiers_checkpoint_place place; /* At the end of a frame */
+    struct tiers_checkpoint_place place; /* Where the stream resumes; always the end of a frame */
     uint64_t frames, needs;
     struct tiers_position position;
     struct checkpoint_sums sums;
     uint64_t n_dictionaries, live_bytes;
-    uint64_t segment, segment_end; /* The last one; 0: none yet */
+    /* The id of the last segment (0: none yet), and its bytes stored so far. */
+    uint64_t segment, segment_end;
 };
 
-/* Both are durable. 0, or -1 with errno. */
+/* These two write and remove the file durably. They return 0, or -1 with errno. */
 int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_progress *progress);
 int checkpoint_progress_remove(const char *warm_dir);
-/* False: the file is absent, unreadable or damaged. */
+/* Reads the file. Returns false if it is absent, unreadable or damaged. */
 bool checkpoint_progress_load(const char *warm_dir, struct checkpoint_progress *ret_progress);
 
 #endif

@@ -1,6 +1,9 @@
-/* Opens a checkpoint without values that wait for a purge: see tiers_checkpoint_open_purged.
+/* Opens a checkpoint that has no trace of the old values that a purge is about to erase from the
+ * disks: see tiers_checkpoint_open_purged.
  *
- * A stream has no dead version, so only its dictionaries can have pieces of one. Their origins tell (warm/purge.h). */
+ * A stream has no replaced or deleted values, so only its compression dictionaries can contain
+ * pieces of them. The index records from which keys each dictionary was trained (warm/purge.h).
+ */
 #include "base/file.h"
 #include "checkpoint/private.h"
 #include "cold/header.h"
@@ -9,7 +12,9 @@
 
 #include <unistd.h>
 
-/* The writing finds a segment that cannot be read, and then sends none. */
+/* Whether the segment's dictionary may contain pieces of the values of `keys`. A missing file or an
+ * unreadable header counts as no: writing the stream meets the same damage, and does not send that
+ * dictionary. */
 static bool segment_may_have(struct tiers_checkpoint *checkpoint, uint64_t id,
                              const struct key_ranges *keys)
 {
@@ -28,7 +33,8 @@ static bool segment_may_have(struct tiers_checkpoint *checkpoint, uint64_t id,
                                                                 header.dictionary_checksum, keys);
 }
 
-/* TIERS_PENDING: a dictionary may have pieces of the keys' values. */
+/* Checks the dictionaries of the warm tier and of all segments. Returns TIERS_PENDING if one may
+ * contain pieces of the values of `keys`. */
 static int dictionaries_check(struct tiers_checkpoint *checkpoint, const struct key_ranges *keys)
 {
     struct warm_copy_row row;
@@ -45,7 +51,8 @@ int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **
 {
     struct tiers_checkpoint *checkpoint = NULL;
     struct key_ranges keys = {0};
-    /* First, since a purge that ends after the snapshot forgets its keys. */
+    /* Get the keys before the snapshot is taken, since a purge that ends after the snapshot forgets
+     * its keys. */
     mover_purge_keys(tiers->mover, &keys);
     int error = tiers_flush(tiers);
     error = error ? error : tiers_checkpoint_open(tiers, &checkpoint);

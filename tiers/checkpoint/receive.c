@@ -1,6 +1,13 @@
-/* See checkpoint/receive.h.
+/* Reads and checks the stream of a checkpoint. See checkpoint/receive.h.
  *
- * Earlier releases send their segments unchecked. Damage in one counts only if a live record is missing for it. */
+ * 1. Read the first frame, with the version and the position.
+ * 2. Read the rows, and check each warm value. The digests must add up to the state hash.
+ * 3. Read the cold segments, and check each live record against its row.
+ * 4. At the end frame, check that no row and no cold value is missing.
+ *
+ * A failed check is TIERS_CORRUPT. Earlier releases send their segments unchecked, so damage in a
+ * segment counts only if it costs a live record.
+ */
 #include "checkpoint/receive.h"
 
 #include "base/array.h"
@@ -30,6 +37,7 @@ static int malformed(const struct checkpoint_receiver *receiver, const char *wha
     return checkpoint_fail(receiver, TIERS_CORRUPT, "the checkpoint has %s", what);
 }
 
+/* Reads the first frame, checks its magic number and version, and calls the `begin` callback. */
 static int begin_read(struct checkpoint_receiver *receiver)
 {
     const struct checkpoint_reader *reader = &receiver->reader;
@@ -106,6 +114,8 @@ static int misfit_note(void *context, const struct cold_item *record, const stru
 
 /* ---- Rows ---- */
 
+/* Decodes a row, adds it to the sums, checks its value if that is possible yet, and gives it to the
+ * `row` callback. */
 static int row_take(struct checkpoint_receiver *receiver, enum warm_copy_table table,
                     struct warm_copy_row *row)
 {
@@ -150,6 +160,8 @@ static int rows_read(struct checkpoint_receiver *receiver)
     return error;
 }
 
+/* Runs once after the last row: checks the state hash, calls the `rows_end` callback, and asks
+ * whether the segments have room. */
 static int rows_end(struct checkpoint_receiver *receiver)
 {
     if (receiver->has_all_rows) {
@@ -172,6 +184,8 @@ static int rows_end(struct checkpoint_receiver *receiver)
 
 /* ---- Segments ---- */
 
+/* Checks the complete records among the buffered bytes of a segment. Keeps the remaining bytes for
+ * the next frame, unless the segment ends. */
 static int rest_audit(struct checkpoint_receiver *receiver, bool is_end)
 {
     struct cold_stream *stream = &receiver->audit.stream;

@@ -1,7 +1,10 @@
-/* Reads and checks the stream of a checkpoint, for whoever receives it. Runs on the caller's thread and blocks.
+/* Reads and checks the stream of a checkpoint, for an installation or a verification. Runs on the
+ * caller's thread and blocks.
  *
- * An inline value is checked as its row arrives, unless its dictionary comes later. Such a row, and each cold one,
- * stays *open*: the keeper must have it at hand later. */
+ * An *inline* value, which lies in its row, is checked as the row arrives, unless its dictionary
+ * comes later. Such a row, and each row of a cold value, stays *open*. The *keeper*, which is the
+ * caller's set of callbacks, must store open rows for a later check.
+ */
 #ifndef TIERS_CHECKPOINT_RECEIVE_H
 #define TIERS_CHECKPOINT_RECEIVE_H
 
@@ -12,39 +15,46 @@
 
 struct checkpoint_receiver;
 
-/* What becomes of the stream, in this order. A function that fails explains it with checkpoint_fail. */
+/* The callbacks that consume the stream, in the order of their use. A callback that fails sets the
+ * error text with checkpoint_fail. */
 struct checkpoint_keeper {
-    /* In place of `begin` if the reader starts at an offset. Brings the receiver to that place. */
+    /* Called instead of `begin` if the reader starts at an offset. Restores the receiver's state as
+     * of that offset. */
     int (*resume)(struct checkpoint_receiver *receiver);
-    int (*begin)(struct checkpoint_receiver *receiver, enum warm_copy_needs needs); /* Optional */
+    /* Called after the first frame. May be NULL. */
+    int (*begin)(struct checkpoint_receiver *receiver, enum warm_copy_needs needs);
     int (*row)(struct checkpoint_receiver *receiver, enum warm_copy_table table,
                const struct warm_copy_row *row, bool is_open);
-    /* Calls checkpoint_inline_check for the open inline rows. */
+    /* Called after the last row. Must call checkpoint_inline_check for the open inline rows. */
     int (*rows_end)(struct checkpoint_receiver *receiver);
-    /* See struct checkpoint_audit. */
+    /* Looks up the item that may point to a cold record: see struct checkpoint_audit. */
     int (*find)(void *receiver, const struct cold_item *record, struct warm_item *ret_item);
-    /* Optional. Each frame of rows, of a segment or of the heat: see `reader`. */
+    /* Called after each frame of rows, of a segment or of the heat. The frame is in
+     * `receiver->reader`. May be NULL. */
     int (*frame)(struct checkpoint_receiver *receiver);
-    /* Optional. After the last record, and before the verdict. */
+    /* Called after the last cold record, before the final checks. May be NULL. */
     int (*records_end)(struct checkpoint_receiver *receiver);
 };
 
-/* Of the frames so far. They are part of a file: see progress.h. */
+/* Totals over the frames so far. This struct is part of a file format: see progress.h. */
 struct checkpoint_sums {
     uint64_t rows, keys, markers, digests;
-    uint64_t cold_bytes, segment_bytes; /* By the rows of keys, and by those of segments */
-    uint64_t arrived_bytes;             /* Of segments */
-    uint64_t earlier_live_bytes;        /* Of the audit, before the present segment */
+    /* The sizes of all cold records and of all segments, as the rows announce them. */
+    uint64_t cold_bytes, segment_bytes;
+    uint64_t arrived_bytes;      /* The bytes of segments received so far */
+    uint64_t earlier_live_bytes; /* `audit.live_bytes` at the start of the current segment */
 };
 
-/* The caller sets the first members, and the rest to zero. */
+/* The state of reading one stream. The caller sets the fields up to `error_text_size`, and zeroes
+ * the rest. */
 struct checkpoint_receiver {
     const struct checkpoint_keeper *keeper;
     void *context;
     struct checkpoint_reader reader;
     struct tiers_checkpoint_findings findings;
-    tiers_checkpoint_room room; /* May be NULL. It gets the context of the reader */
-    bool takes_damage;          /* Damaged values are no failure */
+    /* Asked whether the segments fit on the disk, with `reader.context`. May be NULL. */
+    tiers_checkpoint_room room;
+    bool takes_damage; /* Accept damaged values instead of failing */
     char *error_text;
     size_t error_text_size;
 
@@ -55,19 +65,22 @@ struct checkpoint_receiver {
     struct warm_dictionaries dictionaries;
     struct warm_decoder decoder;
     struct checkpoint_audit audit;
-    unsigned char *rest; /* Of the present segment: the audit has yet to take it */
+    unsigned char *rest; /* Received bytes of the current segment that are not yet checked */
     size_t n_rest, rest_capacity;
 };
 
-/* Reads up to the end of the stream, and frees what it has taken. Results as for tiers_checkpoint_install. */
+/* Reads the stream to its end, and frees the receiver's buffers. Returns the same codes as
+ * tiers_checkpoint_install. */
 int checkpoint_receive(struct checkpoint_receiver *receiver);
 
-/* For the keeper. Both note a damaged value, and return 0 if the reading is to go on. */
+/* Two functions for the keeper. The first checks an inline value, and reports it if it is lost or
+ * damaged. The second reports a value as damaged. Both return 0 if the reading may go on. */
 int checkpoint_inline_check(struct checkpoint_receiver *receiver, enum tiers_space space,
                             const struct warm_copy_row *row);
 int checkpoint_damage_note(struct checkpoint_receiver *receiver, enum tiers_space space,
                            const void *key, size_t key_len, const struct warm_item *item);
-/* For `resume`. Checks the next bytes of a segment. */
+/* Checks the next bytes of a segment. The `resume` callback uses it for bytes that are stored
+ * already. */
 int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id, uint64_t offset,
                              const void *bytes, size_t n);
 /* Sets the error text, and returns `error`. */

@@ -1,4 +1,10 @@
-/* See checkpoint/remake.h. */
+/* Reconstructs the rest of a damaged cold segment for a checkpoint's stream. See
+ * checkpoint/remake.h.
+ *
+ * It lists the segment's live records from the index, sorted by offset. Each later call then
+ * produces one piece: the header, a filler up to the next live record, or that record. The result
+ * is TIERS_BUSY if a record has no good copy, or cannot be encoded in its old size.
+ */
 #include "checkpoint/remake.h"
 
 #include "base/array.h"
@@ -14,6 +20,7 @@
 #define FILLER_BYTES_MIN (COLD_RECORD_HEADER_BYTES + COLD_RECORD_ALIGN)
 #define FILLER_BYTES     COLD_BLOCK_BYTES
 
+/* Adds to `places` each key of the space whose record lies in the segment, from `offset` on. */
 static int places_list(struct checkpoint_remake *remake, enum tiers_space space, uint64_t offset)
 {
     struct warm_read *read = warm_copy_read(remake->checkpoint->copy);
@@ -60,7 +67,8 @@ static bool bytes_read(struct checkpoint_remake *remake, uint64_t offset, size_t
            file_read(remake->fd, remake->bytes, n, offset) == (ssize_t)n;
 }
 
-/* Without its header the segment has no dictionary. */
+/* Puts the segment's header and dictionary into `bytes`, and returns their size. If they cannot be
+ * read, makes a new header without a dictionary. */
 static size_t header_make(struct checkpoint_remake *remake)
 {
     struct cold_header header;
@@ -75,7 +83,8 @@ static size_t header_make(struct checkpoint_remake *remake)
     return COLD_BLOCK_BYTES;
 }
 
-/* A gap that is too short for a record was padding. */
+/* Puts a dead record of zeros into `bytes`, for the start of a gap between live records, and
+ * returns its size. A gap that is too short for a record was padding, and gets plain zeros. */
 static size_t filler_make(struct checkpoint_remake *remake, uint64_t gap_bytes)
 {
     static const unsigned char zeros[FILLER_BYTES + FILLER_BYTES_MIN];
@@ -89,6 +98,8 @@ static size_t filler_make(struct checkpoint_remake *remake, uint64_t gap_bytes)
     return cold_record_encode(NULL, &filler, NULL, remake->bytes);
 }
 
+/* Reads the row's record from the file into `bytes`. Returns whether the stream can use it as it
+ * is. */
 static bool record_copy(struct checkpoint_remake *remake, const struct cold_stream *stream,
                         enum tiers_space space, const struct warm_copy_row *row)
 {
@@ -102,7 +113,9 @@ static bool record_copy(struct checkpoint_remake *remake, const struct cold_stre
                           &item->meta, &item->claims) == item->digest);
 }
 
-/* The record with a frame as the warm tier makes it, which a demotion copies. 0: there is none. */
+/* Encodes the record with its value compressed as the warm tier does it, since a demotion copies
+ * such zstd frames unchanged. Returns the record's size, or 0 if compression fails or saves
+ * nothing. */
 static size_t warm_frame_encode(struct cold_item record, const struct cold_dictionary *dictionary,
                                 unsigned char *to)
 {
@@ -130,19 +143,24 @@ static size_t warm_frame_encode(struct cold_item record, const struct cold_dicti
     return n;
 }
 
-/* Compression is repeatable, so one of the three ways to store a value gives the record's size. */
+/* Encodes the record in exactly `n` bytes, or returns false. Compression is deterministic, so one
+ * of three ways should give the old size: uncompressed, or compressed as by the cold or the warm
+ * tier. */
 static bool record_fit(const struct cold_item *record, const struct cold_dictionary *dictionary,
                        unsigned char *to, size_t n)
 {
     if (n == cold_record_bytes_max(record->key_len, record->value_len)) {
         return cold_record_encode(NULL, record, NULL, to) == n;
     }
-    struct cold_codec *codec = cold_codec_new(); /* One that has seen other values may not try */
+    /* Use a new codec, because a codec that has seen other values may skip compression. */
+    struct cold_codec *codec = cold_codec_new();
     const bool fits = cold_record_encode(codec, record, dictionary, to) == n;
     cold_codec_free(codec);
     return fits || warm_frame_encode(*record, dictionary, to) == n;
 }
 
+/* Gets a repaired copy of the row's value, and encodes it into `bytes` with the size of the damaged
+ * record. */
 static int record_make(struct checkpoint_remake *remake, const struct cold_stream *stream,
                        enum tiers_space space, const struct warm_copy_row *row)
 {

@@ -1,7 +1,10 @@
-/* Makes the rest of a damaged cold segment anew, for a stream whose rows have left and point into it.
+/* Reconstructs the rest of a damaged cold segment, for a stream that has already sent the rows that
+ * point into it.
  *
- * Each live record keeps its place and size. It is copied if it is sound, and else encoded from a repaired value.
- * Dead records of zeros fill the gaps. Memory: the keys of one segment, and one record. Blocks. */
+ * Each live record keeps its offset and size. It is copied if it is intact, and otherwise encoded
+ * from a repaired value. Dead records of zeros fill the gaps. Needs memory for the keys of one
+ * segment and for one record. The functions block.
+ */
 #ifndef TIERS_CHECKPOINT_REMAKE_H
 #define TIERS_CHECKPOINT_REMAKE_H
 
@@ -9,22 +12,25 @@
 #include "checkpoint/private.h"
 #include "cold/stream.h"
 
-/* The caller sets the first members, and the rest to zero. */
+/* The state of one reconstruction. The caller sets the first three fields, and zeroes the rest. */
 struct checkpoint_remake {
     struct tiers_checkpoint *checkpoint;
     struct warm_segment segment;
-    int fd; /* -1: the file is gone */
+    int fd; /* The segment's file, or -1 if it is gone */
 
-    struct ledger *places; /* Of the live records that are left. NULL: not begun */
+    /* The keys of the remaining live records, sorted by offset. NULL before
+     * checkpoint_remake_begin. */
+    struct ledger *places;
     struct cold_codec *codec;
     unsigned char *bytes;
     size_t capacity;
 };
 
-/* Walks the whole index. A record or padding begins at `offset`, or it is 0. */
+/* Lists the segment's live records from `offset` on, by reading the whole index. `offset` must be
+ * 0, or the start of a record or of padding. */
 int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset);
-/* Puts into `bytes` what the stream is to take next: the header, a record or padding.
- * TIERS_BUSY: a value has no good copy now, or does not fit its place. */
+/* Puts the next piece of the segment into `remake->bytes`: the header, a record or padding. Returns
+ * TIERS_BUSY if a value has no good copy now, or does not fit its old size. */
 int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_stream *stream,
                            size_t *ret_n);
 void checkpoint_remake_end(struct checkpoint_remake *remake);

@@ -1,10 +1,13 @@
-/* Checks the items of a checkpoint, and makes rows for those whose values are damaged.
+/* Checks the items of a checkpoint, and makes new rows for those whose values are damaged.
  *
- * A snapshot cannot be repaired. So this reads the key as a client would, and waits for the repair. If that gives the
- * same version, it travels inline. A lost value becomes a marker.
+ * A snapshot cannot be repaired. So this file reads the key as a client would, and waits for the
+ * repair. If the read gives the same version, the value is sent inside its row. A lost value
+ * becomes a *marker*: a row without the value.
  *
- * Each writing must give the same bytes. So the rows that were replaced are remembered, and a later writing fails
- * before it differs. */
+ * A checkpoint may be written several times, and each *writing* must give the same bytes. So the
+ * replaced rows are remembered as *patches*, and a later writing fails with TIERS_BUSY before it
+ * would differ.
+ */
 #include "base/array.h"
 #include "checkpoint/audit.h"
 #include "checkpoint/private.h"
@@ -16,12 +19,12 @@
 #include <stdlib.h>
 #include <time.h>
 
-/* For the repair of one value: about half a minute. */
+/* The wait for the repair of one value polls with these pauses, for about half a minute in all. */
 #define PAUSE_NS   1000000
 #define PAUSES_MAX 30000
 /* The first pauses are shorter, and double: most reads need only the disk. */
 #define PAUSES_SHORT 5u
-/* Later writings fail at the first replaced row beyond these. */
+/* The limit on remembered patches. A later writing fails at the first replaced row beyond it. */
 #define PATCHES_MAX 65536
 
 struct checkpoint_patch {
@@ -40,7 +43,8 @@ static bool numbers_have(const uint64_t *numbers, size_t n, uint64_t number)
     return n > 0 && bsearch(&number, numbers, n, sizeof(number), numbers_compare) != NULL;
 }
 
-/* The caller frees *ret_lost, also after a failure. */
+/* Lists the lost values, and with `with_waiting` also those that await repair. The caller frees
+ * *ret_lost, also after a failure. */
 static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damaged **ret_lost,
                      size_t *ret_n)
 {
@@ -55,7 +59,9 @@ static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damage
     return 0;
 }
 
-/* A record with a right checksum and a wrong digest stays where it is while its value is lost. */
+/* Remembers the digests of the values that are lost or await repair. The list of damaged segments
+ * does not cover them: a record with a right checksum and a wrong digest stays in its segment while
+ * its value is lost. */
 static int digests_load(struct tiers *tiers, struct checkpoint_repairs *repairs)
 {
     struct tiers_damaged *lost = NULL;
@@ -121,7 +127,7 @@ bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct
            numbers_have(checkpoint->repairs.digests, checkpoint->repairs.n_digests, item->digest);
 }
 
-/* ---- A good copy ---- */
+/* ---- Getting a repaired copy of a value ---- */
 
 struct awaited {
     struct tiers_read read;
@@ -136,6 +142,8 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
     awaited->record = record;
 }
 
+/* Reads the current version of the row's key from the engine, and polls until the read ends.
+ * Returns TIERS_BUSY after the timeout, or if the open checkpoint is about to fill the disk. */
 static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record)
 {
@@ -175,7 +183,8 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
         return error;
     }
     tiers_reader_await_repairs(repairs->reader);
-    /* Memory may hide the damage from the read. But most values of a segment that is left out may be sound. */
+    /* Report the damage here, because the read may be served from memory and not notice it. Skip
+     * that for a segment that is left out, since most of its values may be intact. */
     if (!row->item.cold || !checkpoint_leaves_out(checkpoint, row->item.location.segment)) {
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
     }
@@ -208,7 +217,7 @@ int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_r
     return 0;
 }
 
-/* `copy` NULL: a marker. */
+/* Re-encodes the row with the value of `copy` inside it, or as a marker if `copy` is NULL. */
 static int row_replace(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
                        const struct tiers_record *copy)
 {
@@ -234,7 +243,8 @@ static int patch_add(struct checkpoint_repairs *repairs, uint64_t row, bool is_m
     return 0;
 }
 
-/* `earlier`: what an earlier writing has sent for this row; NULL: none has come so far. */
+/* Replaces the row of a damaged value by a good copy or a marker. `earlier` says which of the two
+ * an earlier writing has sent; it is NULL if no writing has reached this row. */
 static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                      struct warm_copy_row *row, const struct checkpoint_patch *earlier)
 {

@@ -1,10 +1,13 @@
 /* Writes the cold segments of a checkpoint, up to the sizes that the snapshot names.
  *
- * Dead records leave with zeros for their values. A frame leaves only when all records that reach into it are checked.
+ * Dead records are sent with zeros for their values. A frame is sent only when all records that
+ * reach into it are checked.
  *
- * At damage, a backup goes on with a remade segment (remake.h), because its client may be unable to begin again. No
- * later writing could repeat those bytes. In all other cases nothing leaves after the first damage. The other segments
- * are still checked, so that the engine learns of all damage at once. */
+ * At damage, a backup goes on with a reconstructed segment (remake.h), because its client may be
+ * unable to start again. The checkpoint cannot be written again afterwards, since those bytes
+ * cannot be repeated. In all other cases nothing is sent after the first damage. The other segments
+ * are still checked, so that the engine learns of all damage at once.
+ */
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/file.h"
@@ -21,19 +24,20 @@
 
 #define PREFIX_BYTES CHECKPOINT_SEGMENT_PREFIX_BYTES
 #define PIECE_BYTES  (CHECKPOINT_FRAME_BYTES - PREFIX_BYTES)
-/* Read beyond a frame, for its last record. */
+/* How far to read beyond the end of a frame, so that its last record can be checked. */
 #define AHEAD_BYTES (16u << 10)
 
 struct sending {
     struct tiers_checkpoint *checkpoint;
     struct checkpoint_audit audit;
-    bool has_damage; /* In any segment so far */
+    bool has_damage; /* Some segment so far was damaged, so no more frames are sent */
     struct warm_segment segment;
     int fd;
     bool is_damaged, has_misfit;
     bool may_remake;
     struct checkpoint_remake remake;
-    /* The bytes of the file from `first` to `end`, behind room for a prefix */
+    /* A buffer with PREFIX_BYTES of room for a frame's prefix, and then the file's bytes from
+     * `first` to `end` */
     unsigned char *window;
     size_t capacity;
     uint64_t first, end;
@@ -80,7 +84,8 @@ static void damage_report(const struct sending *sending)
     mover_report_damage(sending->checkpoint->tiers->mover, &place);
 }
 
-/* Drops the bytes before `from`, and reads and checks some more: at least those up to `to`. */
+/* Drops the window's bytes before `from`, and appends and checks more bytes: from the file at least
+ * up to `to`, or else one reconstructed piece. Damage sets `is_damaged`, and is no error. */
 static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
 {
     struct cold_stream *stream = &sending->audit.stream;
@@ -117,7 +122,8 @@ static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
     return error;
 }
 
-/* Turns the audit back to a place that has not left, and before which all was sound. */
+/* Starts to reconstruct the segment, and rewinds the check to `offset`. All bytes before `offset`
+ * were intact, and none after it has been sent. */
 static int remake_begin(struct sending *sending, uint64_t offset, uint64_t live_bytes)
 {
     if (sending->is_damaged) {
@@ -134,6 +140,8 @@ static int remake_begin(struct sending *sending, uint64_t offset, uint64_t live_
     return checkpoint_remake_begin(&sending->remake, offset);
 }
 
+/* Checks the segment's bytes from `from` to `to`, and sends them as one frame unless damage was
+ * found. */
 static int piece_write(struct sending *sending, uint64_t from, uint64_t to)
 {
     int error = 0;
@@ -157,7 +165,8 @@ static int piece_write(struct sending *sending, uint64_t from, uint64_t to)
                                   PREFIX_BYTES + (to - from));
 }
 
-/* Whether the caller has all frames of the segment already. Then nobody has to read its file. */
+/* Skips the segment without reading its file, if a resumed stream starts after all its frames.
+ * Returns whether it did so. */
 static bool is_skipped(struct tiers_checkpoint *checkpoint, const struct warm_segment *segment)
 {
     const uint64_t frames = (segment->bytes + PIECE_BYTES - 1) / PIECE_BYTES;
@@ -170,6 +179,7 @@ static bool is_skipped(struct tiers_checkpoint *checkpoint, const struct warm_se
     return true;
 }
 
+/* Checks and sends one segment, frame by frame. Reports any damage to the engine. */
 static int segment_write(struct sending *sending)
 {
     struct tiers_checkpoint *checkpoint = sending->checkpoint;

@@ -1,8 +1,10 @@
 /* Checks the stream of a checkpoint without storing it. Runs on the caller's thread and blocks.
  *
- * Rows come in the order of their keys, and cold records in that of their places. So the open rows wait in a ledger,
- * which gives the inline ones first, and then the cold ones as their records arrive. A row whose place has passed
- * without an intact record names a damaged value. */
+ * Rows arrive in key order, but cold records in the order of segment and offset. So the rows whose
+ * values cannot be checked yet wait in a sorter (checkpoint/ledger.h). It returns the rows of warm
+ * values first, and then the others as their records arrive. If the stream passes a row's offset
+ * without an intact record, that value is damaged.
+ */
 #include "checkpoint/ledger.h"
 #include "checkpoint/receive.h"
 
@@ -14,9 +16,10 @@
 struct verifying {
     struct ledger *ledger;
     const char *folder;
-    bool
-        has_found; /* The first entry, for the last record. It is dropped when the verdict is known */
-    uint64_t live_bytes; /* Of the audit, before that record */
+    /* The sorter's first entry belongs to the latest record. The entry is dropped once that record
+     * is checked. */
+    bool has_found;
+    uint64_t live_bytes; /* `audit.live_bytes` before the latest record */
 };
 
 static int ledger_result(const struct checkpoint_receiver *receiver, int error)
@@ -53,7 +56,8 @@ static int row_of(const struct ledger_entry *entry, struct warm_copy_row *ret_ro
     return warm_copy_row_decode((enum warm_copy_table)entry->space, ret_row, NULL);
 }
 
-/* Settles all rows before this place. */
+/* Removes all waiting rows before this segment and offset. Checks each warm value among them.
+ * Reports each cold value as damaged, unless its record has just arrived intact. */
 static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, uint64_t offset)
 {
     struct verifying *verifying = receiver->context;

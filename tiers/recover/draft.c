@@ -1,4 +1,5 @@
-/* See recover/draft.h. */
+/* Makes the folder for a new index, and moves the finished index in place of the damaged one. See
+ * recover/draft.h. */
 #include "recover/draft.h"
 
 #include "base/file.h"
@@ -26,7 +27,7 @@ int warm_draft_begin(struct warm_draft *draft, const char *directory)
     if ((draft->fd = file_folder_open(directory)) < 0) {
         return warm_error(errno);
     }
-    folder_remove(draft); /* Of an earlier try */
+    folder_remove(draft); /* An interrupted attempt may have left it behind */
     return file_folder_make(draft->fd, FOLDER, 0700) != 0 ? warm_error(errno) : 0;
 }
 
@@ -35,12 +36,13 @@ void warm_draft_forget(const struct warm_draft *draft)
     (void)file_unlink(draft->fd, OLD);
 }
 
+/* Installs the new index unless `error` is set, and removes the folder in any case. */
 int warm_draft_end(struct warm_draft *draft, int error, bool keeps_old)
 {
     if (draft->fd < 0) {
         return error;
     }
-    /* The first such file has the most. */
+    /* An existing data.mdb.damaged is not replaced: the oldest such file has the most data. */
     if (error == 0 &&
         ((keeps_old && linkat(draft->fd, "data.mdb", draft->fd, OLD, 0) != 0 && errno != EEXIST) ||
          (file_unlink(draft->fd, WARM_VITAL_FILE) != 0 && errno != ENOENT) ||

@@ -1,4 +1,5 @@
-/* A new index in a folder beside a damaged one, whose place it takes when it is complete. One thread. */
+/* A *draft* is a new index that is written in a subfolder beside a damaged index. Once complete, it
+ * replaces the damaged index by a rename. Use it from one thread. */
 #ifndef TIERS_RECOVER_DRAFT_H
 #define TIERS_RECOVER_DRAFT_H
 
@@ -9,12 +10,14 @@ struct warm_draft {
     char path[WARM_PATH_BYTES];
 };
 
-/* Makes the empty folder `path`. Call warm_draft_end after a failure, too. */
+/* Creates an empty subfolder of `directory`, and sets `draft->path` to it. Call warm_draft_end
+ * after a failure, too. */
 int warm_draft_begin(struct warm_draft *draft, const char *directory);
-/* The new index must be closed, and synced. Unless `error` is set, it replaces the old one durably. That stays as
- * data.mdb.damaged with `keeps_old`. Returns the first error. */
+/* Durably replaces the old index by the new one, unless `error` is set, and then removes the
+ * subfolder. The new index must be synced and closed. With `keeps_old`, the old index stays as
+ * data.mdb.damaged. Returns `error` if that is set, or else the result of the replacement. */
 int warm_draft_end(struct warm_draft *draft, int error, bool keeps_old);
-/* Removes the file that an earlier draft has kept. */
+/* Removes data.mdb.damaged, the old index that an earlier draft has kept. */
 void warm_draft_forget(const struct warm_draft *draft);
 
 #endif

@@ -1,7 +1,12 @@
-/* tiers_index_check: see tiers/finding.h. The caller's thread.
+/* Checks a closed index, and tells read errors from damage: see tiers_index_check in
+ * tiers/finding.h. Runs on the caller's thread.
  *
- * It first reads the file from end to end, past the page cache. Only then may LMDB map it, since an unreadable page
- * would crash the process. So damage is reported only of a file that could be read whole. */
+ * 1. Read the whole file, bypassing the page cache. Only then may LMDB map it, since an unreadable
+ *    page would crash the process.
+ * 2. If all reads succeed, let the warm tier check the content. So damage is reported only for a
+ *    file that could be read completely.
+ * 3. If a read fails, read other places, to tell one bad page from a failing disk.
+ */
 #include "tiers/finding.h"
 
 #include "base/error_text.h"
@@ -33,7 +38,8 @@ struct reading {
     size_t error_text_size;
 };
 
-/* A hole reads as zeros without the disk. */
+/* Whether the 4 KiB at `offset` can be read and are not all zeros. Zeros prove nothing: the kernel
+ * returns a hole of a sparse file without asking the disk. */
 static bool has_content(const struct reading *reading, int fd, uint64_t offset)
 {
     ssize_t n = file_read(fd, reading->chunk, UNIT_BYTES, offset);
@@ -43,6 +49,8 @@ static bool has_content(const struct reading *reading, int fd, uint64_t offset)
     return n > 0;
 }
 
+/* Whether the disk still returns any data. Tries evenly spaced places of the index, and then the
+ * file OWNER_MARK_NAME beside it. */
 static bool disk_reads_elsewhere(const struct reading *reading)
 {
     for (uint64_t i = 0; i < SAMPLES; i++) {
@@ -62,6 +70,7 @@ static bool disk_reads_elsewhere(const struct reading *reading)
     return reads;
 }
 
+/* Whether the 4 KiB at `offset` can be read. Sets the error text if not. */
 static bool unit_reads(const struct reading *reading, uint64_t offset)
 {
     if (file_read(reading->fd, reading->chunk, UNIT_BYTES, offset) >= 0) {
@@ -73,6 +82,8 @@ static bool unit_reads(const struct reading *reading, uint64_t offset)
     return false;
 }
 
+/* Whether the whole file can be read. Tries `*offset` first, where an earlier check has failed.
+ * After a failure, `*offset` is the unreadable place. */
 static bool file_reads(const struct reading *reading, uint64_t *offset)
 {
     if (!unit_reads(reading, *offset)) {
@@ -92,6 +103,7 @@ static bool file_reads(const struct reading *reading, uint64_t *offset)
     return true;
 }
 
+/* Runs the three steps that the head of this file lists. */
 static enum tiers_finding content_check(const struct reading *reading, uint64_t *offset)
 {
     if (file_reads(reading, offset)) {
@@ -111,6 +123,8 @@ static enum tiers_finding content_check(const struct reading *reading, uint64_t 
     return disk_reads_elsewhere(reading) ? TIERS_FOUND_UNREADABLE_PAGE : TIERS_FOUND_READ_ERROR;
 }
 
+/* Opens the index file, and checks its content if it is a regular file and not empty. The caller
+ * closes `reading->fd`. */
 static enum tiers_finding file_check(struct reading *reading, uint64_t *offset)
 {
     struct stat status = {0};

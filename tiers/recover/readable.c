@@ -1,8 +1,21 @@
-/* See recover/readable.h.
+/* Works out which keys of a damaged index survive a salvage. See recover/readable.h.
  *
- * First each run is read alone, to find its *holes*: the keys between the neighbours of a damaged block. The name of
- * that block ends the hole earlier, unless it may be damaged itself. Then up to three passes go through the newest entries of
- * all keys. The first tells whether the holes hide anything, the second reports, and the third gives the items. */
+ * A *hole* is the range of keys that damaged blocks of one run may have held. A *pass* visits the
+ * newest entry of every key, in key order. *Kept versions* are replaced versions of keys, which
+ * have a key space of their own and do not count for the state hash.
+ *
+ * 1. Read each run alone to find its holes. A hole lies between the nearest readable keys. The name
+ *    of the damaged block, which has its last key, ends the hole earlier, unless that name may be
+ *    damaged too.
+ * 2. If there are holes, make a pass that ignores them. If the digests add up to the state hash,
+ *    the holes hide no current key.
+ * 3. Report the remaining holes, and make a pass that reports each lost key. A key is lost if its
+ *    item is damaged, or if a hole in a newer run may hide a later version.
+ * 4. On request, make further passes that give the items to the caller.
+ *
+ * The result is TIERS_CORRUPT if there are too many holes, if a vital system key is lost, or if
+ * keys are wrong or missing and nothing tells which.
+ */
 #include "recover/readable.h"
 
 #include "base/array.h"
@@ -16,11 +29,11 @@
 
 #include <stdlib.h>
 
-/* Each takes 8 KiB, and each key is compared with all of them. */
+/* The limit on holes. Each hole takes 8 KiB, and each key is compared with all holes. */
 #define HOLES_MAX 1024
 
 struct hole {
-    size_t run; /* Its place in the list */
+    size_t run; /* The index of the hole's run in the list of runs */
     struct warm_name after, before;
 };
 
@@ -29,19 +42,22 @@ struct warm_readable {
     struct warm_copy *copy;
     struct warm_view *view;
     struct tiers_position position;
-    struct warm_source sources[1 + WARM_RUNS_MAX]; /* The rows, then the runs */
+    /* One iterator for the rows of an earlier format, then one for each run, oldest first. */
+    struct warm_source sources[1 + WARM_RUNS_MAX];
     struct hole *holes;
     size_t n_holes, holes_capacity;
     bool is_damaged, holes_hide_keys, lacks_kept, lacks_vital;
     bool is_inexact, reports;
-    warm_readable_keep keep; /* NULL: the pass only weighs the losses */
+    warm_readable_keep keep; /* Receives the items. NULL in the passes that only look for losses */
     void *context;
-    struct warm_name mark; /* Empty, unless the pass has yet to give it */
-    uint64_t state_hash;   /* Of the pass */
-    uint64_t n_unknown;    /* Keys of the pass whose digest is unknown */
+    /* The key `options->mark`, while the pass has yet to emit it. Otherwise empty. */
+    struct warm_name mark;
+    uint64_t state_hash; /* The sum of the digests in the current pass */
+    uint64_t n_unknown;  /* The number of keys in the current pass whose digest is unknown */
 };
 
-/* Goes to the next entry, or with `begins` to the first. */
+/* Moves the source to its next entry, or with `begins` to its first. Afterwards `has_passed` tells
+ * whether this step has skipped a damaged block. */
 static int source_step(struct warm_source *source, struct warm_view *view, bool begins)
 {
     static const unsigned char first = TIERS_SPACE_USER;
@@ -52,7 +68,8 @@ static int source_step(struct warm_source *source, struct warm_view *view, bool 
 
 /* ---- Holes ---- */
 
-/* Ends the hole right behind the name of its last block. */
+/* Shortens the hole, so that it ends right after the name (the last key) of its last damaged block.
+ * Leaves the hole unchanged if a name in it cannot be trusted. */
 static void hole_narrow(struct warm_view *view, uint8_t run, struct hole *hole)
 {
     const MDB_val before = warm_name_key(&hole->before);
@@ -79,6 +96,8 @@ static void hole_narrow(struct warm_view *view, uint8_t run, struct hole *hole)
     }
 }
 
+/* Records a hole that begins at `hole->after`. It ends at the source's current key at the latest.
+ */
 static int hole_add(struct warm_readable *readable, struct hole *hole,
                     const struct warm_source *source)
 {
@@ -99,6 +118,8 @@ static int hole_add(struct warm_readable *readable, struct hole *hole,
     return 0;
 }
 
+/* Reads the run with the index `place`, and records its holes. Returns TIERS_CORRUPT if the run has
+ * no hole, but a wrong number of entries. */
 static int holes_find(struct warm_readable *readable, size_t place)
 {
     const struct warm_run *run = &readable->view->runs->runs[place];
@@ -117,20 +138,22 @@ static int holes_find(struct warm_readable *readable, size_t place)
                        : error;
         }
         warm_name_key_set(&hole.after, &source->entry.key);
-        /* Also garbage, which no pass meets. */
+        /* Check the item here, because the passes never visit entries that a newer run has
+         * replaced. */
         readable->is_damaged |=
             !source->entry.is_elsewhere &&
             warm_find_item(readable->view, &source->entry, &item) == TIERS_CORRUPT;
     }
 }
 
-/* By its filter, which is from before the damage. That of a merge's target still grows, and each pass must agree. */
+/* Whether the run may contain the key. Its Bloom filter predates the damage. A merge's target
+ * always counts, because its filter may change between passes. */
 static bool run_may_have(const struct warm_runs *runs, size_t place, const MDB_val *key)
 {
     return warm_runs_is_target(runs, place) || (warm_runs_select(runs, key) >> place & 1) != 0;
 }
 
-/* Whether a hole in a newer run may hide a later version. */
+/* Whether a hole in a run that is newer than `source` may hide a later version of the key. */
 static bool is_doubtful(const struct warm_readable *readable, size_t source, const MDB_val *key)
 {
     for (size_t i = 0; i < readable->n_holes; i++) {
@@ -153,11 +176,14 @@ static void loss_report(struct warm_readable *readable, const struct tiers_loss 
     }
 }
 
+/* Returns the key of a hole's bound, or an empty key (no bound) if the bound lies in another key
+ * space. */
 static struct tiers_key bound_in(const struct warm_name *name, enum tiers_space space)
 {
     return (struct tiers_key){name->bytes + 2, name->bytes[1] == space ? name->len - 2 : 0};
 }
 
+/* Reports the part of the hole that lies in `space` as a lost range, if there is such a part. */
 static void hole_report(struct warm_readable *readable, const struct hole *hole,
                         enum tiers_space space)
 {
@@ -166,7 +192,8 @@ static void hole_report(struct warm_readable *readable, const struct hole *hole,
                               .key = bound_in(&hole->after, space),
                               .before = bound_in(&hole->before, space)};
     if (space < hole->after.bytes[1] || space > hole->before.bytes[1] ||
-        key_compare(loss.before.bytes, loss.before.len, "", 1) == 0) { /* No key lies below that */
+        key_compare(loss.before.bytes, loss.before.len, "", 1) == 0) {
+        /* A range that ends before "\0", the lowest possible key, is empty. */
         return;
     }
     const struct tiers_salvage_options *options = readable->options;
@@ -177,6 +204,8 @@ static void hole_report(struct warm_readable *readable, const struct hole *hole,
 
 /* ---- Keys ---- */
 
+/* Adds the item's digest to the hash of the pass, and gives the item to the callback, if there is
+ * one. */
 static int item_keep(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
                      const struct warm_item *item)
 {
@@ -184,7 +213,8 @@ static int item_keep(struct warm_readable *readable, enum tiers_space space, con
     return readable->keep != NULL ? readable->keep(readable->context, space, key, item) : 0;
 }
 
-/* A user key gets the digest of an empty value and the length 1, so that no copy ever fits. */
+/* Makes an item with new metadata. A user key gets a lost value with the length 1 and the digest of
+ * an empty value, so that no repair ever finds a matching copy. */
 static struct warm_item item_new(const struct warm_readable *readable, enum tiers_space space,
                                  const MDB_val *key, const void *value, size_t value_len)
 {
@@ -201,6 +231,8 @@ static struct warm_item item_new(const struct warm_readable *readable, enum tier
     return item;
 }
 
+/* Reports a key as lost. Emits a substitute item for a user key, and for a system key that must
+ * exist. The loss of a kept version is only noted. */
 static int key_give_up(struct warm_readable *readable, enum tiers_space space, const MDB_val *key)
 {
     const struct tiers_salvage_options *options = readable->options;
@@ -249,6 +281,8 @@ int warm_readable_get(struct warm_readable *readable, enum tiers_space space, co
                : error;
 }
 
+/* Emits a system key after checking its value. Gives the key up if the value is damaged, and omits
+ * it if it refers to a user key that is absent or lost. */
 static int system_take(struct warm_readable *readable, const MDB_val *key,
                        const struct warm_item *item)
 {
@@ -271,6 +305,8 @@ static int system_take(struct warm_readable *readable, const MDB_val *key,
                                       : error;
 }
 
+/* Handles the current entry of a source, which is the newest of its key. Emits the key, gives it
+ * up, or skips it if it is deleted. */
 static int entry_take(struct warm_readable *readable, size_t source)
 {
     const struct warm_entry *entry = &readable->sources[source].entry;
@@ -278,7 +314,8 @@ static int entry_take(struct warm_readable *readable, size_t source)
     const MDB_val key = warm_key_plain(&entry->key);
     struct warm_item item;
     const int error = warm_find_item(readable->view, entry, &item);
-    /* Nothing but its item vouches for the key of a row. */
+    /* A damaged row of an earlier format fails the pass: only the item's checksum covers its key,
+     * so the lost key is unknown. */
     if ((error == TIERS_CORRUPT && !entry->is_row) ||
         (error == 0 && is_doubtful(readable, source, &entry->key))) {
         readable->n_unknown += space != WARM_SPACE_KEPT;
@@ -291,7 +328,8 @@ static int entry_take(struct warm_readable *readable, size_t source)
                                        : item_keep(readable, space, &key, &item);
 }
 
-/* Gives the mark before the first key that is not below it, or with NULL at the end. */
+/* Emits the key `options->mark` once the pass reaches its place in key order. `next` is the next
+ * key of the pass, or NULL at the end. Sets `*ret_replaces` if `next` is that same key. */
 static int mark_keep(struct warm_readable *readable, const MDB_val *next, bool *ret_replaces)
 {
     const MDB_val mark = warm_name_key(&readable->mark), key = warm_key_plain(&mark);
@@ -307,6 +345,7 @@ static int mark_keep(struct warm_readable *readable, const MDB_val *next, bool *
     return item_keep(readable, TIERS_SPACE_SYSTEM, &key, &item);
 }
 
+/* Makes one pass: merges all sources in key order, and handles the newest entry of each key. */
 static int keys_pass(struct warm_readable *readable)
 {
     const struct warm_runs *runs = readable->view->runs;
@@ -331,12 +370,14 @@ static int keys_pass(struct warm_readable *readable)
     return error ? error : mark_keep(readable, NULL, &(bool){false});
 }
 
+/* Whether the digests of the last pass are all known, and add up to the stored state hash. */
 static bool adds_up(const struct warm_readable *readable)
 {
     return readable->n_unknown == 0 && readable->state_hash == readable->position.state_hash;
 }
 
-/* If the keys add up without the holes, these had only garbage, or kept versions. */
+/* Makes a pass that ignores the holes. If the digests still add up, the holes held only replaced
+ * entries or kept versions. Then only their parts among the kept versions remain holes. */
 static int holes_weigh(struct warm_readable *readable)
 {
     const size_t n_holes = readable->n_holes;
@@ -356,6 +397,7 @@ static int holes_weigh(struct warm_readable *readable)
     return error;
 }
 
+/* Finds the holes, and reports all lost ranges and keys: steps 1 to 3 in the head of this file. */
 static int losses_report(struct warm_readable *readable)
 {
     int error = 0;
@@ -370,7 +412,8 @@ static int losses_report(struct warm_readable *readable)
     }
     error = error ? error : keys_pass(readable);
     readable->reports = false;
-    /* Keys are wrong or missing, and nothing tells which. */
+    /* If no known loss explains a wrong hash, then keys are wrong or missing, and nothing tells
+     * which. */
     return error == 0 && !readable->holes_hide_keys && readable->n_unknown == 0 &&
                    !readable->is_inexact && !adds_up(readable)
                ? TIERS_CORRUPT

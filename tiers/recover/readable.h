@@ -1,4 +1,5 @@
-/* What is left of a damaged index, by the rules of tiers/salvage.h. One thread. It reads the whole snapshot. */
+/* Presents a snapshot of a damaged index as a salvage would leave it, by the rules of
+ * tiers/salvage.h. The opening and each pass read the whole snapshot. Use it from one thread. */
 #ifndef TIERS_RECOVER_READABLE_H
 #define TIERS_RECOVER_READABLE_H
 
@@ -9,22 +10,26 @@
 
 struct warm_readable;
 
-/* Reports the losses. Borrows both arguments. TIERS_NOT_FOUND: nothing is damaged. TIERS_CORRUPT: the losses cannot be
- * told, or one is vital; `ret_lacks_vital` says which. */
+/* Finds the losses in the snapshot, and reports them to `options->on_loss`. Borrows `copy` and
+ * `options`. Returns TIERS_NOT_FOUND if nothing is damaged. Returns TIERS_CORRUPT if the losses
+ * cannot be determined, or if a loss is vital; `*ret_lacks_vital` is true in the second case. */
 int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_options *options,
                        struct warm_readable **ret_readable, bool *ret_lacks_vital);
 void warm_readable_close(struct warm_readable *readable); /* NULL is ignored */
 
-/* Gets an item, or one that stands in for a lost one: that has no `stored`. Returns 0, or a code that ends the pass. */
+/* Receives an intact item, or the substitute for a lost item. In a substitute, `item->stored` is
+ * NULL. Returns 0, or an error code that ends the pass. */
 typedef int (*warm_readable_keep)(void *context, enum tiers_space space, const MDB_val *key,
                                   const struct warm_item *item);
-/* Goes through all spaces in key order. Each pass gives the same items. */
+/* Calls `keep` for each item of all key spaces, in key order, and computes their state hash. Each
+ * pass gives the same items. */
 int warm_readable_pass(struct warm_readable *readable, warm_readable_keep keep, void *context,
                        uint64_t *ret_state_hash);
-/* As warm_get, but a key that is given up is TIERS_NOT_FOUND. */
+/* Looks up a key like warm_get, but returns TIERS_NOT_FOUND for a key that the salvage gives up. */
 int warm_readable_get(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
                       struct warm_item *ret_item);
-/* Whether kept versions may be among the losses. */
+/* Whether the losses may include kept versions: the replaced versions of keys in WARM_SPACE_KEPT.
+ */
 bool warm_readable_lacks_kept(const struct warm_readable *readable);
 
 #endif

@@ -1,10 +1,23 @@
-/* See tiers/reindex.h. The caller's thread.
+/* Copies all readable rows of an index with damaged LMDB pages to a new file. See tiers/reindex.h.
+ * Runs on the caller's thread.
  *
- * The new index gets the rows of "meta" first, so that it knows its runs. Then come the blocks, the rows of an
- * earlier format, and the large values, which find their numbers through the blocks. At the end all keys must add up to the state hash.
+ * One *attempt* has these steps:
  *
- * Nothing tells whether a tree is wrong or the list of free pages, and the last transaction may be unreadable. So there
- * are several *attempts*, the best first. */
+ * 1. Copy the rows of the tree "meta", so that the new index knows its runs.
+ * 2. Copy the blocks (reindex_runs.c), and then the rows of an earlier format (reindex_rows.c).
+ * 3. Copy the large values. The blocks tell the number under which each belongs in the tree
+ *    "values".
+ * 4. Read all keys. If none is unreadable, their digests must add up to the state hash.
+ * 5. Write the rows of the cold segments, sync the new index, and check its structure.
+ *
+ * If a tree leads to a free page, nothing tells whether the tree or the free list is wrong. The
+ * last transaction may also be unreadable. So after TIERS_CORRUPT another attempt starts with other
+ * assumptions, the best first. Any other error ends the reindex. The first attempt that succeeds
+ * replaces the old file.
+ *
+ * A read error may be temporary. So before a loss is accepted, the unreadable pages are read again.
+ * If one is readable by then, the result is TIERS_IO.
+ */
 #include "tiers/reindex.h"
 
 #include "base/array.h"
@@ -31,17 +44,20 @@
 
 struct segment {
     uint64_t id;
-    struct warm_segment_row stored;  /* Zeros: its row is lost */
-    struct warm_segment_row counted; /* From the items. `bytes` is the end of the last record */
+    /* The segment's row in the old index; zeros if the row is lost. */
+    struct warm_segment_row stored;
+    /* Recomputed from the items that point into the segment. `bytes` is the end of the last record.
+     */
+    struct warm_segment_row counted;
 };
 
 struct attempt {
     struct warm_reindex reindex;
     const char *warm_dir, *cold_dir, *new_dir;
-    struct warm_unread *unread; /* Of all attempts */
+    struct warm_unread *unread; /* The failed reads of all attempts so far */
     bool gives_up_unread;
     bool is_whole;
-    struct segment *segments; /* By id */
+    struct segment *segments; /* The cold segments, sorted by id */
     size_t n_segments, segments_capacity;
     bool lacks_segments;
 };
@@ -86,7 +102,8 @@ struct meta_copy {
     MDB_dbi tree;
 };
 
-/* Opening checks them. Long keys come later. */
+/* Copies one row of "meta" unchecked; opening the new index checks it later. Skips the rows of long
+ * keys, which reindex_long.c copies. */
 static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     const struct meta_copy *copy = context;
@@ -94,13 +111,17 @@ static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *byt
     return warm_long_is_row(key) ? 0 : warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
 }
 
+/* Handles a damaged page of "meta". The attempt fails, unless the page held only rows of long keys.
+ */
 static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
 {
     (void)context, (void)high;
     return warm_long_is_row(low) ? 0 : TIERS_CORRUPT;
 }
 
-/* The first commit makes the trees of the runs. The second is LMDB's alone: ours would write its own rows. */
+/* Replaces the tree "meta" of the new index by that of the old one. A first, empty commit creates
+ * the trees for the runs. The copy uses a plain LMDB transaction, because warm_write_commit would
+ * write its own rows to "meta". */
 static int meta_copy(struct warm_reindex *reindex)
 {
     struct meta_copy copy = {.tree = reindex->warm->meta};
@@ -129,7 +150,9 @@ static void index_close(struct warm_reindex *reindex)
     reindex->warm = NULL;
 }
 
-/* A format without runs stores no totals: opening has counted the rows of empty trees. */
+/* Prepares the totals of the new index for the copying, and computes how many long keys of an
+ * earlier format to expect. A format without runs stores no totals, and the opening has counted
+ * empty trees. So its counts come from the old file's trees. */
 static void totals_begin(struct warm_reindex *reindex)
 {
     struct warm *warm = reindex->warm;
@@ -146,6 +169,8 @@ static void totals_begin(struct warm_reindex *reindex)
     totals->sum = 0;
 }
 
+/* Creates the new index, copies "meta" into it, and reopens it so that it loads those rows. Then
+ * loads the old index's Bloom filters, and begins a transaction. */
 static int index_open(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
@@ -170,7 +195,7 @@ static int index_open(struct attempt *attempt)
 
 /* ---- Large values ---- */
 
-/* 0: the row fails its check. */
+/* Returns the revision of a row of "values" plus 1, or 0 if the row fails its check. */
 static uint64_t value_revision(const MDB_val *row)
 {
     struct warm_entry entry;
@@ -182,7 +207,9 @@ static uint64_t value_revision(const MDB_val *row)
     return warm_item_decode(&key, &entry.item, &item) == 0 ? item.meta.mod_revision + 1 : 0;
 }
 
-/* A key has two rows if one is the twin, or if damage kept a write from finding the key. */
+/* Stores a large value under the number `id`. A key may have two rows: if damage kept a write from
+ * finding the key, the newer row wins. With `may_have_twin`, a row of the same revision is stored
+ * as the second copy (warm/twins.h). */
 static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
                      const MDB_val *row)
 {
@@ -203,6 +230,8 @@ static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_tw
                : 0;
 }
 
+/* Copies a row of "values" if it is intact, and if the newest entry of its key refers to that tree.
+ * The row's number comes from that entry, because the LMDB key may be damaged. */
 static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct warm_reindex *reindex = context;
@@ -228,7 +257,8 @@ static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *by
                      &row);
 }
 
-/* The entry of a missing row fails as that of a damaged one does. */
+/* Copies the large values, from their tree and from pages that no tree reaches, and commits. A lost
+ * row needs no placeholder: a read of its key fails just as with a damaged row. */
 static int values_copy(struct warm_reindex *reindex)
 {
     const struct warm_remains_visitor visitor = {value_take, warm_remains_pass, reindex};
@@ -239,7 +269,7 @@ static int values_copy(struct warm_reindex *reindex)
 
 /* ---- Segments ---- */
 
-/* Adds it if it is new. NULL: out of memory. */
+/* Returns the segment with this id, and adds it if it is new. Returns NULL if out of memory. */
 static struct segment *segment_find(struct attempt *attempt, uint64_t id)
 {
     size_t low = 0;
@@ -260,6 +290,7 @@ static struct segment *segment_find(struct attempt *attempt, uint64_t id)
     return &attempt->segments[low];
 }
 
+/* Remembers a row of the old tree "segments", or notes that a row is lost. */
 static int segment_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct attempt *attempt = context;
@@ -283,6 +314,7 @@ static int segment_span(void *context, const MDB_val *low, const MDB_val *high)
     return 0;
 }
 
+/* Adds a live cold record to the counts of its segment. */
 static int record_count(struct attempt *attempt, const struct cold_location *place)
 {
     struct segment *segment = segment_find(attempt, place->segment);
@@ -295,7 +327,8 @@ static int record_count(struct attempt *attempt, const struct cold_location *pla
     return 0;
 }
 
-/* Opening cuts each file at the size in its row. */
+/* Sets the size for the segment's new row. Uses the size of the file if the old row is lost or too
+ * small, because the engine's opening truncates each file to the size in its row. */
 static int segment_size_find(const struct attempt *attempt, struct segment *segment)
 {
     char name[COLD_NAME_BYTES], path[WARM_PATH_BYTES];
@@ -310,7 +343,9 @@ static int segment_size_find(const struct attempt *attempt, struct segment *segm
     return 0;
 }
 
-/* The records of unreadable keys cannot be counted. Opening deletes a segment that has no row. */
+/* Writes the rows of the cold segments. If all keys are readable, the rows are recomputed from the
+ * items. Otherwise the records of unreadable keys cannot be counted, so all old rows must be
+ * intact: the engine's opening deletes a segment that has no row. */
 static int segments_put(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
@@ -342,7 +377,8 @@ struct sums {
     uint64_t digests, short_keys;
 };
 
-/* TIERS_CORRUPT: some key is unreadable. */
+/* Sums up the keys of one space of the new index, and counts their cold records. At the first
+ * unreadable key it clears `is_whole`, and returns 0. */
 static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers_space space,
                      struct sums *sums)
 {
@@ -360,6 +396,8 @@ static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers
     return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
 }
 
+/* Reads the keys of the new index, and sets `is_whole`. Returns TIERS_CORRUPT if all keys are
+ * readable but do not add up to the state hash, or if system keys are missing. */
 static int keys_check(struct attempt *attempt)
 {
     struct warm *warm = attempt->reindex.warm;
@@ -384,12 +422,15 @@ static int keys_check(struct attempt *attempt)
     return error;
 }
 
+/* The assumptions of one attempt. The first two are arguments of warm_remains_open. */
 struct way {
     unsigned age;
     bool heeds_free_list;
-    bool is_last; /* Of its kind: it takes a loss that the other kind might have avoided */
+    bool is_last; /* Accept a loss even if the opposite `heeds_free_list` might have avoided it */
 };
 
+/* Makes one attempt, with the steps in the head of this file. Leaves the new index closed in
+ * `new_dir`. */
 static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
                         struct tiers_reindexed *ret_result)
 {
@@ -397,7 +438,8 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     int error =
         warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
     error = error ? error : index_open(attempt);
-    /* The long keys need a second walk through "meta". */
+    /* Reopen the old file: the long keys need a second walk through "meta", and a tree can be
+     * walked only once. */
     warm_remains_close(reindex->remains);
     reindex->remains = NULL;
     error = error ? error
@@ -423,7 +465,8 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     return error ? error : warm_structure_check(attempt->new_dir);
 }
 
-/* Before a loss is accepted. 0: no read has failed, or those pages may go and still fail. */
+/* Decides whether a loss may be accepted despite read errors. Returns 0 if no read has failed, or
+ * if unreadable pages may be given up and all still fail. Otherwise returns TIERS_IO. */
 static int unread_check(const struct attempt *attempt, int fd)
 {
     const struct warm_unread *unread = attempt->unread;
@@ -439,6 +482,8 @@ static int unread_check(const struct attempt *attempt, int fd)
     return error;
 }
 
+/* Makes attempts until one ends with another result than TIERS_CORRUPT. A successful attempt
+ * replaces the old index. Each attempt starts as a copy of `blank`. */
 static int index_replace(const struct attempt *blank, int fd, struct tiers_reindexed *ret_result)
 {
     static const struct way ways[] = {{0, true, false}, {0, false, false}, {0, true, true},
@@ -459,6 +504,8 @@ static int index_replace(const struct attempt *blank, int fd, struct tiers_reind
     return error == TIERS_CORRUPT && unread_check(blank, fd) == TIERS_IO ? TIERS_IO : error;
 }
 
+/* Reindexes if the structure of the index is damaged or unreadable, and sets the error text. With
+ * `gives_up_unread`, keys on unreadable pages may be lost. */
 static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
                        bool gives_up_unread, struct tiers_reindexed *ret_result, char *error_text,
                        size_t error_text_size)

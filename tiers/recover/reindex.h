@@ -1,6 +1,16 @@
-/* Shared by the files behind tiers/reindex.h: reindex.c makes the new index, and reindex_runs.c copies its blocks.
- * reindex_rows.c makes more of them from the rows of an earlier format, and reindex_long.c from its long keys.
- * reindex_spans.c tells which names a damaged page may have had. */
+/* Declarations shared by the files that implement tiers/reindex.h:
+ *
+ *   reindex.c         makes the new index
+ *   reindex_runs.c    copies the blocks
+ *   reindex_rows.c    turns the rows of an earlier format, which had no runs, into blocks
+ *   reindex_long.c    copies the long keys of that format
+ *   reindex_spans.c   works out which names a damaged page may have held
+ *
+ * A *name* is the id of a run, a key space and a key; a block is stored under the name of its last
+ * key. A *span* is a range of names that may be lost. A *stopgap* is a deliberately invalid block,
+ * which makes reads of lost keys fail. The *base* is the oldest run. Long keys are stored in a
+ * trie, whose *links* lead from node to node (warm/long_keys.h).
+ */
 #ifndef TIERS_RECOVER_REINDEX_H
 #define TIERS_RECOVER_REINDEX_H
 
@@ -8,21 +18,26 @@
 #include "warm/block.h"
 #include "warm/private.h"
 
-/* Of stopgaps, and of what leads to them. A salvage takes no more. */
+/* The limit on stopgaps, and on each list of damaged places. A salvage cannot handle more. */
 #define WARM_REINDEX_PLACES_MAX 1024
 
 struct warm_reindex {
     struct warm_remains *remains;
     struct warm *warm;        /* The new index. Its rows of "meta" are those of the old one */
     struct warm_write *write; /* NULL between transactions */
-    uint64_t n_long_rows;     /* Of an earlier format. At first all, then those that were copied */
+    /* The number of long keys in an earlier format: first the expected number, later the number
+     * copied. */
+    uint64_t n_long_rows;
     size_t n_stopgaps;
     bool lacks_blocks;
-    bool may_have_long_system_keys; /* See tiers_reindex */
-    bool may_lack_system_keys;      /* In the base, so that their number tells */
+    /* System keys may exceed TIERS_KEY_BYTES_MAX: see tiers_reindex. */
+    bool may_have_long_system_keys;
+    /* A lost block of the base may have held system keys, so their count must be checked. */
+    bool may_lack_system_keys;
 };
 
-/* Names of blocks, from `low` to `high`. An empty one is no bound. The owner frees `all`. */
+/* A list of spans, each from `low` to `high`. An empty name means no bound. The owner frees `all`.
+ */
 struct warm_spans {
     struct warm_reindex *reindex;
     struct warm_names {
@@ -31,6 +46,7 @@ struct warm_spans {
     size_t n, capacity;
 };
 
+/* Returns all bytes of the name, including the id of its run. */
 static inline MDB_val warm_name_whole(const struct warm_name *name)
 {
     return warm_val(name->bytes, name->len);
@@ -44,40 +60,51 @@ static inline void warm_name_copy(struct warm_name *name, const MDB_val *bytes)
     }
 }
 
-/* Opens a transaction, or commits a full one and opens the next. */
+/* Makes sure that a write transaction is open. Commits the current one first if it is full. */
 int warm_reindex_begin(struct warm_reindex *reindex);
 int warm_reindex_commit(struct warm_reindex *reindex);
-/* Adds a row, which adds `part` to the sum of warm/runs.h. Neither `key` nor `row` may lie in the new index. */
+/* Adds a row to the new index, and adds `part` to its control sum (`sum` in struct warm_totals).
+ * Neither `key` nor `row` may point into the new index. */
 int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MDB_val *key,
                      const MDB_val *row, uint64_t part);
-/* Hides the keys between two names of a run, within the space of the first. No block may have any of them. */
+/* Adds a stopgap for the keys between two names of a run, within the key space of `after`. No block
+ * of the run may contain any of these keys. */
 int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
                           const struct warm_name *before);
-/* Makes it the highest name below itself. */
+/* Changes `name` to the highest possible name below it. */
 void warm_reindex_name_lower(struct warm_name *name);
 
-/* `of_rows`: the long keys are those of an earlier format. They then get the names that they would have in the base. */
+/* Initializes an empty list, and notes the roots of the trie. With `of_rows`, the trie has the long
+ * keys of an earlier format, which get the names that they would have in the base. */
 int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool of_rows);
 int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high);
-/* TIERS_NOT_FOUND: the link fails its check. */
+/* Remembers a link of the old trie. Returns TIERS_NOT_FOUND if the link fails its check. */
 int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB_val *row);
-/* Goes to the next node with a noted link. The roots come first, with the parent 0. */
+/* Advances `*node` to the next node to which a remembered link leads. The roots come first, with
+ * the parent 0. Returns false at the end. */
 bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *ret_parent);
-/* Replaces the key of a long row, or the number of a node, by its name. False: a link on its way is lost. */
+/* Replaces `*key`, which is the key of a trie row or the number of a node, by the full name that it
+ * stands for. The result points into `room`. Returns false if a link on the path from the root is
+ * lost. */
 bool warm_spans_name_recall(struct warm_spans *spans, MDB_val *key, struct warm_name *room);
-/* Add the names that long rows between two keys of their tree may have: those of one node, or of all. */
+/* These two add spans for the trie rows between the LMDB keys `low` and `high`. The first covers
+ * one node, and the second all known nodes in that range. */
 int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *low,
                         const MDB_val *high);
 int warm_spans_nodes_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high,
                          bool with_roots);
-/* Call it before the first large value is copied. The spans stay. */
+/* Forgets the remembered links, and keeps the spans. Call it before the first large value is
+ * copied, because the links occupy the tree "values". */
 int warm_spans_links_drop(struct warm_spans *spans);
 
-/* Fills the tree "blocks", and commits. TIERS_CORRUPT: nothing tells which keys a missing block had, or they may be system keys. */
+/* Fills the tree "blocks", and commits. Returns TIERS_CORRUPT if nothing tells which keys a missing
+ * block had, or if they may be system keys. */
 int warm_reindex_runs(struct warm_reindex *reindex);
-/* Call it next. It commits. TIERS_CORRUPT: the same for missing rows. */
+/* Turns the rows of an earlier format into blocks, and commits. Call it after warm_reindex_runs.
+ * Returns TIERS_CORRUPT if lost rows cannot be covered by stopgaps, or may be system keys. */
 int warm_reindex_rows(struct warm_reindex *reindex);
-/* Its first step: copies the sound long keys. The lost ones lie in the spans. */
+/* Copies the intact long keys, as the first step of warm_reindex_rows. `*ret_spans` covers the lost
+ * keys; the caller frees its `all`, also after a failure. */
 int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_spans);
 
 #endif

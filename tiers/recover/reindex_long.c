@@ -1,6 +1,16 @@
-/* The long keys of an earlier format: see recover/reindex.h.
+/* Copies the long keys of an earlier format, without runs, into the new index. recover/reindex.h
+ * explains the terms.
  *
- * A leaf has its whole key, so a lost link alone costs nothing. The links only tell the names of lost leaves. */
+ * These keys form a trie in the tree "meta" (warm/long_keys.h). A leaf of the trie has its whole
+ * key, so a lost link alone costs nothing. The links only tell the names of lost leaves.
+ *
+ * 1. Walk "meta". Copy each intact leaf, remember each link, and note the *holes*: the ranges of
+ *    damaged rows.
+ * 2. If keys are missing, search the pages that no tree reaches.
+ * 3. If keys are still missing, work out the spans of names in which they may lie.
+ *
+ * The result is TIERS_CORRUPT if step 3 finds no span, or if there are too many damaged places.
+ */
 #include "recover/reindex.h"
 #include "warm/item.h"
 #include "warm/layout.h"
@@ -10,14 +20,16 @@
 struct copy {
     struct warm_reindex *reindex;
     struct warm_spans *spans;
-    struct warm_spans holes; /* Between the keys of two sound rows of "meta" */
+    struct warm_spans holes; /* Each hole lies between the keys of two intact rows of "meta" */
     struct warm_name last;   /* The key of the last sound row */
     bool is_in_hole;
-    uint64_t n_copied, n_others; /* The second: links and named rows */
+    /* The long keys copied, and the other rows seen: links and ordinary rows of "meta". */
+    uint64_t n_copied, n_others;
 };
 
 static const MDB_val none;
 
+/* Copies the row if it is an intact leaf of the trie. Otherwise returns TIERS_NOT_FOUND. */
 static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct copy *copy = context;
@@ -33,6 +45,8 @@ static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *byt
                             item.digest);
 }
 
+/* Copies a leaf of the trie, or remembers a link. Returns TIERS_NOT_FOUND for any other or damaged
+ * row. */
 static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct copy *copy = context;
@@ -44,6 +58,7 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return error;
 }
 
+/* Opens a hole after the last intact row, unless a hole is open already. */
 static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct copy *copy = context;
@@ -54,6 +69,8 @@ static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
     return error;
 }
 
+/* Handles the next row of "meta" in key order. A damaged trie row opens a hole, and an intact one
+ * closes it. */
 static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct copy *copy = context;
@@ -74,7 +91,8 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return 0;
 }
 
-/* Whether some sound key lies below a link of a root. */
+/* Whether any copied key begins with the prefix that `node` stands for. The node must be a child of
+ * a root. */
 static bool node_has_keys(struct copy *copy, uint64_t node)
 {
     struct warm_name room;
@@ -89,7 +107,9 @@ static bool node_has_keys(struct copy *copy, uint64_t node)
            memcmp(key.mv_data, prefix.mv_data, prefix.mv_size) == 0;
 }
 
-/* No node is empty. So if as many links lead to no sound key as keys are missing, the holes had no other. */
+/* Finds the spans of the `n_missing` lost keys. No node of the trie is empty, so each child of a
+ * root without a copied key has lost at least one key. If such children explain all missing keys,
+ * only they become spans. Otherwise all holes do. */
 static int spans_find(struct copy *copy, uint64_t n_missing, bool lacks_links)
 {
     int error = 0;
@@ -121,7 +141,8 @@ int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_
                                   &(struct warm_remains_visitor){row_walk, hole_begin, &copy});
     }
     if (error == 0 && copy.n_copied < n) {
-        /* Nothing tells a stray link from one of the tree "blocks". */
+        /* If the index has blocks, take only leaves. A link on an unreached page might belong to
+         * the trie in the tree "blocks". */
         const bool has_blocks = warm_remains_entries(reindex->remains, WARM_BLOCKS_TREE) > 0;
         const struct warm_remains_visitor visitor = {has_blocks ? leaf_copy : row_take,
                                                      warm_remains_pass, &copy};

@@ -1,8 +1,21 @@
-/* The rows of an earlier format: see recover/reindex.h.
+/* Turns the rows of an earlier format, which has one LMDB row for each key, into blocks of the new
+ * index. recover/reindex.h explains the terms.
  *
- * Only a run can hide keys. So the sound rows are copied, and then merged into the base. Wherever rows are lost, the base
- * gets a gap between two blocks, and a stopgap in it (recover/reindex_runs.c). A damaged row counts as lost, since its key may
- * be wrong. Sound rows may lie within such a gap, in any number. They get a run of their own, right above the base. */
+ * Reads of lost keys must fail, and only a run can mark a range as lost. So the rows move into the
+ * base, the oldest run:
+ *
+ * 1. Copy the intact rows, and note each *loss*: a range of keys in which rows are missing. A
+ *    damaged row counts as missing, since its key may be wrong.
+ * 2. Search the pages that no tree reaches for rows within the losses.
+ * 3. Merge the rows outside the losses into the base. Each loss becomes a gap between two blocks.
+ * 4. Move the intact rows within losses, of which there may be any number, to a new run right above
+ *    the base.
+ * 5. Put a stopgap into each gap (recover/reindex_runs.c).
+ *
+ * The result is TIERS_CORRUPT if there are too many losses, if a loss reaches the end of the system
+ * keys, if the existing blocks of the base leave no place for a gap, or if the list of runs is
+ * full.
+ */
 #include "base/array.h"
 #include "record/record.h"
 #include "recover/reindex.h"
@@ -24,11 +37,13 @@ struct loss {
 struct rows {
     struct warm_reindex *reindex;
     enum tiers_space space;
-    uint64_t n_missing[2]; /* By space */
+    uint64_t n_missing[2]; /* For each key space, the number of rows not yet found */
     uint64_t n_copied;
     struct warm_name base_end; /* The last key of the base */
-    struct warm_name last;     /* The highest key so far. At first that one */
-    bool is_in_loss, is_mixed; /* The second: the base has keys behind some row */
+    struct warm_name last;     /* The highest key so far; starts as `base_end` */
+    /* `is_in_loss`: the last loss has no end yet. `is_mixed`: some row is not above all keys of the
+     * base. */
+    bool is_in_loss, is_mixed;
     struct loss *losses;
     size_t n_losses, losses_capacity;
 };
@@ -43,6 +58,7 @@ static int name_compare(const struct warm_name *a, const struct warm_name *b)
 
 /* ---- Copying ---- */
 
+/* Cuts `bytes` to the row's length, and decodes its item. Returns false if the row is damaged. */
 static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct warm_item *ret_item)
 {
     bytes->mv_size = len <= bytes->mv_size ? len : 0;
@@ -61,6 +77,8 @@ static int loss_add(struct rows *rows, struct loss loss)
     return 0;
 }
 
+/* Opens a loss after the last intact row, unless one is open. The loss reaches to the end of the
+ * key space until an intact row closes it. */
 static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct rows *rows = context;
@@ -74,7 +92,8 @@ static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
                             .before = {.len = 2, .bytes = {0, (unsigned char)(rows->space + 1)}}});
 }
 
-/* Leaves out a row that a run has replaced, unless the gap of a loss must end at it. */
+/* Copies an intact row, or returns TIERS_NOT_FOUND. Skips a row that a run has replaced, unless the
+ * row is needed as the end of a loss. */
 static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
@@ -94,10 +113,12 @@ static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return warm_reindex_put(rows->reindex, (enum warm_tree)rows->space, key, bytes, item.digest);
 }
 
+/* Handles the next row of a tree in key order. A damaged row opens a loss, and an intact one closes
+ * it. */
 static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
-    struct warm_name name = {0}; /* Of the base */
+    struct warm_name name = {0}; /* The run id 0 is that of the base */
     const int error = row_copy(rows, key, len, bytes);
     if (error) {
         const int loss_error = error == TIERS_NOT_FOUND ? loss_begin(rows, NULL, NULL) : 0;
@@ -114,7 +135,8 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return 0;
 }
 
-/* Only the digest tells the tree of a stray (recover/remains.h). System values are never cold or compressed. */
+/* Whether a row from a page that no tree reaches belongs to `space`. Only its digest tells. A cold
+ * or compressed value is a user's, because system values are neither. */
 static bool stray_is_of(enum tiers_space space, const MDB_val *key, const struct warm_item *item)
 {
     return item->cold || item->frame != NULL
@@ -123,6 +145,7 @@ static bool stray_is_of(enum tiers_space space, const MDB_val *key, const struct
                                &item->meta, &item->claims) == item->digest;
 }
 
+/* Copies a row from a page that no tree reaches, if the row is intact and lies within a loss. */
 static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
@@ -144,7 +167,8 @@ static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *by
     return TIERS_NOT_FOUND;
 }
 
-/* A tree that has all its rows again has no losses. */
+/* Searches the pages that no tree reaches for lost rows. Then drops the losses of each key space
+ * that has all its rows again. */
 static int strays_copy(struct rows *rows)
 {
     const struct warm_remains_visitor visitor = {stray_copy, warm_remains_pass, rows};
@@ -160,6 +184,8 @@ static int strays_copy(struct rows *rows)
     return error;
 }
 
+/* Finds the last key of the base, and then copies the rows of user and system keys: steps 1 and 2
+ * in the head of this file. */
 static int rows_copy(struct rows *rows)
 {
     int error = warm_reindex_begin(rows->reindex);
@@ -188,7 +214,8 @@ static int rows_copy(struct rows *rows)
 
 /* ---- Losses ---- */
 
-/* Its bounds lie just outside the span, and need not be keys. */
+/* Adds a loss for a span of lost long keys. The bounds of the loss lie just outside the span, and
+ * need not be existing keys. */
 static int span_lose(struct rows *rows, const struct warm_names *span)
 {
     struct loss loss = {span->low, span->high};
@@ -209,7 +236,7 @@ static int loss_compare(const void *a, const void *b)
     return name_compare(&((const struct loss *)a)->after, &((const struct loss *)b)->after);
 }
 
-/* Sorts them, and joins those that overlap. */
+/* Sorts the losses, and joins those that overlap. */
 static void losses_order(struct rows *rows)
 {
     size_t n = 1;
@@ -224,7 +251,8 @@ static void losses_order(struct rows *rows)
     rows->n_losses = n;
 }
 
-/* A gap can be left only behind the blocks that the base has already. */
+/* Sorts the losses, and checks that all rows lie above the base's last key. Otherwise returns
+ * TIERS_CORRUPT, because a gap can be left only after the existing blocks. */
 static int losses_settle(struct rows *rows)
 {
     static const unsigned char space = TIERS_SPACE_USER;
@@ -239,7 +267,8 @@ static int losses_settle(struct rows *rows)
 
 /* ---- Merging ---- */
 
-/* Moves rows into the run at that place, and ends its last block. */
+/* Moves the rows from `hand` up to `last` (NULL: to the end) into the run with the index `place`,
+ * and finishes its last block. */
 static int rows_merge(struct warm_reindex *reindex, size_t place, struct warm_name hand,
                       const struct warm_name *last)
 {
@@ -257,7 +286,8 @@ static int rows_merge(struct warm_reindex *reindex, size_t place, struct warm_na
     return error;
 }
 
-/* The rows that are left lie within losses. A look-up finds them before it meets the stopgap. */
+/* Moves the remaining rows, which lie within losses, into a new run right above the base. A look-up
+ * then finds them before it meets the base's stopgap. */
 static int rows_lift(struct warm_reindex *reindex)
 {
     const int error = warm_reindex_begin(reindex);
@@ -303,7 +333,8 @@ int warm_reindex_rows(struct warm_reindex *reindex)
         error = warm_reindex_gap_stop(reindex, &rows.losses[i].after, &rows.losses[i].before);
     }
     if (error == 0) {
-        /* Or else the base would seem whole, and the next reindexing would drop its stopgaps. */
+        /* Count one missing entry for each loss. Otherwise the base would seem complete, and the
+         * next reindex would drop its stopgaps. */
         reindex->write->view.runs->runs[0].entries += rows.n_losses;
     }
     free(rows.losses);

@@ -1,8 +1,38 @@
-/* The blocks of a new index: see recover/reindex.h.
+/* Copies the blocks of a damaged index into the new index, and marks the places where blocks are
+ * lost.
  *
- * A sound block tells its own size, run and name, so its leaf is not needed. A run is *whole* when its blocks have as
- * many entries as the list of runs says. Otherwise it gets a *stopgap* wherever a block may be missing: a row that fails
- * its check, and so hides the same keys as a damaged block. No look-up then reaches an older version of them. */
+ * A block is stored under its *name*: the id of its run, and its last key with the key space. An
+ * intact block tells its own size and name, so the LMDB leaf that points to it is not needed. A run
+ * is *whole* when its blocks have as many entries as the list of runs says.
+ *
+ * 1. Walk the tree "blocks", and copy each intact block. Note the name of each damaged block, and
+ *    the *span* of each damaged page: the range of names that it held.
+ * 2. If a run is not whole, search the pages that no tree reaches for more blocks.
+ * 3. Restore missing blocks from their *twins*, the second copies that a single node keeps of
+ *    system keys (warm/twins.h).
+ * 4. If a run is still not whole, add a *stopgap* wherever a block may be missing. A stopgap is a
+ *    row that fails its check, so reads of its keys fail as with a damaged block. Without it, a
+ *    look-up would return an outdated version from an older run.
+ *
+ * Example: the list says that run 3 has 9 entries. Each of its blocks hangs on another leaf, and
+ * the middle leaf is damaged.
+ *
+ *   keys of the block   a b c     d e f     g h i
+ *   name of the block   3/c       3/f       3/i
+ *   its LMDB leaf       intact    damaged   intact
+ *
+ * Step 1 copies 3/c and 3/i, counts 6 entries, and notes the span from 3/f to 3/i. If step 2 finds
+ * 3/f on a page of its own, the run is whole and nothing is lost. Otherwise step 4 looks at the
+ * three gaps: before a, between c and g, and after i. Only the middle gap overlaps the span, and
+ * gets a stopgap named 3/c plus a zero byte. A read of e then fails, instead of returning an old
+ * value from run 0. Reads of b and h work as before.
+ *
+ * The result is TIERS_CORRUPT if
+ * - a run has too many entries, or a block belongs to no listed run;
+ * - a run lacks entries, and no damaged block or page tells where;
+ * - a missing block may have held system keys;
+ * - there are more than WARM_REINDEX_PLACES_MAX damaged places.
+ */
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/number.h"
@@ -15,10 +45,11 @@
 
 struct gathering {
     struct warm_reindex *reindex;
-    struct warm_name name;           /* Of the last block */
-    uint64_t entries[WARM_TWIN_RUN]; /* By the id of the run */
-    struct warm_spans spans;         /* Of damaged pages */
-    struct warm_name *failed;        /* Of blocks that fail their check */
+    struct warm_name name; /* The name of the block that was identified last */
+    /* The number of entries copied, indexed by the id of the run. */
+    uint64_t entries[WARM_TWIN_RUN];
+    struct warm_spans spans;  /* The ranges of names that damaged pages held */
+    struct warm_name *failed; /* The names of the blocks that fail their check */
     size_t n_failed, failed_capacity;
     bool had_all_twins;
     unsigned char block[WARM_WIDE_BYTES_MAX];
@@ -32,7 +63,8 @@ static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
 
 /* ---- Blocks that are there ---- */
 
-/* TIERS_NOT_FOUND: the bytes begin with none. */
+/* Copies the block at the start of `data`, counts its entries, and cuts `data` to its size. Returns
+ * TIERS_NOT_FOUND if no intact block starts there. */
 static int block_take(struct gathering *gathering, MDB_val *data)
 {
     const uint64_t entries = warm_block_identify(data, &gathering->name);
@@ -47,6 +79,9 @@ static int block_take(struct gathering *gathering, MDB_val *data)
                             little_endian_get(data->mv_data, 8));
 }
 
+/* Handles a row of "blocks" that is no intact block. A link in the trie of long names
+ * (warm/long_keys.h) is remembered, or becomes a span if it is damaged. Any other row is a damaged
+ * block: its name is noted, and the result is TIERS_NOT_FOUND. */
 static int failure_note(struct gathering *gathering, MDB_val key, size_t len, const MDB_val *bytes)
 {
     struct warm_name room;
@@ -63,7 +98,8 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
             key = leaf.key;
         } else if (!warm_spans_name_recall(&gathering->spans, &key, &room) ||
                    !warm_key_is_long(key.mv_size)) {
-            return TIERS_NOT_FOUND; /* The span of a lost link has it */
+            /* The name is unknown, but the span of the lost link that led here covers it. */
+            return TIERS_NOT_FOUND;
         }
     }
     if (gathering->n_failed == WARM_REINDEX_PLACES_MAX) {
@@ -76,7 +112,8 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
     return TIERS_NOT_FOUND;
 }
 
-/* A long name lies before its block. */
+/* Copies the block in a row, or notes that the row is damaged. If the block has a long name, the
+ * row begins with that name, and the block follows. */
 static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     const unsigned char *in = bytes->mv_data;
@@ -92,6 +129,7 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
                                                         : error;
 }
 
+/* Notes the span of a damaged page, and the spans of the long names that the page may have held. */
 static int span_note(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct gathering *gathering = context;
@@ -101,7 +139,7 @@ static int span_note(void *context, const MDB_val *low, const MDB_val *high)
                : warm_spans_nodes_add(&gathering->spans, low, high, true);
 }
 
-/* Makes each missing block of the run anew from its twin. */
+/* Restores each missing block of the run that has a twin. */
 static int twins_use(struct gathering *gathering, uint8_t run)
 {
     struct warm_name twin = {.len = 1, .bytes = {run ^ WARM_TWIN_RUN}};
@@ -126,6 +164,7 @@ static int twins_use(struct gathering *gathering, uint8_t run)
 
 /* ---- Blocks that are missing ---- */
 
+/* Adds a stopgap with this name, unless a row has the name already. */
 static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *name)
 {
     const MDB_val key = warm_name_whole(name), row = warm_val("", 1);
@@ -137,6 +176,7 @@ static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *nam
                : TIERS_CORRUPT;
 }
 
+/* Whether the range between the two names overlaps the span of a damaged page. */
 static bool is_in_span(const struct gathering *gathering, const struct warm_name *after,
                        const struct warm_name *before)
 {
@@ -152,8 +192,9 @@ static bool is_in_span(const struct gathering *gathering, const struct warm_name
     return false;
 }
 
-/* Whether the run has all its system keys by now, since it has lost no twin. In the base their number tells later,
- * but it leaves out the long ones. */
+/* Whether the run cannot have lost system keys unnoticed. That holds if it had all its twins, and
+ * has lost none. It also holds for run 0, since reindex.c later checks the count of system keys,
+ * unless they may be long: the count omits long keys. */
 static bool has_system_keys(const struct gathering *gathering, uint8_t run)
 {
     const struct warm_name first = {.len = 1, .bytes = {run + WARM_TWIN_RUN}},
@@ -181,8 +222,14 @@ void warm_reindex_name_lower(struct warm_name *name)
     name->len = sizeof(name->bytes);
 }
 
-/* A short name that ends with a zero hides all up to the next short name, too (warm/gaps.h). So among long names the
- * stopgap has the highest name that fits. The empty system key lies behind all user keys, and hides no other. */
+/* Chooses the name of the stopgap for a gap, and adds the stopgap:
+ *
+ * - If the gap reaches beyond the user keys, the name is the empty system key. It sorts after all
+ *   user keys, and hides no system key.
+ * - Among short names, the name is `after` plus a zero byte. Such a stopgap also hides all keys up
+ *   to the next short name (warm/gaps.h).
+ * - Among long names that would hide too much, so the name is the highest one below `before`.
+ */
 int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
                           const struct warm_name *before)
 {
@@ -201,7 +248,9 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
                                                                        : 0;
 }
 
-/* Only user keys and kept versions may be missing. */
+/* Handles a gap in which a block may be missing. Lost user keys get a stopgap, and replaced
+ * versions that the index kept are marked as lost. Returns TIERS_CORRUPT if system keys may be
+ * lost. */
 static int gap_stop(struct gathering *gathering, const struct warm_name *after,
                     const struct warm_name *before)
 {
@@ -216,7 +265,8 @@ static int gap_stop(struct gathering *gathering, const struct warm_name *after,
     return after->bytes[1] == TIERS_SPACE_USER ? warm_reindex_gap_stop(reindex, after, before) : 0;
 }
 
-/* Goes through the gaps before, between and behind the blocks of the run. */
+/* Visits the gaps before, between and after the blocks of the run, and calls gap_stop for each that
+ * overlaps a span. Sets `*ret_has_any` if there is such a gap. */
 static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any)
 {
     struct warm_name after = {.bytes = {run}}, before = after, next;
@@ -231,7 +281,8 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
         next = before;
         if (error == 0) {
             warm_name_copy(&next, &name);
-            /* A stopgap hides the gap before it by itself. */
+            /* The gap ends at the block's first key. A row that does not open is a stopgap, which
+             * already hides the gap before it. */
             error = warm_block_open(&name, &data, &block) == 0
                         ? warm_block_next(&block, &before, &entry)
                         : TIERS_NOT_FOUND;
@@ -247,6 +298,8 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
     return 0;
 }
 
+/* Runs steps 3 and 4 for the run with the index `place`, and resets its count in `entries`. If the
+ * missing entries need no stopgap, the list of runs gets the lower count. */
 static int run_complete(struct gathering *gathering, size_t place)
 {
     const struct warm_run run = gathering->reindex->warm->runs->runs[place];
@@ -302,7 +355,8 @@ int warm_reindex_runs(struct warm_reindex *reindex)
         error = run_complete(gathering, i);
     }
     for (size_t id = 0; id < WARM_TWIN_RUN && error == 0; id++) {
-        error = gathering->entries[id] == 0 ? 0 : TIERS_CORRUPT; /* Of a run that is gone */
+        /* A count that is left belongs to a run that is not in the list. */
+        error = gathering->entries[id] == 0 ? 0 : TIERS_CORRUPT;
     }
     free(gathering->spans.all);
     free(gathering->failed);

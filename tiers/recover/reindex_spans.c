@@ -1,8 +1,19 @@
-/* The names that lost rows may have had: see recover/reindex.h.
+/* Works out the *spans* of a reindex: the ranges of names that lost rows may have had. See
+ * recover/reindex.h.
  *
- * The key of a long row has only its node and one piece (warm/long_keys.h). The links on the way to it have the other
- * pieces, and a walk meets them earlier. The new index makes its own links. So the tree "values", which is still empty,
- * keeps the old ones meanwhile, by the node that they lead to. A root has a link from the node 0. */
+ * Long names are stored in a trie (warm/long_keys.h). The LMDB key of a trie row has only the
+ * number of its node, and one piece of the name. The *links* on the path from the root have the
+ * other pieces, and a walk meets them earlier.
+ *
+ * 1. Remember each old link under the node that it leads to. A root gets a link from the node 0.
+ *    The new index makes its own links, so the old ones go into its tree "values", which is still
+ *    empty.
+ * 2. For a damaged row or page, follow the links back to the root. Their pieces are the prefix of
+ *    the lost names.
+ * 3. Empty the tree "values" again.
+ *
+ * More than WARM_REINDEX_PLACES_MAX spans are TIERS_CORRUPT.
+ */
 #include "base/array.h"
 #include "base/number.h"
 #include "recover/reindex.h"
@@ -62,7 +73,8 @@ bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *re
     return true;
 }
 
-/* Joins the pieces from the last to the first. */
+/* Follows the links back to the root, and fills `room` from its end with their pieces of the name.
+ */
 bool warm_spans_name_recall(struct warm_spans *spans, MDB_val *key, struct warm_name *room)
 {
     size_t at = sizeof(room->bytes);
@@ -94,7 +106,8 @@ int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *
     return 0;
 }
 
-/* The piece of a bound that lies in the node. Otherwise it is empty. */
+/* Returns the piece of a name in `bound`, if `bound` is the key of a row of `node`. Otherwise
+ * returns an empty value. */
 static MDB_val piece_in(const MDB_val *bound, uint64_t node)
 {
     return warm_long_is_row(bound) && warm_long_node(bound) == node
@@ -104,6 +117,8 @@ static MDB_val piece_in(const MDB_val *bound, uint64_t node)
                : none;
 }
 
+/* Adds a span whose ends are the node's prefix plus the piece of `low` or `high`. The upper end is
+ * padded with 0xFF, to cover all longer names. */
 int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *low,
                         const MDB_val *high)
 {
@@ -112,7 +127,8 @@ int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *
     warm_segment_key(node, number);
     MDB_val prefix = warm_val(number, sizeof(number));
     if (!warm_spans_name_recall(spans, &prefix, &room)) {
-        return 0; /* The span of a lost link has them */
+        /* A link to the node is lost, and the span of that link covers the node's names. */
+        return 0;
     }
     for (int i = 0; i < 2; i++) {
         const MDB_val piece = piece_in(i == 0 ? low : high, node);

@@ -1,5 +1,13 @@
-/* See recover/remains.h. A page is *taken* once a walk has used it, so that no row is found twice. A damaged leaf is not,
- * and so the strays include those of its rows that can still be read. */
+/* Reads the rows of a damaged LMDB file page by page, without LMDB. See recover/remains.h.
+ *
+ * 1. The opening chooses a meta page, marks the free pages, and reads the roots of the named trees.
+ *    Damage in any of these is TIERS_CORRUPT.
+ * 2. A *walk* descends one tree, and gives each row to a visitor. For a damaged page it reports the
+ *    range of keys, and goes on. It marks each page that it uses as *taken*, so that no row is
+ *    found twice.
+ * 3. A last search reads the *strays*: the pages that are neither free nor taken. A damaged leaf is
+ *    not taken, so this search finds those of its rows that can still be read.
+ */
 #include "recover/remains.h"
 
 #include "base/array.h"
@@ -10,7 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* LMDB has the pages of the machine, up to this size. */
+/* LMDB uses the machine's page size, up to this limit. */
 #define LMDB_PAGE_BYTES_MAX 32768
 #define ROW_BYTES_MAX       (4 * (uint64_t)TIERS_VALUE_BYTES_MAX)
 #define TREES_MAX           8
@@ -21,10 +29,12 @@ struct warm_remains {
     struct warm_pages pages;
     struct warm_unread *unread;
     bool heeds_free_list, has_conflict;
-    uint64_t last_page;  /* By the meta page. Walks go by the length of the file */
-    unsigned char *uses; /* Two bits for each page */
+    /* The last page in use, according to the meta page. Walks are bounded by the file's length
+     * instead. */
+    uint64_t last_page;
+    unsigned char *uses; /* An enum use for each page, in two bits */
     unsigned char *levels;
-    unsigned char *row; /* Overflow pages */
+    unsigned char *row; /* A buffer for one row that lies on overflow pages */
     size_t row_capacity;
     struct {
         char name[16];
@@ -35,6 +45,7 @@ struct warm_remains {
 
 static const MDB_val none;
 
+/* Returns the use of a page. The two meta pages, and pages beyond the file, count as taken. */
 static enum use use_of(const struct warm_remains *remains, uint64_t page)
 {
     return page < 2 || page >= remains->pages.file_pages
@@ -51,19 +62,24 @@ static void use_set(struct warm_remains *remains, uint64_t first, uint64_t n, en
     }
 }
 
+/* Whether a tree may use the page, because it is neither free nor taken. Notes a conflict if it is
+ * free. */
 static bool may_reach(struct warm_remains *remains, uint64_t page)
 {
     remains->has_conflict |= use_of(remains, page) == USE_FREE;
     return use_of(remains, page) == USE_NONE;
 }
 
-/* What the disk cannot read becomes zeros. */
+/* Reads one page. If that fails, fills the buffer with zeros, and records an I/O error in `unread`.
+ */
 static void page_load(struct warm_remains *remains, uint64_t number, unsigned char *ret_bytes)
 {
     const size_t n = remains->pages.meta.page_bytes;
     struct warm_unread *unread = remains->unread;
     int error = warm_pages_read(&remains->pages, ret_bytes, n, number * n);
-    if (error == TIERS_IO) { /* The kernel may have read it together with a bad neighbour */
+    if (error == TIERS_IO) {
+        /* Retry without read-ahead: the kernel may have read the page together with a bad
+         * neighbour. */
         (void)posix_fadvise(remains->pages.fd, 0, 0, POSIX_FADV_RANDOM);
         error = warm_pages_read(&remains->pages, ret_bytes, n, number * n);
     }
@@ -89,6 +105,9 @@ static uint64_t pages_for(const struct warm_remains *remains, uint64_t row_bytes
     return (PAGE_HEADER_BYTES - 1 + row_bytes) / remains->pages.meta.page_bytes + 1;
 }
 
+/* Gives the visitor a row that lies on `n` overflow pages from `first` on, and marks its pages as
+ * taken if the visitor accepts it. If the size or the first page is impossible, the visitor gets no
+ * bytes. */
 static int overflow_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
                           const MDB_val *key, size_t len, uint64_t first, uint64_t n)
 {
@@ -114,7 +133,8 @@ static MDB_val rest_of_page(const struct warm_remains *remains, const unsigned c
     return warm_val(node->data, (size_t)(page + remains->pages.meta.page_bytes - node->data));
 }
 
-/* The nodes that a page claims to have. */
+/* Returns the number of nodes (LMDB's entries) according to the page's header, which may be
+ * damaged. */
 static size_t nodes_count(const struct warm_remains *remains, const unsigned char *page)
 {
     const size_t lower =
@@ -122,14 +142,17 @@ static size_t nodes_count(const struct warm_remains *remains, const unsigned cha
     return lower > PAGE_HEADER_BYTES ? (lower - PAGE_HEADER_BYTES) / 2 : 0;
 }
 
-/* A leaf without any row that the visitor knows may belong to another tree. */
+/* Gives each row of a leaf to the visitor. Marks the leaf as taken only if the visitor accepts a
+ * row, because otherwise the leaf may belong to another tree. */
 static int leaf_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
                       uint64_t number, const unsigned char *page)
 {
     const unsigned char *offsets = page + PAGE_HEADER_BYTES;
     for (size_t i = 0; i < nodes_count(remains, page); i++) {
         struct warm_node node;
-        size_t first = 0; /* A damaged offset may show a row twice */
+        /* Skip a node whose offset occurs earlier in the page: a damaged offset may show a row
+         * twice. */
+        size_t first = 0;
         while (memcmp(offsets + 2 * first, offsets + 2 * i, 2) != 0) {
             first++;
         }
@@ -162,9 +185,12 @@ int warm_remains_pass(void *context, const MDB_val *low, const MDB_val *high)
 struct walk {
     struct warm_remains *remains;
     const struct warm_remains_visitor *visitor;
-    bool has_numbers; /* As keys, which are not in the order of their bytes */
+    /* The keys are integers, which do not sort bytewise. Their order is not checked. */
+    bool has_numbers;
 };
 
+/* Whether the keys of a page ascend strictly, from `low` on and below `high`. The first node of a
+ * branch has no key. */
 static bool keys_ascend(const struct walk *walk, const unsigned char *page, size_t n, bool branch,
                         MDB_val low, const MDB_val *high)
 {
@@ -179,6 +205,8 @@ static bool keys_ascend(const struct walk *walk, const unsigned char *page, size
     return true;
 }
 
+/* Whether the page is a well-formed branch or leaf with this number, and has its keys in order
+ * within the bounds. */
 static bool page_is_sound(const struct walk *walk, uint64_t number, const unsigned char *page,
                           const MDB_val *low, const MDB_val *high)
 {
@@ -252,8 +280,9 @@ uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tr
 
 /* ---- Strays ---- */
 
-/* The header and the offsets only repeat what the nodes say. So a flipped bit in them can be found by trying each.
- * Walks do not rely on that: if a node has the damage, a wrong bit could drop a row unseen. */
+/* Corrects a single flipped bit in a page's header or node offsets, in memory. These only repeat
+ * what the nodes say, so it flips each bit in turn until the page is sound. Walks do not use this:
+ * if the damage is in a node, a wrong correction could drop a row unnoticed. */
 static void header_correct(struct warm_remains *remains, uint64_t number, unsigned char *page)
 {
     const struct walk walk = {.remains = remains};
@@ -270,7 +299,8 @@ static void header_correct(struct warm_remains *remains, uint64_t number, unsign
     }
 }
 
-/* Its rows on overflow pages are strays of their own. */
+/* Gives the visitor the data of each node of a stray leaf, without keys. Does not follow references
+ * to overflow pages, which are found as strays themselves. */
 static int stray_leaf_visit(struct warm_remains *remains,
                             const struct warm_remains_visitor *visitor, const unsigned char *page)
 {
@@ -286,6 +316,9 @@ static int stray_leaf_visit(struct warm_remains *remains,
     return error;
 }
 
+/* Gives the visitor the rows on all strays, in file order. With `needs_keys` it visits only leaves,
+ * and passes their keys. Does nothing without the free list, since free pages hold outdated rows.
+ */
 static int strays_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
                         bool needs_keys)
 {
@@ -306,7 +339,7 @@ static int strays_visit(struct warm_remains *remains, const struct warm_remains_
         if (flags == PAGE_OVERFLOW && n > 0 && n <= end - number) {
             error = needs_keys ? 0 : overflow_visit(remains, visitor, &none, 0, number, n);
             error = error == TIERS_NOT_FOUND ? 0 : error;
-            number += n - 1; /* A value may look like pages */
+            number += n - 1; /* Skip the rest of the value, whose bytes may look like pages */
         } else if (flags != PAGE_OVERFLOW && !needs_keys) {
             error = stray_leaf_visit(remains, visitor, page);
         } else if (flags == PAGE_LEAF) {
@@ -334,7 +367,8 @@ static int span_refuse(void *context, const MDB_val *low, const MDB_val *high)
     return TIERS_CORRUPT;
 }
 
-/* Their number, then the pages in descending order. */
+/* Marks the pages in one row of LMDB's free list as free. The row has a count, and then the page
+ * numbers in descending order. */
 static int free_pages_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct warm_remains *remains = context;
@@ -355,6 +389,7 @@ static int free_pages_take(void *context, const MDB_val *key, size_t len, MDB_va
     return 0;
 }
 
+/* Remembers the name and the root of a tree, from a row of LMDB's main tree. */
 static int tree_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct warm_remains *remains = context;
@@ -367,7 +402,8 @@ static int tree_take(void *context, const MDB_val *key, size_t len, MDB_val *byt
     return 0;
 }
 
-/* Beside a damaged meta page, the other one has the age 0. */
+/* Chooses the newer (`age` 0) or the older (`age` 1) of LMDB's two meta pages. If one is damaged,
+ * the other has the age 0. */
 static int meta_choose(struct warm_remains *remains, unsigned age)
 {
     struct meta metas[2];

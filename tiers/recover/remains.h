@@ -11,43 +11,51 @@
 
 struct warm_remains;
 
-/* The reads that have failed. Begins as zeros; the caller frees `offsets`. */
+/* A list of the pages that the disk could not read. Initialize it with zeros; the caller frees
+ * `offsets`. */
 struct warm_unread {
     uint64_t *offsets;
     size_t n, capacity, page_bytes;
     bool has_meta_page;
-    bool is_incomplete; /* Memory was short */
+    bool is_incomplete; /* Some offsets are missing, because an allocation failed */
 };
 
 struct warm_remains_visitor {
-    /* `bytes` begin with the row, and may go on behind it. `key` and `len` are what its leaf says: both may be damaged,
-     * and are empty for a stray. If the row tells its own size, `bytes` get that. TIERS_NOT_FOUND: this is no such row. */
+    /* Receives a possible row. `bytes` begin with the row, and may extend beyond it. `key` and
+     * `len` come from its leaf: both may be damaged, and are empty in warm_remains_strays. If the
+     * row tells its own size, the callback cuts `bytes` to it. Returns 0 to accept the row,
+     * TIERS_NOT_FOUND to skip it, or an error. */
     int (*row)(void *context, const MDB_val *key, size_t len, MDB_val *bytes);
-    /* A damaged page has had the keys from `low` on and below `high`. An empty one is no bound. */
+    /* Receives the key range of a damaged page: from `low` on, and below `high`. An empty key means
+     * no bound. */
     int (*span)(void *context, const MDB_val *low, const MDB_val *high);
     void *context;
 };
 
-/* The `span` of a visitor that needs none. */
+/* A `span` callback that ignores damaged pages. */
 int warm_remains_pass(void *context, const MDB_val *low, const MDB_val *high);
 
-/* `age` 0: the last transaction that the meta pages name; 1: the one before. With `heeds_free_list`, a page in that
- * list belongs to no tree. Without it there are no strays. TIERS_CORRUPT: the meta page or the list is damaged. */
+/* Prepares to read the LMDB file `fd`. `age` 0 selects the last transaction that the meta pages
+ * name, and 1 the one before. With `heeds_free_list`, a page in LMDB's free list belongs to no
+ * tree; without it, no strays are searched. Returns TIERS_CORRUPT if the meta page, the free list
+ * or the list of trees is damaged. */
 int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_unread *unread,
                       struct warm_remains **ret_remains);
 void warm_remains_close(struct warm_remains *remains); /* NULL is ignored */
 uint64_t warm_remains_transaction(const struct warm_remains *remains);
-/* Whether a tree has led to a free page. Then either the tree is damaged, or the list. */
+/* Whether a tree has led to a free page. Then either the tree or the free list is damaged. */
 bool warm_remains_conflict(const struct warm_remains *remains);
 /* The number of rows that a tree should have. */
 uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tree);
 
-/* In key order. Walk each tree once. */
+/* Visits the rows and the damaged pages of a tree, in key order. Each tree can be walked only once.
+ */
 int warm_remains_walk(struct warm_remains *remains, const char *tree,
                       const struct warm_remains_visitor *visitor);
-/* In the order of the file. */
+/* Visits the rows on all strays, in file order and without their keys. */
 int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
-/* Only the strays that are leaves, with the keys of their rows. Any row of a damaged leaf may be missing. */
+/* Visits the rows of those strays that are leaves, with their keys. Any row of a damaged leaf may
+ * be missing. */
 int warm_remains_leaves(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
 
 #endif

@@ -1,4 +1,13 @@
-/* See tiers/salvage.h. Writes what recover/readable.h finds to a new index. The caller's thread. */
+/* Replaces a damaged index by a sound one without the unreadable keys. See tiers/salvage.h. Runs on
+ * the caller's thread.
+ *
+ * 1. Find and report the losses (recover/readable.h). A preview ends here.
+ * 2. Write the dictionaries, the surviving items and the rows of the cold segments to a new index.
+ * 3. Rename the new index over the old one (recover/draft.h).
+ *
+ * Step 1 fails with TIERS_CORRUPT if a loss is vital or cannot be determined. After any failure
+ * before the rename, the old index is unchanged.
+ */
 #include "tiers/salvage.h"
 
 #include "base/error_text.h"
@@ -18,6 +27,7 @@ struct salvage {
     struct warm_fill *fill;
 };
 
+/* Writes one item to the new index. `context` is the struct warm_fill. */
 static int item_keep(void *context, enum tiers_space space, const MDB_val *key,
                      const struct warm_item *item)
 {
@@ -26,6 +36,8 @@ static int item_keep(void *context, enum tiers_space space, const MDB_val *key,
     return error ? error : warm_put(write, space, key->mv_data, key->mv_size, item);
 }
 
+/* Copies what the index has besides items and dictionaries: the sizes of the cold segments, the
+ * format, and the revisions up to which replaced versions are kept or lost. */
 static int rest_copy(struct salvage *salvage)
 {
     struct warm *warm = salvage->warm;
@@ -50,6 +62,7 @@ static int rest_copy(struct salvage *salvage)
     return error;
 }
 
+/* Fills the new index, and commits it with the old position and the new state hash. */
 static int index_write(struct salvage *salvage)
 {
     struct warm_copy_row row;
@@ -67,6 +80,8 @@ static int index_write(struct salvage *salvage)
     return error ? error : warm_fill_end(salvage->fill, &position);
 }
 
+/* Writes the new index in a subfolder, and moves it in place. First deletes the damaged file that
+ * an earlier reindex has kept. */
 static int index_replace(struct salvage *salvage, char *error_text, size_t error_text_size)
 {
     struct warm_draft draft = {0};
