@@ -30,11 +30,12 @@ static int record_audit(void *context, const struct cold_item *record)
         return error == TIERS_CORRUPT ? 0 : error;
     }
     audit->live_bytes += place->bytes;
-    return record->meta.mod_revision == item.meta.mod_revision &&
-                   record_digest(record->space, record->key, record->key_len, value,
-                                 record->value_len, &item.meta, &item.claims) == item.digest
-               ? 0
-               : audit->misfit(audit->context, record, &item);
+    if (record->meta.mod_revision == item.meta.mod_revision &&
+        record_digest(record->space, record->key, record->key_len, value, record->value_len,
+                      &item.meta, &item.claims) == item.digest) {
+        return 0;
+    }
+    return audit->misfit(audit->context, record, &item);
 }
 
 void checkpoint_audit_begin(struct checkpoint_audit *audit, uint64_t segment)

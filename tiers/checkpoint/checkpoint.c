@@ -37,8 +37,10 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
     }
     checkpoint->tiers = tiers;
     checkpoint->payload = malloc(CHECKPOINT_FRAME_BYTES);
-    int error = checkpoint->payload != NULL ? checkpoint_repairs_open(tiers, &checkpoint->repairs)
-                                            : TIERS_NO_MEMORY;
+    int error = TIERS_NO_MEMORY;
+    if (checkpoint->payload != NULL) {
+        error = checkpoint_repairs_open(tiers, &checkpoint->repairs);
+    }
     pthread_mutex_lock(&tiers->export_mutex);
     if (error == 0 && (error = warm_copy_open(tiers->warm, &checkpoint->copy)) == 0) {
         atomic_fetch_add(&tiers->exports, 1);
@@ -88,9 +90,11 @@ int tiers_checkpoint_skip_hidden(struct tiers_checkpoint *checkpoint,
     const int error =
         warm_readable_open(checkpoint->copy, options, &checkpoint->readable, &lacks_vital);
     checkpoint->allows_lost = true;
-    return error ? error
-                 : warm_readable_pass(checkpoint->readable, item_ignore, NULL,
-                                      &checkpoint->position.state_hash);
+    if (error != 0) {
+        return error;
+    }
+    return warm_readable_pass(checkpoint->readable, item_ignore, NULL,
+                              &checkpoint->position.state_hash);
 }
 
 void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
@@ -144,10 +148,11 @@ static int rows_flush(struct tiers_checkpoint *checkpoint)
 {
     size_t n = checkpoint->n;
     checkpoint->n = 0;
-    return n <= CHECKPOINT_ROWS_PREFIX_BYTES
-               ? 0
-               : checkpoint_frame_write(&checkpoint->writer, CHECKPOINT_FRAME_ROWS,
-                                        checkpoint->payload, n);
+    if (n <= CHECKPOINT_ROWS_PREFIX_BYTES) {
+        return 0;
+    }
+    return checkpoint_frame_write(&checkpoint->writer, CHECKPOINT_FRAME_ROWS, checkpoint->payload,
+                                  n);
 }
 
 static unsigned char *row_put(unsigned char *to, const void *key, size_t key_len, const void *row,
@@ -209,18 +214,22 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         return 0;
     }
     if (table < WARM_COPY_SEGMENTS) {
-        const int error = row->item.stored != NULL /* NULL: a substitute for a lost item */
-                              ? checkpoint_row_repair(checkpoint, (enum tiers_space)table, row)
-                              : checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
+        int error;
+        if (row->item.stored != NULL) {
+            error = checkpoint_row_repair(checkpoint, (enum tiers_space)table, row);
+        } else { /* The item is a substitute for a lost one, and has no encoded form yet */
+            error = checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
+        }
         if (error) {
             return error;
         }
         checkpoint->digests += row->item.digest;
     }
     checkpoint->rows++;
-    return checkpoint->repairs.n_lost > 0 && !checkpoint->allows_lost
-               ? 0
-               : row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
+    if (checkpoint->repairs.n_lost > 0 && !checkpoint->allows_lost) {
+        return 0;
+    }
+    return row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
 }
 
 /* Writes one item that survives the salvage of a damaged index. Starts a new frame when the key
@@ -237,10 +246,16 @@ static int readable_take(void *context, enum tiers_space space, const MDB_val *k
     const bool is_next_table =
         checkpoint->n > 0 &&
         little_endian_get(checkpoint->payload, CHECKPOINT_ROWS_PREFIX_BYTES) != space;
-    const int error = is_next_table ? rows_flush(checkpoint) : 0;
-    return error || space == WARM_SPACE_KEPT
-               ? error
-               : row_take(checkpoint, (enum warm_copy_table)space, &row);
+    if (is_next_table) {
+        const int error = rows_flush(checkpoint);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (space == WARM_SPACE_KEPT) {
+        return 0;
+    }
+    return row_take(checkpoint, (enum warm_copy_table)space, &row);
 }
 
 /* Writes the user and system keys that survive the salvage of a damaged index, both in one pass. */
@@ -249,21 +264,30 @@ static int readable_write(struct tiers_checkpoint *checkpoint)
     uint64_t state_hash;
     const int error =
         warm_readable_pass(checkpoint->readable, readable_take, checkpoint, &state_hash);
-    return error ? error : rows_flush(checkpoint);
+    if (error != 0) {
+        return error;
+    }
+    return rows_flush(checkpoint);
 }
 
 static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table table)
 {
     struct warm_copy_row row;
     if (checkpoint->readable != NULL && table < WARM_COPY_SEGMENTS) {
-        return table == WARM_COPY_USER ? readable_write(checkpoint) : 0;
+        if (table != WARM_COPY_USER) {
+            return 0; /* The system keys were written together with the user keys */
+        }
+        return readable_write(checkpoint);
     }
     int error = warm_copy_table(checkpoint->copy, table);
     while (error == 0 && (error = checkpoint_index_result(
                               checkpoint, warm_copy_next(checkpoint->copy, &row))) == 0) {
         error = row_take(checkpoint, table, &row);
     }
-    return error == TIERS_NOT_FOUND ? rows_flush(checkpoint) : error;
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
+    return rows_flush(checkpoint);
 }
 
 /* Writes all tables of the index, and checks that the digests add up to the state hash. The
@@ -335,10 +359,38 @@ static int bytes_pass(void *context, const void *bytes, size_t n)
     }
     checkpoint->skip -= skipped;
     checkpoint->passed += n;
-    return skipped == n && checkpoint->is_repeatable
-               ? 0
-               : checkpoint->sink(checkpoint->context, (const unsigned char *)bytes + skipped,
-                                  n - skipped);
+    if (skipped == n && checkpoint->is_repeatable) {
+        return 0;
+    }
+    return checkpoint->sink(checkpoint->context, (const unsigned char *)bytes + skipped,
+                            n - skipped);
+}
+
+/* Writes all frames except the end frame. Fails at once if the checkpoint cannot be written again,
+ * or has a lost value that is not allowed. */
+static int write_content(struct tiers_checkpoint *checkpoint)
+{
+    if (checkpoint->is_spoiled) {
+        return TIERS_BUSY;
+    }
+    if (!checkpoint->allows_lost) {
+        const int error = checkpoint_losses_refuse(checkpoint);
+        if (error != 0) {
+            return error;
+        }
+    }
+    int error = index_write(checkpoint);
+    if (error != 0) {
+        return error;
+    }
+    error = checkpoint_segments_write(checkpoint);
+    if (error != 0) {
+        return error;
+    }
+    if (checkpoint->is_repeatable || !checkpoint->has_heat) {
+        return 0;
+    }
+    return heat_write(checkpoint);
 }
 
 /* Writes the stream without its first `skip` bytes: the index, the cold segments, the heat unless
@@ -346,7 +398,6 @@ static int bytes_pass(void *context, const void *bytes, size_t n)
 static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
                         tiers_checkpoint_sink sink, void *context, bool is_repeatable)
 {
-    const bool with_heat = !is_repeatable && checkpoint->has_heat;
     unsigned char end[8];
     checkpoint->sink = sink;
     checkpoint->context = context;
@@ -355,17 +406,13 @@ static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
     checkpoint->writer = (struct checkpoint_writer){.sink = bytes_pass, .context = checkpoint};
     checkpoint->n = checkpoint->repairs.next_patch = 0;
     checkpoint->passed = checkpoint->rows = checkpoint->digests = checkpoint->repairs.n_lost = 0;
-    int error = checkpoint->is_spoiled    ? TIERS_BUSY
-                : checkpoint->allows_lost ? 0
-                                          : checkpoint_losses_refuse(checkpoint);
-    error = error ? error : index_write(checkpoint);
-    error = error ? error : checkpoint_segments_write(checkpoint);
-    error = error || !with_heat ? error : heat_write(checkpoint);
+    const int error = write_content(checkpoint);
     checkpoint->is_spoiled |= error == TIERS_BUSY;
+    if (error != 0) {
+        return error;
+    }
     little_endian_put(end, checkpoint->rows, 8);
-    return error ? error
-                 : checkpoint_frame_write(&checkpoint->writer, CHECKPOINT_FRAME_END, end,
-                                          sizeof(end));
+    return checkpoint_frame_write(&checkpoint->writer, CHECKPOINT_FRAME_END, end, sizeof(end));
 }
 
 int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_sink sink,

@@ -21,7 +21,10 @@ int checkpoint_frame_write(struct checkpoint_writer *writer, enum checkpoint_fra
     little_endian_put(header + 4, n, 4);
     little_endian_put(header + 8, hash_of(type, writer->number++, payload, n), 8);
     int error = writer->sink(writer->context, header, sizeof(header));
-    return error || n == 0 ? error : writer->sink(writer->context, payload, n);
+    if (error != 0 || n == 0) {
+        return error;
+    }
+    return writer->sink(writer->context, payload, n);
 }
 
 int checkpoint_frame_read(struct checkpoint_reader *reader)

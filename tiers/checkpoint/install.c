@@ -56,10 +56,11 @@ struct install {
 
 static int index_result(const struct checkpoint_receiver *receiver, int error)
 {
-    return error == 0 || error == TIERS_NOT_FOUND
-               ? error
-               : checkpoint_fail(receiver, error, "cannot store the rows of the checkpoint: %s",
-                                 tiers_strerror(error));
+    if (error == 0 || error == TIERS_NOT_FOUND) {
+        return error;
+    }
+    return checkpoint_fail(receiver, error, "cannot store the rows of the checkpoint: %s",
+                           tiers_strerror(error));
 }
 
 /* Whether the installation records its progress. A stream of the old format without runs cannot
@@ -74,10 +75,11 @@ static int index_open(struct install *install, struct warm_dictionaries *diction
     const struct checkpoint_receiver *receiver = &install->receiver;
     const int error = warm_fill_open(install->warm_dir, install->needs, &install->fill,
                                      receiver->error_text, receiver->error_text_size);
-    return error || !is_resumable(install)
-               ? error
-               : index_result(receiver,
-                              warm_fill_resume(install->fill, receiver->sums.keys, dictionaries));
+    if (error != 0 || !is_resumable(install)) {
+        return error;
+    }
+    return index_result(receiver,
+                        warm_fill_resume(install->fill, receiver->sums.keys, dictionaries));
 }
 
 static int index_begin(struct checkpoint_receiver *receiver, enum warm_copy_needs needs)
@@ -116,11 +118,14 @@ static int rows_end(struct checkpoint_receiver *receiver)
 {
     struct install *install = receiver->context;
     int error = index_result(receiver, warm_fill_read(install->fill, &install->read));
-    if (error == 0 && receiver->n_open_inline > 0) {
-        error = open_inline_check(install, TIERS_SPACE_USER);
-        error = error ? error : open_inline_check(install, TIERS_SPACE_SYSTEM);
+    if (error != 0 || receiver->n_open_inline == 0) {
+        return error;
     }
-    return error;
+    error = open_inline_check(install, TIERS_SPACE_USER);
+    if (error != 0) {
+        return error;
+    }
+    return open_inline_check(install, TIERS_SPACE_SYSTEM);
 }
 
 static int item_find(void *context, const struct cold_item *record, struct warm_item *ret_item)
@@ -142,10 +147,12 @@ static int installed_segment_end(struct install *install)
     int cause = file_sync(install->segment_fd) == 0 ? 0 : errno;
     close(install->segment_fd);
     install->segment_fd = -1;
-    return cause == 0 ? 0
-                      : checkpoint_fail(&install->receiver, uring_status(cause),
-                                        "cannot sync cold segment %016llx: %s",
-                                        (unsigned long long)install->segment, strerror(cause));
+    if (cause == 0) {
+        return 0;
+    }
+    return checkpoint_fail(&install->receiver, uring_status(cause),
+                           "cannot sync cold segment %016llx: %s",
+                           (unsigned long long)install->segment, strerror(cause));
 }
 
 static int segment_begin(struct install *install, uint64_t id)
@@ -230,17 +237,24 @@ static int heat_store(struct install *install)
                                "the checkpoint has parts of the heat in the wrong order");
     }
     uint64_t total = little_endian_get(in, 8);
-    int error = install->heat_fd < 0 ? heat_begin(install, total) : 0;
-    if (error == 0) {
-        error = heat_put(install, in + 16, n - 16, HEAT_FILE_HEADER_BYTES + install->heat_end * 8);
+    if (install->heat_fd < 0) {
+        const int error = heat_begin(install, total);
+        if (error != 0) {
+            return error;
+        }
+    }
+    const int error =
+        heat_put(install, in + 16, n - 16, HEAT_FILE_HEADER_BYTES + install->heat_end * 8);
+    if (error != 0) {
+        return error;
     }
     install->heat_end += (n - 16) / 8;
-    if (error == 0 && install->heat_end == total) {
-        unsigned char sum[8];
-        little_endian_put(sum, XXH3_64bits_digest(install->heat_hash), 8);
-        error = heat_put(install, sum, sizeof(sum), HEAT_FILE_HEADER_BYTES + total * 8);
+    if (install->heat_end != total) {
+        return 0;
     }
-    return error;
+    unsigned char sum[8];
+    little_endian_put(sum, XXH3_64bits_digest(install->heat_hash), 8);
+    return heat_put(install, sum, sizeof(sum), HEAT_FILE_HEADER_BYTES + total * 8);
 }
 
 /* ---- Resuming ---- */
@@ -279,9 +293,10 @@ static int progress_note(struct install *install)
     }
     const bool is_synced = install->segment_fd < 0 || (file_sync(install->segment_fd) == 0 &&
                                                        file_sync(install->cold_fd) == 0);
-    return is_synced && checkpoint_progress_store(install->warm_dir, &progress) == 0
-               ? 0
-               : progress_fail(install);
+    if (!is_synced || checkpoint_progress_store(install->warm_dir, &progress) != 0) {
+        return progress_fail(install);
+    }
+    return 0;
 }
 
 /* Reports the lost values in the stored part of the index again, for a resumed installation. */
@@ -342,14 +357,34 @@ static int segment_resume(struct install *install)
     receiver->audit.live_bytes = receiver->sums.earlier_live_bytes;
     for (uint64_t at = 0; error == 0 && at < install->segment_end; at += CHECKPOINT_FRAME_BYTES) {
         const size_t n = number_least(install->segment_end - at, CHECKPOINT_FRAME_BYTES);
-        error = file_read(install->segment_fd, bytes, n, at) == (ssize_t)n
-                    ? checkpoint_segment_check(receiver, install->segment, at, bytes, n)
-                    : TIERS_CORRUPT;
+        if (file_read(install->segment_fd, bytes, n, at) != (ssize_t)n) {
+            error = TIERS_CORRUPT;
+            break;
+        }
+        error = checkpoint_segment_check(receiver, install->segment, at, bytes, n);
     }
     free(bytes);
-    return error || file_truncate(install->segment_fd, install->segment_end) == 0
-               ? error
-               : progress_fail(install);
+    if (error != 0) {
+        return error;
+    }
+    if (file_truncate(install->segment_fd, install->segment_end) != 0) {
+        return progress_fail(install);
+    }
+    return 0;
+}
+
+/* Reopens the index and the last segment of an interrupted installation. */
+static int reopen_files(struct install *install, bool has_dictionaries)
+{
+    int error = index_open(install, has_dictionaries ? &install->receiver.dictionaries : NULL);
+    if (error != 0) {
+        return error;
+    }
+    error = markers_report(install);
+    if (error != 0 || install->segment == 0) {
+        return error;
+    }
+    return segment_resume(install);
 }
 
 /* Restores the state of an interrupted installation from its progress file. Returns TIERS_STALE if
@@ -369,15 +404,14 @@ static int install_resume(struct checkpoint_receiver *receiver)
     install->needs = (enum warm_copy_needs)progress.needs;
     install->segment = progress.segment;
     install->segment_end = progress.segment_end;
-    int error = index_open(install, progress.n_dictionaries > 0 ? &receiver->dictionaries : NULL);
-    error = error ? error : markers_report(install);
-    error = error || install->segment == 0 ? error : segment_resume(install);
+    const int error = reopen_files(install, progress.n_dictionaries > 0);
     const bool is_sound =
         receiver->audit.live_bytes == progress.live_bytes && !receiver->audit.stream.is_damaged;
-    return error == TIERS_CORRUPT || error == TIERS_NOT_FOUND || (error == 0 && !is_sound)
-               ? checkpoint_fail(receiver, TIERS_STALE,
-                                 "the stored part of the checkpoint is damaged")
-               : error;
+    if (error == TIERS_CORRUPT || error == TIERS_NOT_FOUND || (error == 0 && !is_sound)) {
+        return checkpoint_fail(receiver, TIERS_STALE,
+                               "the stored part of the checkpoint is damaged");
+    }
+    return error;
 }
 
 /* ---- The installation from start to end ---- */
@@ -388,9 +422,13 @@ static int frame_store(struct checkpoint_receiver *receiver)
     if (receiver->reader.type == CHECKPOINT_FRAME_HEAT) {
         return heat_store(install);
     }
-    const int error =
-        receiver->reader.type == CHECKPOINT_FRAME_SEGMENT ? segment_store(install) : 0;
-    return error ? error : progress_note(install);
+    if (receiver->reader.type == CHECKPOINT_FRAME_SEGMENT) {
+        const int error = segment_store(install);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return progress_note(install);
 }
 
 static int install_end(struct install *install)
@@ -481,8 +519,16 @@ static int install_run(const char *warm_dir, const char *cold_dir,
         .warm_fd = -1,
         .heat_fd = -1};
     int error = directories_open(&install, warm_dir, cold_dir);
-    error = error ? error : checkpoint_receive(&install.receiver);
-    error = error ? error : install_end(&install);
+    if (error != 0) {
+        goto done;
+    }
+    error = checkpoint_receive(&install.receiver);
+    if (error != 0) {
+        goto done;
+    }
+    error = install_end(&install);
+
+done:
     if (install.fill != NULL) {
         warm_fill_close(install.fill);
     }

@@ -112,7 +112,10 @@ static int run_write(struct ledger *ledger)
         !array_resize(&out, capacity)) {
         return TIERS_NO_MEMORY;
     }
-    int error = ledger->fd < 0 ? file_make(ledger) : 0;
+    int error = 0;
+    if (ledger->fd < 0) {
+        error = file_make(ledger);
+    }
     memory_sort(ledger);
     for (size_t i = 0; i < ledger->n_places && error == 0; i++) {
         const struct ledger_entry *entry = entry_at(ledger->memory, ledger->places[i]);
@@ -138,9 +141,11 @@ int checkpoint_ledger_add(struct ledger *ledger, const struct ledger_entry *head
                           const void *row)
 {
     const size_t bytes = entry_bytes(head);
-    const int error = ledger->used >= ledger->memory_bytes ? run_write(ledger) : 0;
-    if (error) {
-        return error;
+    if (ledger->used >= ledger->memory_bytes) {
+        const int error = run_write(ledger);
+        if (error != 0) {
+            return error;
+        }
     }
     if (!array_reserve(&ledger->memory, &ledger->capacity, ledger->used + bytes) ||
         !array_reserve(&ledger->places, &ledger->places_capacity, ledger->n_places + 1)) {
@@ -189,7 +194,10 @@ static int run_hold(const struct ledger *ledger, struct run *run, size_t bytes)
 static int run_load(const struct ledger *ledger, struct run *run)
 {
     const int error = run_hold(ledger, run, sizeof(struct ledger_entry));
-    return error ? error : run_hold(ledger, run, entry_bytes(run_first(run)));
+    if (error != 0) {
+        return error;
+    }
+    return run_hold(ledger, run, entry_bytes(run_first(run)));
 }
 
 static void heap_sink(struct ledger *ledger, size_t i)
@@ -224,10 +232,13 @@ int checkpoint_ledger_sort(struct ledger *ledger)
 
 const struct ledger_entry *checkpoint_ledger_first(const struct ledger *ledger)
 {
-    return ledger->n_runs > 0 ? run_first(&ledger->runs[0])
-           : ledger->n_dropped < ledger->n_places
-               ? entry_at(ledger->memory, ledger->places[ledger->n_dropped])
-               : NULL;
+    if (ledger->n_runs > 0) {
+        return run_first(&ledger->runs[0]);
+    }
+    if (ledger->n_dropped < ledger->n_places) {
+        return entry_at(ledger->memory, ledger->places[ledger->n_dropped]);
+    }
+    return NULL;
 }
 
 int checkpoint_ledger_drop(struct ledger *ledger)

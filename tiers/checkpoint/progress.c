@@ -36,7 +36,10 @@ int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_prog
 int checkpoint_progress_remove(const char *warm_dir)
 {
     char path[PATH_MAX];
-    return file_unlink(AT_FDCWD, path_of(warm_dir, path)) == 0 ? file_path_sync(warm_dir) : -1;
+    if (file_unlink(AT_FDCWD, path_of(warm_dir, path)) != 0) {
+        return -1;
+    }
+    return file_path_sync(warm_dir);
 }
 
 bool checkpoint_progress_load(const char *warm_dir, struct checkpoint_progress *ret_progress)

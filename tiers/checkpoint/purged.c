@@ -38,13 +38,19 @@ static bool segment_may_have(struct tiers_checkpoint *checkpoint, uint64_t id,
 static int dictionaries_check(struct tiers_checkpoint *checkpoint, const struct key_ranges *keys)
 {
     struct warm_copy_row row;
-    int error = warm_dictionaries_may_have(warm_copy_read(checkpoint->copy), keys)
-                    ? TIERS_PENDING
-                    : warm_copy_table(checkpoint->copy, WARM_COPY_SEGMENTS);
-    while (error == 0 && (error = warm_copy_next(checkpoint->copy, &row)) == 0) {
-        error = segment_may_have(checkpoint, row.segment.id, keys) ? TIERS_PENDING : 0;
+    if (warm_dictionaries_may_have(warm_copy_read(checkpoint->copy), keys)) {
+        return TIERS_PENDING;
     }
-    return error == TIERS_NOT_FOUND ? 0 : checkpoint_index_result(checkpoint, error);
+    int error = warm_copy_table(checkpoint->copy, WARM_COPY_SEGMENTS);
+    while (error == 0 && (error = warm_copy_next(checkpoint->copy, &row)) == 0) {
+        if (segment_may_have(checkpoint, row.segment.id, keys)) {
+            return TIERS_PENDING;
+        }
+    }
+    if (error == TIERS_NOT_FOUND) {
+        return 0;
+    }
+    return checkpoint_index_result(checkpoint, error);
 }
 
 int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint)
@@ -55,14 +61,23 @@ int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **
      * its keys. */
     mover_purge_keys(tiers->mover, &keys);
     int error = tiers_flush(tiers);
-    error = error ? error : tiers_checkpoint_open(tiers, &checkpoint);
-    if (error == 0 && (keys.is_all || keys.n > 0) &&
-        (error = dictionaries_check(checkpoint, &keys)) != 0) {
-        tiers_checkpoint_close(checkpoint);
+    if (error != 0) {
+        goto done;
     }
+    error = tiers_checkpoint_open(tiers, &checkpoint);
+    if (error != 0) {
+        goto done;
+    }
+    if (keys.is_all || keys.n > 0) {
+        error = dictionaries_check(checkpoint, &keys);
+        if (error != 0) {
+            tiers_checkpoint_close(checkpoint);
+            goto done;
+        }
+    }
+    *ret_checkpoint = checkpoint;
+
+done:
     key_ranges_clear(&keys);
-    if (error == 0) {
-        *ret_checkpoint = checkpoint;
-    }
     return error;
 }

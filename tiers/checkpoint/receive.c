@@ -61,7 +61,10 @@ static int begin_read(struct checkpoint_receiver *receiver)
                                                  .revision = little_endian_get(in + 24, 8),
                                                  .state_hash = little_endian_get(in + 32, 8)};
     const enum warm_copy_needs needs = (enum warm_copy_needs)(version - CHECKPOINT_VERSION);
-    return receiver->keeper->begin != NULL ? receiver->keeper->begin(receiver, needs) : 0;
+    if (receiver->keeper->begin == NULL) {
+        return 0;
+    }
+    return receiver->keeper->begin(receiver, needs);
 }
 
 /* ---- Values ---- */
@@ -81,9 +84,10 @@ int checkpoint_damage_note(struct checkpoint_receiver *receiver, enum tiers_spac
     receiver->n_damaged++;
     (void)checkpoint_fail(receiver, 0, "the value of %.*s is damaged in the checkpoint",
                           shown_len(key_len), (const char *)key);
-    return findings->damaged == NULL
-               ? TIERS_CORRUPT
-               : checkpoint_report(findings->damaged, findings->context, space, key, key_len, item);
+    if (findings->damaged == NULL) {
+        return TIERS_CORRUPT;
+    }
+    return checkpoint_report(findings->damaged, findings->context, space, key, key_len, item);
 }
 
 int checkpoint_inline_check(struct checkpoint_receiver *receiver, enum tiers_space space,
@@ -94,9 +98,11 @@ int checkpoint_inline_check(struct checkpoint_receiver *receiver, enum tiers_spa
     if (warm_item_is_lost(item)) {
         const int error = checkpoint_report(receiver->findings.lost, receiver->findings.context,
                                             space, row->key, row->key_len, item);
-        return error ? checkpoint_fail(receiver, error, "the checkpoint lacks the value of %.*s",
-                                       shown_len(row->key_len), (const char *)row->key)
-                     : 0;
+        if (error != 0) {
+            return checkpoint_fail(receiver, error, "the checkpoint lacks the value of %.*s",
+                                   shown_len(row->key_len), (const char *)row->key);
+        }
+        return 0;
     }
     const int error = warm_decode(&receiver->decoder, &receiver->dictionaries, item, &value);
     if (error == TIERS_CORRUPT ||
@@ -133,11 +139,16 @@ static int row_take(struct checkpoint_receiver *receiver, enum warm_copy_table t
         receiver->sums.digests += item->digest;
         receiver->sums.cold_bytes += item->location.bytes;
         receiver->n_open_inline += is_open && !item->cold;
-        error = is_open ? 0 : checkpoint_inline_check(receiver, (enum tiers_space)table, row);
+        if (!is_open) {
+            error = checkpoint_inline_check(receiver, (enum tiers_space)table, row);
+        }
     }
     receiver->sums.segment_bytes += table == WARM_COPY_SEGMENTS ? row->segment.bytes : 0;
     receiver->sums.rows++;
-    return error ? error : receiver->keeper->row(receiver, table, row, is_open);
+    if (error != 0) {
+        return error;
+    }
+    return receiver->keeper->row(receiver, table, row, is_open);
 }
 
 static int rows_read(struct checkpoint_receiver *receiver)
@@ -154,8 +165,10 @@ static int rows_read(struct checkpoint_receiver *receiver)
         row.len = bytes_get(&in, 4);
         row.key = bytes_take(&in, row.key_len);
         row.bytes = bytes_take(&in, row.len);
-        error = in.failed ? malformed(receiver, "an incomplete row")
-                          : row_take(receiver, (enum warm_copy_table)table, &row);
+        if (in.failed) {
+            return malformed(receiver, "an incomplete row");
+        }
+        error = row_take(receiver, (enum warm_copy_table)table, &row);
     }
     return error;
 }
@@ -179,7 +192,10 @@ static int rows_end(struct checkpoint_receiver *receiver)
     }
     const int refusal = receiver->room(receiver->reader.context,
                                        receiver->sums.segment_bytes - receiver->sums.arrived_bytes);
-    return refusal ? checkpoint_fail(receiver, refusal, "the cold segments have no room") : 0;
+    if (refusal != 0) {
+        return checkpoint_fail(receiver, refusal, "the cold segments have no room");
+    }
+    return 0;
 }
 
 /* ---- Segments ---- */
@@ -196,9 +212,10 @@ static int rest_audit(struct checkpoint_receiver *receiver, bool is_end)
     if (taken > 0) {
         memmove(receiver->rest, receiver->rest + taken, receiver->n_rest);
     }
-    return error == TIERS_VERSION
-               ? checkpoint_fail(receiver, error, "a cold segment has an unknown format")
-               : error;
+    if (error == TIERS_VERSION) {
+        return checkpoint_fail(receiver, error, "a cold segment has an unknown format");
+    }
+    return error;
 }
 
 int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id, uint64_t offset,
@@ -248,12 +265,16 @@ static int end_read(struct checkpoint_receiver *receiver)
     if (error == 0 && receiver->keeper->records_end != NULL) {
         error = receiver->keeper->records_end(receiver);
     }
-    if (error || receiver->n_damaged > 0) {
-        return error ? error : TIERS_CORRUPT;
+    if (error != 0) {
+        return error;
     }
-    return receiver->audit.live_bytes == receiver->sums.cold_bytes || receiver->takes_damage
-               ? 0
-               : malformed(receiver, "cold values that are damaged or missing");
+    if (receiver->n_damaged > 0) {
+        return TIERS_CORRUPT;
+    }
+    if (receiver->audit.live_bytes == receiver->sums.cold_bytes || receiver->takes_damage) {
+        return 0;
+    }
+    return malformed(receiver, "cold values that are damaged or missing");
 }
 
 static int frame_take(struct checkpoint_receiver *receiver)
@@ -262,31 +283,56 @@ static int frame_take(struct checkpoint_receiver *receiver)
     if (type < CHECKPOINT_FRAME_ROWS || type > CHECKPOINT_FRAME_END) {
         return malformed(receiver, "a frame of an unknown type");
     }
-    int error = type == CHECKPOINT_FRAME_ROWS ? rows_read(receiver) : rows_end(receiver);
-    if (error || type == CHECKPOINT_FRAME_END) {
-        return error ? error : end_read(receiver);
+    int error;
+    if (type == CHECKPOINT_FRAME_ROWS) {
+        error = rows_read(receiver);
+    } else {
+        error = rows_end(receiver);
     }
-    error = type == CHECKPOINT_FRAME_SEGMENT ? segment_read(receiver) : 0;
-    return error || receiver->keeper->frame == NULL ? error : receiver->keeper->frame(receiver);
+    if (error != 0) {
+        return error;
+    }
+    if (type == CHECKPOINT_FRAME_END) {
+        return end_read(receiver);
+    }
+    if (type == CHECKPOINT_FRAME_SEGMENT) {
+        error = segment_read(receiver);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (receiver->keeper->frame == NULL) {
+        return 0;
+    }
+    return receiver->keeper->frame(receiver);
 }
 
 int checkpoint_receive(struct checkpoint_receiver *receiver)
 {
     receiver->audit = (struct checkpoint_audit){
         .find = receiver->keeper->find, .misfit = misfit_note, .context = receiver};
-    int error =
-        receiver->reader.offset == 0 ? begin_read(receiver) : receiver->keeper->resume(receiver);
+    int error;
+    if (receiver->reader.offset == 0) {
+        error = begin_read(receiver);
+    } else {
+        error = receiver->keeper->resume(receiver);
+    }
     while (error == 0 && receiver->reader.type != CHECKPOINT_FRAME_END) {
         error = checkpoint_frame_read(&receiver->reader);
-        error =
-            error ? checkpoint_fail(receiver, error, "the checkpoint is incomplete or damaged: %s",
-                                    tiers_strerror(error))
-                  : frame_take(receiver);
+        if (error != 0) {
+            error = checkpoint_fail(receiver, error, "the checkpoint is incomplete or damaged: %s",
+                                    tiers_strerror(error));
+            break;
+        }
+        error = frame_take(receiver);
     }
     checkpoint_reader_free(&receiver->reader);
     warm_dictionaries_free(&receiver->dictionaries);
     warm_decoder_free(&receiver->decoder);
     cold_stream_free(&receiver->audit.stream);
     free(receiver->rest);
-    return error == TIERS_NO_MEMORY ? checkpoint_fail(receiver, error, "out of memory") : error;
+    if (error == TIERS_NO_MEMORY) {
+        return checkpoint_fail(receiver, error, "out of memory");
+    }
+    return error;
 }

@@ -38,18 +38,28 @@ static int places_list(struct checkpoint_remake *remake, enum tiers_space space,
             error = checkpoint_ledger_add(remake->places, &head, key, "");
         }
     }
-    return error == TIERS_NOT_FOUND ? 0 : checkpoint_index_result(remake->checkpoint, error);
+    if (error == TIERS_NOT_FOUND) {
+        return 0;
+    }
+    return checkpoint_index_result(remake->checkpoint, error);
 }
 
 int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset)
 {
     remake->places = checkpoint_ledger_new(NULL, SIZE_MAX);
     remake->codec = cold_codec_new();
-    int error = remake->places != NULL && remake->codec != NULL
-                    ? places_list(remake, TIERS_SPACE_USER, offset)
-                    : TIERS_NO_MEMORY;
-    error = error ? error : places_list(remake, TIERS_SPACE_SYSTEM, offset);
-    return error ? error : checkpoint_ledger_sort(remake->places);
+    if (remake->places == NULL || remake->codec == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error = places_list(remake, TIERS_SPACE_USER, offset);
+    if (error != 0) {
+        return error;
+    }
+    error = places_list(remake, TIERS_SPACE_SYSTEM, offset);
+    if (error != 0) {
+        return error;
+    }
+    return checkpoint_ledger_sort(remake->places);
 }
 
 void checkpoint_remake_end(struct checkpoint_remake *remake)
@@ -121,21 +131,29 @@ static size_t warm_frame_encode(struct cold_item record, const struct cold_dicti
 {
     dictionary = record.value_len <= COLD_DICTIONARY_VALUE_MAX ? dictionary : NULL;
     ZSTD_CCtx *context = ZSTD_createCCtx();
-    ZSTD_CDict *compressor =
-        dictionary != NULL
-            ? ZSTD_createCDict(dictionary->bytes, dictionary->n_bytes, WARM_COMPRESSION_LEVEL)
-            : NULL;
+    ZSTD_CDict *compressor = NULL;
+    if (dictionary != NULL) {
+        compressor =
+            ZSTD_createCDict(dictionary->bytes, dictionary->n_bytes, WARM_COMPRESSION_LEVEL);
+    }
     const size_t room = record.value_len - 1;
     void *frame = malloc(record.value_len);
     size_t n = 0;
     if (context != NULL && frame != NULL) {
-        n = compressor != NULL ? ZSTD_compress_usingCDict(context, frame, room, record.value,
-                                                          record.value_len, compressor)
-                               : ZSTD_compressCCtx(context, frame, room, record.value,
-                                                   record.value_len, WARM_COMPRESSION_LEVEL);
-        record.frame = (struct cold_frame){
-            .bytes = frame, .n_bytes = n, .dictionary = compressor != NULL ? dictionary->id : 0};
-        n = ZSTD_isError(n) ? 0 : cold_record_encode(NULL, &record, dictionary, to);
+        record.frame = (struct cold_frame){.bytes = frame};
+        size_t frame_bytes;
+        if (compressor != NULL) {
+            frame_bytes = ZSTD_compress_usingCDict(context, frame, room, record.value,
+                                                   record.value_len, compressor);
+            record.frame.dictionary = dictionary->id;
+        } else {
+            frame_bytes = ZSTD_compressCCtx(context, frame, room, record.value, record.value_len,
+                                            WARM_COMPRESSION_LEVEL);
+        }
+        if (!ZSTD_isError(frame_bytes)) {
+            record.frame.n_bytes = frame_bytes;
+            n = cold_record_encode(NULL, &record, dictionary, to);
+        }
     }
     free(frame);
     ZSTD_freeCDict(compressor);
@@ -167,9 +185,10 @@ static int record_make(struct checkpoint_remake *remake, const struct cold_strea
     const struct warm_item *item = &row->item;
     const size_t plain_bytes = cold_record_bytes_max(row->key_len, item->value_len);
     const struct tiers_record *copy = NULL;
-    const int error = array_reserve(&remake->bytes, &remake->capacity, plain_bytes)
-                          ? checkpoint_copy_get(remake->checkpoint, space, row, &copy)
-                          : TIERS_NO_MEMORY;
+    if (!array_reserve(&remake->bytes, &remake->capacity, plain_bytes)) {
+        return TIERS_NO_MEMORY;
+    }
+    const int error = checkpoint_copy_get(remake->checkpoint, space, row, &copy);
     if (error) {
         return error == TIERS_CORRUPT ? TIERS_BUSY : error;
     }
@@ -192,9 +211,12 @@ int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_s
     if (!array_reserve(&remake->bytes, &remake->capacity, FILLER_BYTES + FILLER_BYTES_MIN)) {
         return TIERS_NO_MEMORY;
     }
-    if (stream->offset == 0 || stream->offset < offset) {
-        *ret_n = stream->offset == 0 ? header_make(remake)
-                                     : filler_make(remake, offset - stream->offset);
+    if (stream->offset == 0) {
+        *ret_n = header_make(remake);
+        return 0;
+    }
+    if (stream->offset < offset) {
+        *ret_n = filler_make(remake, offset - stream->offset);
         return 0;
     }
     if (place == NULL || stream->offset > offset) {
@@ -208,5 +230,8 @@ int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_s
         error = record_make(remake, stream, space, &row);
     }
     *ret_n = row.item.location.bytes;
-    return error ? error : checkpoint_ledger_drop(remake->places);
+    if (error != 0) {
+        return error;
+    }
+    return checkpoint_ledger_drop(remake->places);
 }

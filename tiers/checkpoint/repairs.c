@@ -50,12 +50,18 @@ static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damage
 {
     struct tiers_stats stats;
     damage_stats(tiers->damage, &stats);
-    const size_t n = stats.lost_values + (with_waiting ? tiers_repair_waiting(tiers, NULL) : 0);
+    size_t n = stats.lost_values;
+    if (with_waiting) {
+        n += tiers_repair_waiting(tiers, NULL);
+    }
     if (!array_resize(ret_lost, n + 1)) {
         return TIERS_NO_MEMORY;
     }
-    *ret_n = with_waiting ? damage_failing(tiers->damage, *ret_lost, n)
-                          : tiers_repair_lost(tiers, *ret_lost, n);
+    if (with_waiting) {
+        *ret_n = damage_failing(tiers->damage, *ret_lost, n);
+    } else {
+        *ret_n = tiers_repair_lost(tiers, *ret_lost, n);
+    }
     return 0;
 }
 
@@ -67,14 +73,20 @@ static int digests_load(struct tiers *tiers, struct checkpoint_repairs *repairs)
     struct tiers_damaged *lost = NULL;
     size_t n = 0;
     int error = lost_list(tiers, true, &lost, &n);
-    error = error || array_resize(&repairs->digests, n + 1) ? error : TIERS_NO_MEMORY;
-    if (error == 0) {
-        for (size_t i = 0; i < n; i++) {
-            repairs->digests[i] = lost[i].digest;
-        }
-        repairs->n_digests = n;
-        qsort(repairs->digests, n, sizeof(uint64_t), numbers_compare);
+    if (error != 0) {
+        goto done;
     }
+    if (!array_resize(&repairs->digests, n + 1)) {
+        error = TIERS_NO_MEMORY;
+        goto done;
+    }
+    for (size_t i = 0; i < n; i++) {
+        repairs->digests[i] = lost[i].digest;
+    }
+    repairs->n_digests = n;
+    qsort(repairs->digests, n, sizeof(uint64_t), numbers_compare);
+
+done:
     free(lost);
     return error;
 }
@@ -91,8 +103,9 @@ int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint)
                      &item) == 0 &&
             item.digest == lost[i].digest) {
             has_lost = true;
-            error =
-                checkpoint->lost != NULL ? checkpoint->lost(checkpoint->lost_context, &lost[i]) : 0;
+            if (checkpoint->lost != NULL) {
+                error = checkpoint->lost(checkpoint->lost_context, &lost[i]);
+            }
         }
     }
     free(lost);
@@ -103,7 +116,10 @@ int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repa
 {
     const int error = mover_troubles_kept(tiers->mover, repairs->segments, &repairs->n_segments);
     qsort(repairs->segments, repairs->n_segments, sizeof(uint64_t), numbers_compare);
-    return error ? error : digests_load(tiers, repairs);
+    if (error != 0) {
+        return error;
+    }
+    return digests_load(tiers, repairs);
 }
 
 void checkpoint_repairs_close(struct checkpoint_repairs *repairs)
@@ -177,10 +193,11 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
 {
     struct checkpoint_repairs *repairs = &checkpoint->repairs;
     const struct tiers_record *record = NULL;
-    int error =
-        repairs->reader == NULL ? reader_open_quiet(checkpoint->tiers, &repairs->reader) : 0;
-    if (error) {
-        return error;
+    if (repairs->reader == NULL) {
+        const int error = reader_open_quiet(checkpoint->tiers, &repairs->reader);
+        if (error != 0) {
+            return error;
+        }
     }
     tiers_reader_await_repairs(repairs->reader);
     /* Report the damage here, because the read may be served from memory and not notice it. Skip
@@ -188,7 +205,7 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
     if (!row->item.cold || !checkpoint_leaves_out(checkpoint, row->item.location.segment)) {
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
     }
-    error = present_read(checkpoint, space, row, &record);
+    const int error = present_read(checkpoint, space, row, &record);
     if (error == 0 && tiers_record_digest(record) != row->item.digest) {
         tiers_record_release(record);
         return TIERS_BUSY;
@@ -250,9 +267,10 @@ static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space
 {
     struct checkpoint_repairs *repairs = &checkpoint->repairs;
     const struct tiers_record *copy = NULL;
-    int error = earlier != NULL && earlier->is_marker
-                    ? TIERS_CORRUPT
-                    : checkpoint_copy_get(checkpoint, space, row, &copy);
+    int error = TIERS_CORRUPT; /* A row that was sent as a marker stays a marker */
+    if (earlier == NULL || !earlier->is_marker) {
+        error = checkpoint_copy_get(checkpoint, space, row, &copy);
+    }
     if (error == TIERS_CORRUPT && earlier != NULL && !earlier->is_marker) {
         return TIERS_BUSY;
     }
@@ -261,8 +279,18 @@ static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space
         error = checkpoint_report(checkpoint->lost, checkpoint->lost_context, space, row->key,
                                   row->key_len, &row->item);
     }
-    error = error ? error : row_replace(repairs, row, copy);
-    error = error || earlier != NULL ? error : patch_add(repairs, checkpoint->rows, copy == NULL);
+    if (error != 0) {
+        goto done;
+    }
+    error = row_replace(repairs, row, copy);
+    if (error != 0) {
+        goto done;
+    }
+    if (earlier == NULL) {
+        error = patch_add(repairs, checkpoint->rows, copy == NULL);
+    }
+
+done:
     if (copy != NULL) {
         tiers_record_release(copy);
     }
@@ -278,10 +306,13 @@ int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space 
         repairs->patches[repairs->next_patch].row == checkpoint->rows) {
         return row_patch(checkpoint, space, row, &repairs->patches[repairs->next_patch++]);
     }
-    int error = !row->item.cold ? warm_value_checked(warm_copy_read(checkpoint->copy), space,
-                                                     row->key, row->key_len, &row->item, &value)
-                : checkpoint_replaces(checkpoint, &row->item) ? TIERS_CORRUPT
-                                                              : 0;
+    int error = 0;
+    if (!row->item.cold) {
+        error = warm_value_checked(warm_copy_read(checkpoint->copy), space, row->key, row->key_len,
+                                   &row->item, &value);
+    } else if (checkpoint_replaces(checkpoint, &row->item)) {
+        error = TIERS_CORRUPT;
+    }
     if (error == TIERS_CORRUPT && row->item.value_len == 0) {
         return checkpoint_index_result(checkpoint, error);
     }
@@ -289,7 +320,9 @@ int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space 
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
         return TIERS_BUSY;
     }
-    error = error == TIERS_CORRUPT ? row_patch(checkpoint, space, row, NULL) : error;
+    if (error == TIERS_CORRUPT) {
+        error = row_patch(checkpoint, space, row, NULL);
+    }
     if (error == 0 && checkpoint->rows >= repairs->rows_reached) {
         repairs->rows_reached = checkpoint->rows + 1;
     }

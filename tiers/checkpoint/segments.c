@@ -92,7 +92,10 @@ static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
     const uint64_t wanted = to > sending->end ? to + AHEAD_BYTES : sending->end + PIECE_BYTES;
     const bool is_remade = sending->remake.places != NULL;
     size_t n = number_least(wanted, sending->segment.bytes) - sending->end;
-    int error = is_remade ? checkpoint_remake_next(&sending->remake, stream, &n) : 0;
+    int error = 0;
+    if (is_remade) {
+        error = checkpoint_remake_next(&sending->remake, stream, &n);
+    }
     if (error) {
         sending->is_damaged = error == TIERS_BUSY;
         return sending->is_damaged ? 0 : error;
@@ -154,9 +157,11 @@ static int piece_write(struct sending *sending, uint64_t from, uint64_t to)
         }
         sending->has_damage |= sending->has_misfit;
     }
-    if (error || sending->is_damaged || sending->has_damage) {
-        return error == 0 && tiers_checkpoint_is_in_the_way(sending->checkpoint) ? TIERS_NO_SPACE
-                                                                                 : error;
+    if (error != 0) {
+        return error;
+    }
+    if (sending->is_damaged || sending->has_damage) {
+        return tiers_checkpoint_is_in_the_way(sending->checkpoint) ? TIERS_NO_SPACE : 0;
     }
     unsigned char *payload = window_at(sending, from) - PREFIX_BYTES;
     little_endian_put(payload, sending->segment.id, 8);
@@ -186,7 +191,9 @@ static int segment_write(struct sending *sending)
     const struct warm_segment *segment = &sending->segment;
     sending->fd = -1; /* If the file is gone, its first read fails */
     int error = cold_segment_open(checkpoint->tiers->cold, segment->id, &sending->fd);
-    error = error == TIERS_STALE ? 0 : error;
+    if (error == TIERS_STALE) {
+        error = 0;
+    }
     checkpoint_audit_begin(&sending->audit, segment->id);
     sending->audit.live_bytes = sending->first = sending->end = 0;
     sending->is_damaged = false;
@@ -228,5 +235,8 @@ int checkpoint_segments_write(struct tiers_checkpoint *checkpoint)
     }
     cold_stream_free(&sending.audit.stream);
     free(sending.window);
-    return error != TIERS_NOT_FOUND ? error : sending.has_damage ? TIERS_BUSY : 0;
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
+    return sending.has_damage ? TIERS_BUSY : 0;
 }

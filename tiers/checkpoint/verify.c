@@ -25,10 +25,11 @@ struct verifying {
 static int ledger_result(const struct checkpoint_receiver *receiver, int error)
 {
     const struct verifying *verifying = receiver->context;
-    return error == TIERS_IO
-               ? checkpoint_fail(receiver, error, "cannot use a temporary file in %s: %s",
-                                 verifying->folder, strerror(errno))
-               : error;
+    if (error == TIERS_IO) {
+        return checkpoint_fail(receiver, error, "cannot use a temporary file in %s: %s",
+                               verifying->folder, strerror(errno));
+    }
+    return error;
 }
 
 static int row_keep(struct checkpoint_receiver *receiver, enum warm_copy_table table,
@@ -71,12 +72,19 @@ static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, u
            (entry->segment < segment || (entry->segment == segment && entry->offset < offset))) {
         const enum tiers_space space = (enum tiers_space)entry->space;
         struct warm_copy_row row;
-        if ((error = row_of(entry, &row)) == 0) {
-            error = row.item.cold
-                        ? checkpoint_damage_note(receiver, space, row.key, row.key_len, &row.item)
-                        : checkpoint_inline_check(receiver, space, &row);
+        error = row_of(entry, &row);
+        if (error != 0) {
+            return error;
         }
-        error = error ? error : ledger_result(receiver, checkpoint_ledger_drop(verifying->ledger));
+        if (row.item.cold) {
+            error = checkpoint_damage_note(receiver, space, row.key, row.key_len, &row.item);
+        } else {
+            error = checkpoint_inline_check(receiver, space, &row);
+        }
+        if (error != 0) {
+            return error;
+        }
+        error = ledger_result(receiver, checkpoint_ledger_drop(verifying->ledger));
     }
     return error;
 }
@@ -85,7 +93,10 @@ static int rows_end(struct checkpoint_receiver *receiver)
 {
     const struct verifying *verifying = receiver->context;
     const int error = ledger_result(receiver, checkpoint_ledger_sort(verifying->ledger));
-    return error ? error : rows_settle(receiver, 1, 0);
+    if (error != 0) {
+        return error;
+    }
+    return rows_settle(receiver, 1, 0);
 }
 
 static int item_find(void *context, const struct cold_item *record, struct warm_item *ret_item)
@@ -94,10 +105,13 @@ static int item_find(void *context, const struct cold_item *record, struct warm_
     struct verifying *verifying = receiver->context;
     struct warm_copy_row row;
     int error = rows_settle(receiver, record->location.segment, record->location.offset);
-    const struct ledger_entry *entry = error ? NULL : checkpoint_ledger_first(verifying->ledger);
+    if (error != 0) {
+        return error;
+    }
+    const struct ledger_entry *entry = checkpoint_ledger_first(verifying->ledger);
     if (entry == NULL || entry->segment != record->location.segment ||
         entry->offset != record->location.offset) {
-        return error ? error : TIERS_NOT_FOUND;
+        return TIERS_NOT_FOUND;
     }
     if ((error = row_of(entry, &row)) == 0) {
         verifying->has_found = true;

@@ -36,19 +36,30 @@ void warm_draft_forget(const struct warm_draft *draft)
     (void)file_unlink(draft->fd, OLD);
 }
 
+/* Durably renames the new index over the old one. */
+static int install_index(const struct warm_draft *draft, bool keeps_old)
+{
+    /* An existing data.mdb.damaged is not replaced: the oldest such file has the most data. */
+    if (keeps_old && linkat(draft->fd, "data.mdb", draft->fd, OLD, 0) != 0 && errno != EEXIST) {
+        return warm_error(errno);
+    }
+    if (file_unlink(draft->fd, WARM_VITAL_FILE) != 0 && errno != ENOENT) {
+        return warm_error(errno);
+    }
+    if (file_rename(draft->fd, FOLDER "/data.mdb", "data.mdb") != 0 || file_sync(draft->fd) != 0) {
+        return warm_error(errno);
+    }
+    return 0;
+}
+
 /* Installs the new index unless `error` is set, and removes the folder in any case. */
 int warm_draft_end(struct warm_draft *draft, int error, bool keeps_old)
 {
     if (draft->fd < 0) {
         return error;
     }
-    /* An existing data.mdb.damaged is not replaced: the oldest such file has the most data. */
-    if (error == 0 &&
-        ((keeps_old && linkat(draft->fd, "data.mdb", draft->fd, OLD, 0) != 0 && errno != EEXIST) ||
-         (file_unlink(draft->fd, WARM_VITAL_FILE) != 0 && errno != ENOENT) ||
-         file_rename(draft->fd, FOLDER "/data.mdb", "data.mdb") != 0 ||
-         file_sync(draft->fd) != 0)) {
-        error = warm_error(errno);
+    if (error == 0) {
+        error = install_index(draft, keeps_old);
     }
     folder_remove(draft);
     (void)close(draft->fd);

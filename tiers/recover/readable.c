@@ -63,7 +63,10 @@ static int source_step(struct warm_source *source, struct warm_view *view, bool 
     static const unsigned char first = TIERS_SPACE_USER;
     const MDB_val key = warm_val(&first, 1);
     source->has_passed = false;
-    return begins ? warm_source_enter(source, view, &key, true) : warm_source_next(source, view);
+    if (begins) {
+        return warm_source_enter(source, view, &key, true);
+    }
+    return warm_source_next(source, view);
 }
 
 /* ---- Holes ---- */
@@ -131,11 +134,20 @@ static int holes_find(struct warm_readable *readable, size_t place)
     for (uint64_t entries = 0;; entries++) {
         struct warm_item item;
         int error = source_step(source, readable->view, entries == 0);
-        error = error == 0 && source->has_passed ? hole_add(readable, &hole, source) : error;
-        if (error || source->is_done) {
-            return error == 0 && readable->n_holes == n_holes && entries != run->entries
-                       ? TIERS_CORRUPT
-                       : error;
+        if (error != 0) {
+            return error;
+        }
+        if (source->has_passed) {
+            error = hole_add(readable, &hole, source);
+            if (error != 0) {
+                return error;
+            }
+        }
+        if (source->is_done) {
+            if (readable->n_holes == n_holes && entries != run->entries) {
+                return TIERS_CORRUPT;
+            }
+            return 0;
         }
         warm_name_key_set(&hole.after, &source->entry.key);
         /* Check the item here, because the passes never visit entries that a newer run has
@@ -210,7 +222,10 @@ static int item_keep(struct warm_readable *readable, enum tiers_space space, con
                      const struct warm_item *item)
 {
     readable->state_hash += space != WARM_SPACE_KEPT ? item->digest : 0;
-    return readable->keep != NULL ? readable->keep(readable->context, space, key, item) : 0;
+    if (readable->keep == NULL) {
+        return 0;
+    }
+    return readable->keep(readable->context, space, key, item);
 }
 
 /* Makes an item with new metadata. A user key gets a lost value with the length 1 and the digest of
@@ -251,10 +266,10 @@ static int key_give_up(struct warm_readable *readable, enum tiers_space space, c
     if (role != TIERS_SALVAGE_REPLACED || readable->keep == NULL) {
         return 0;
     }
-    const size_t n =
-        space == TIERS_SPACE_USER
-            ? 0
-            : options->stand_in(key->mv_data, key->mv_size, readable->position.revision, value);
+    size_t n = 0;
+    if (space != TIERS_SPACE_USER) {
+        n = options->stand_in(key->mv_data, key->mv_size, readable->position.revision, value);
+    }
     const struct warm_item item = item_new(readable, space, key, value, n);
     return item_keep(readable, space, key, &item);
 }
@@ -275,10 +290,13 @@ int warm_readable_get(struct warm_readable *readable, enum tiers_space space, co
         source--;
     }
     const MDB_val spaced = warm_name_key(&name);
-    error = error ? error : warm_find_item(readable->view, &entry, ret_item);
-    return error == TIERS_CORRUPT || (error == 0 && is_doubtful(readable, source, &spaced))
-               ? TIERS_NOT_FOUND
-               : error;
+    if (error == 0) {
+        error = warm_find_item(readable->view, &entry, ret_item);
+    }
+    if (error == TIERS_CORRUPT || (error == 0 && is_doubtful(readable, source, &spaced))) {
+        return TIERS_NOT_FOUND;
+    }
+    return error;
 }
 
 /* Emits a system key after checking its value. Gives the key up if the value is damaged, and omits
@@ -287,9 +305,11 @@ static int system_take(struct warm_readable *readable, const MDB_val *key,
                        const struct warm_item *item)
 {
     const void *value = NULL;
-    int error = item->cold ? 0
-                           : warm_value_checked(warm_copy_read(readable->copy), TIERS_SPACE_SYSTEM,
-                                                key->mv_data, key->mv_size, item, &value);
+    int error = 0;
+    if (!item->cold) {
+        error = warm_value_checked(warm_copy_read(readable->copy), TIERS_SPACE_SYSTEM, key->mv_data,
+                                   key->mv_size, item, &value);
+    }
     if (error == TIERS_CORRUPT) {
         readable->state_hash += readable->keep == NULL ? item->digest : 0;
         return key_give_up(readable, TIERS_SPACE_SYSTEM, key);
@@ -300,9 +320,10 @@ static int system_take(struct warm_readable *readable, const MDB_val *key,
         struct warm_item found;
         error = warm_readable_get(readable, TIERS_SPACE_USER, &referred, &found);
     }
-    return error == 0                 ? item_keep(readable, TIERS_SPACE_SYSTEM, key, item)
-           : error == TIERS_NOT_FOUND ? 0
-                                      : error;
+    if (error != 0) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    return item_keep(readable, TIERS_SPACE_SYSTEM, key, item);
 }
 
 /* Handles the current entry of a source, which is the newest of its key. Emits the key, gives it
@@ -324,18 +345,21 @@ static int entry_take(struct warm_readable *readable, size_t source)
     if (error) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
-    return space == TIERS_SPACE_SYSTEM ? system_take(readable, &key, &item)
-                                       : item_keep(readable, space, &key, &item);
+    if (space == TIERS_SPACE_SYSTEM) {
+        return system_take(readable, &key, &item);
+    }
+    return item_keep(readable, space, &key, &item);
 }
 
 /* Emits the key `options->mark` once the pass reaches its place in key order. `next` is the next
  * key of the pass, or NULL at the end. Sets `*ret_replaces` if `next` is that same key. */
 static int mark_keep(struct warm_readable *readable, const MDB_val *next, bool *ret_replaces)
 {
+    if (readable->mark.len == 0) {
+        return 0;
+    }
     const MDB_val mark = warm_name_key(&readable->mark), key = warm_key_plain(&mark);
-    const int order = readable->mark.len == 0 ? 1
-                      : next != NULL          ? warm_val_compare(&mark, next)
-                                              : -1;
+    const int order = next != NULL ? warm_val_compare(&mark, next) : -1;
     if (order > 0) {
         return 0;
     }
@@ -350,24 +374,38 @@ static int keys_pass(struct warm_readable *readable)
 {
     const struct warm_runs *runs = readable->view->runs;
     struct warm_source *sources = readable->sources;
-    int error = 0;
     readable->state_hash = readable->n_unknown = 0;
-    for (size_t i = 0; i <= runs->n && error == 0; i++) {
+    for (size_t i = 0; i <= runs->n; i++) {
         warm_source_begin(&sources[i], i == 0 ? WARM_SOURCE_ROWS : runs->runs[i - 1].id);
         if (i > 0 || runs->totals.rows > 0) {
-            error = source_step(&sources[i], readable->view, true);
+            const int error = source_step(&sources[i], readable->view, true);
+            if (error != 0) {
+                return error;
+            }
         }
     }
-    for (uint64_t least; error == 0 && (least = warm_sources_least(sources, 1 + runs->n)) != 0;) {
+    /* `least` has a bit for each source that is at the lowest key. */
+    for (uint64_t least; (least = warm_sources_least(sources, 1 + runs->n)) != 0;) {
         const size_t newest = (size_t)(63 - __builtin_clzll(least));
         bool is_replaced = false;
-        error = mark_keep(readable, &sources[newest].entry.key, &is_replaced);
-        error = error || is_replaced ? error : entry_take(readable, newest);
-        for (; least != 0 && error == 0; least &= least - 1) {
+        int error = mark_keep(readable, &sources[newest].entry.key, &is_replaced);
+        if (error != 0) {
+            return error;
+        }
+        if (!is_replaced) {
+            error = entry_take(readable, newest);
+            if (error != 0) {
+                return error;
+            }
+        }
+        for (; least != 0; least &= least - 1) {
             error = source_step(&sources[__builtin_ctzll(least)], readable->view, false);
+            if (error != 0) {
+                return error;
+            }
         }
     }
-    return error ? error : mark_keep(readable, NULL, &(bool){false});
+    return mark_keep(readable, NULL, &(bool){false});
 }
 
 /* Whether the digests of the last pass are all known, and add up to the stored state hash. */
@@ -400,24 +438,35 @@ static int holes_weigh(struct warm_readable *readable)
 /* Finds the holes, and reports all lost ranges and keys: steps 1 to 3 in the head of this file. */
 static int losses_report(struct warm_readable *readable)
 {
-    int error = 0;
-    for (size_t i = 0; i < readable->view->runs->n && error == 0; i++) {
-        error = holes_find(readable, i);
+    for (size_t i = 0; i < readable->view->runs->n; i++) {
+        const int error = holes_find(readable, i);
+        if (error != 0) {
+            return error;
+        }
     }
-    error = error == 0 && readable->n_holes > 0 ? holes_weigh(readable) : error;
+    if (readable->n_holes > 0) {
+        const int error = holes_weigh(readable);
+        if (error != 0) {
+            return error;
+        }
+    }
     readable->reports = true;
-    for (size_t i = 0; i < readable->n_holes && error == 0; i++) {
+    for (size_t i = 0; i < readable->n_holes; i++) {
         hole_report(readable, &readable->holes[i], TIERS_SPACE_USER);
         hole_report(readable, &readable->holes[i], TIERS_SPACE_SYSTEM);
     }
-    error = error ? error : keys_pass(readable);
+    const int error = keys_pass(readable);
     readable->reports = false;
+    if (error != 0) {
+        return error;
+    }
     /* If no known loss explains a wrong hash, then keys are wrong or missing, and nothing tells
      * which. */
-    return error == 0 && !readable->holes_hide_keys && readable->n_unknown == 0 &&
-                   !readable->is_inexact && !adds_up(readable)
-               ? TIERS_CORRUPT
-               : error;
+    if (!readable->holes_hide_keys && readable->n_unknown == 0 && !readable->is_inexact &&
+        !adds_up(readable)) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_options *options,
@@ -436,10 +485,11 @@ int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_option
     warm_copy_position(copy, &readable->position);
     int error = losses_report(readable);
     readable->is_damaged |= readable->view->twins_differ;
-    error = error                   ? error
-            : readable->lacks_vital ? TIERS_CORRUPT
-            : readable->is_damaged  ? 0
-                                    : TIERS_NOT_FOUND;
+    if (error == 0 && readable->lacks_vital) {
+        error = TIERS_CORRUPT;
+    } else if (error == 0 && !readable->is_damaged) {
+        error = TIERS_NOT_FOUND;
+    }
     *ret_lacks_vital = readable->lacks_vital;
     if (error) {
         readable->view->passes_damage = false;

@@ -66,18 +66,24 @@ struct attempt {
 
 int warm_reindex_commit(struct warm_reindex *reindex)
 {
-    const int error = reindex->write != NULL ? warm_write_commit(reindex->write) : 0;
+    if (reindex->write == NULL) {
+        return 0;
+    }
+    const int error = warm_write_commit(reindex->write);
     reindex->write = NULL;
     return error;
 }
 
 int warm_reindex_begin(struct warm_reindex *reindex)
 {
-    const bool is_full =
-        reindex->write != NULL && reindex->write->changed_bytes >= TRANSACTION_BYTES;
-    const int error = is_full ? warm_reindex_commit(reindex) : 0;
-    return error || reindex->write != NULL ? error
-                                           : warm_transaction_begin(reindex->warm, &reindex->write);
+    if (reindex->write != NULL && reindex->write->changed_bytes < TRANSACTION_BYTES) {
+        return 0;
+    }
+    const int error = warm_reindex_commit(reindex);
+    if (error != 0) {
+        return error;
+    }
+    return warm_transaction_begin(reindex->warm, &reindex->write);
 }
 
 int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MDB_val *key,
@@ -85,9 +91,12 @@ int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MD
 {
     MDB_val room = {.mv_size = row->mv_size};
     const int error = warm_reindex_begin(reindex);
-    const int rc = error ? 0 : warm_table_reserve(&reindex->write->view, tree, key, &room);
-    if (error || rc != 0) {
-        return error ? error : warm_write_error(reindex->write, rc);
+    if (error != 0) {
+        return error;
+    }
+    const int rc = warm_table_reserve(&reindex->write->view, tree, key, &room);
+    if (rc != 0) {
+        return warm_write_error(reindex->write, rc);
     }
     memcpy(room.mv_data, row->mv_data, row->mv_size);
     reindex->write->changed_bytes += number_most(row->mv_size, WARM_BLOCK_BYTES_MAX);
@@ -108,7 +117,10 @@ static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *byt
 {
     const struct meta_copy *copy = context;
     MDB_val name = *key, row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
-    return warm_long_is_row(key) ? 0 : warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
+    if (warm_long_is_row(key)) {
+        return 0;
+    }
+    return warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
 }
 
 /* Handles a damaged page of "meta". The attempt fails, unless the page held only rows of long keys.
@@ -116,7 +128,10 @@ static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *byt
 static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
 {
     (void)context, (void)high;
-    return warm_long_is_row(low) ? 0 : TIERS_CORRUPT;
+    if (!warm_long_is_row(low)) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 /* Replaces the tree "meta" of the new index by that of the old one. A first, empty commit creates
@@ -128,14 +143,26 @@ static int meta_copy(struct warm_reindex *reindex)
     const struct warm_remains_visitor visitor = {meta_take, meta_span, &copy};
     warm_runs_begin(reindex->warm);
     int error = warm_reindex_begin(reindex);
-    error = error ? error : warm_reindex_commit(reindex);
-    error = error ? error : warm_error(mdb_txn_begin(reindex->warm->env, NULL, 0, &copy.txn));
-    error = error ? error : warm_error(mdb_drop(copy.txn, copy.tree, 0));
-    error = error ? error : warm_remains_walk(reindex->remains, WARM_META_TREE, &visitor);
-    if (error) {
-        mdb_txn_abort(copy.txn);
+    if (error != 0) {
+        return error;
     }
-    return error ? error : warm_error(mdb_txn_commit(copy.txn));
+    error = warm_reindex_commit(reindex);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_error(mdb_txn_begin(reindex->warm->env, NULL, 0, &copy.txn));
+    if (error != 0) {
+        return error;
+    }
+    error = warm_error(mdb_drop(copy.txn, copy.tree, 0));
+    if (error == 0) {
+        error = warm_remains_walk(reindex->remains, WARM_META_TREE, &visitor);
+    }
+    if (error != 0) {
+        mdb_txn_abort(copy.txn);
+        return error;
+    }
+    return warm_error(mdb_txn_commit(copy.txn));
 }
 
 static void index_close(struct warm_reindex *reindex)
@@ -175,11 +202,18 @@ static int index_open(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
     int error = warm_open(attempt->new_dir, 0, 0, &reindex->warm, NULL, 0);
-    error = error ? error : meta_copy(reindex);
+    if (error == 0) {
+        error = meta_copy(reindex);
+    }
     index_close(reindex);
-    error = error ? error : warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
-    if (error) {
-        return error != TIERS_VERSION ? error : TIERS_CORRUPT;
+    if (error == 0) {
+        error = warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
+    }
+    if (error == TIERS_VERSION) {
+        return TIERS_CORRUPT;
+    }
+    if (error != 0) {
+        return error;
     }
     MDB_txn *txn = NULL;
     if (mdb_txn_begin(reindex->warm->env, NULL, MDB_RDONLY, &txn) == 0) {
@@ -224,10 +258,11 @@ static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_tw
         return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, 0);
     }
     warm_segment_key(id | WARM_TWIN_VALUE, bytes);
-    return may_have_twin && value_revision(row) == value_revision(&other) &&
-                   warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0
-               ? warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id | WARM_TWIN_VALUE)
-               : 0;
+    if (may_have_twin && value_revision(row) == value_revision(&other) &&
+        warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0) {
+        return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id | WARM_TWIN_VALUE);
+    }
+    return 0;
 }
 
 /* Copies a row of "values" if it is intact, and if the newest entry of its key refers to that tree.
@@ -249,7 +284,9 @@ static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *by
     *bytes = row;
     warm_name_key_set(&name, &entry.key);
     int error = warm_reindex_begin(reindex);
-    error = error ? error : warm_find_entry(&reindex->write->view, &name, &entry);
+    if (error == 0) {
+        error = warm_find_entry(&reindex->write->view, &name, &entry);
+    }
     if (error || !entry.is_elsewhere) {
         return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
     }
@@ -263,8 +300,14 @@ static int values_copy(struct warm_reindex *reindex)
 {
     const struct warm_remains_visitor visitor = {value_take, warm_remains_pass, reindex};
     int error = warm_remains_walk(reindex->remains, WARM_VALUES_TREE, &visitor);
-    error = error ? error : warm_remains_strays(reindex->remains, &visitor);
-    return error ? error : warm_reindex_commit(reindex);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_remains_strays(reindex->remains, &visitor);
+    if (error != 0) {
+        return error;
+    }
+    return warm_reindex_commit(reindex);
 }
 
 /* ---- Segments ---- */
@@ -275,8 +318,11 @@ static struct segment *segment_find(struct attempt *attempt, uint64_t id)
     size_t low = 0;
     for (size_t high = attempt->n_segments; low < high;) {
         const size_t middle = low + (high - low) / 2;
-        *(attempt->segments[middle].id < id ? &low : &high) =
-            middle + (attempt->segments[middle].id < id);
+        if (attempt->segments[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     if (low == attempt->n_segments || attempt->segments[low].id != id) {
         if (!array_reserve(&attempt->segments, &attempt->segments_capacity,
@@ -301,10 +347,11 @@ static int segment_take(void *context, const MDB_val *key, size_t len, MDB_val *
         return TIERS_NOT_FOUND;
     }
     struct segment *segment = segment_find(attempt, warm_segment_id(key));
-    if (segment != NULL) {
-        segment->stored = row;
+    if (segment == NULL) {
+        return TIERS_NO_MEMORY;
     }
-    return segment != NULL ? 0 : TIERS_NO_MEMORY;
+    segment->stored = row;
+    return 0;
 }
 
 static int segment_span(void *context, const MDB_val *low, const MDB_val *high)
@@ -343,6 +390,26 @@ static int segment_size_find(const struct attempt *attempt, struct segment *segm
     return 0;
 }
 
+/* Writes the row of one segment: the recomputed row if all keys are readable, or else the old row. */
+static int put_segment(struct attempt *attempt, struct segment *segment)
+{
+    struct warm_reindex *reindex = &attempt->reindex;
+    unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
+    MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
+    if (attempt->is_whole) {
+        const int error = segment_size_find(attempt, segment);
+        if (error != 0) {
+            return error;
+        }
+    } else if (segment->stored.bytes < segment->counted.bytes) {
+        return TIERS_CORRUPT;
+    }
+    warm_segment_key(segment->id, id);
+    warm_segment_row_encode(attempt->is_whole ? &segment->counted : &segment->stored, id, bytes);
+    const int rc = mdb_put(reindex->write->view.txn, reindex->warm->segments, &key, &row, 0);
+    return warm_write_error(reindex->write, rc);
+}
+
 /* Writes the rows of the cold segments. If all keys are readable, the rows are recomputed from the
  * items. Otherwise the records of unreadable keys cannot be counted, so all old rows must be
  * intact: the engine's opening deletes a segment that has no row. */
@@ -351,22 +418,15 @@ static int segments_put(struct attempt *attempt)
     struct warm_reindex *reindex = &attempt->reindex;
     const struct warm_remains_visitor visitor = {segment_take, segment_span, attempt};
     int error = warm_remains_walk(reindex->remains, WARM_SEGMENTS_TREE, &visitor);
-    error = error == 0 && attempt->lacks_segments && !attempt->is_whole ? TIERS_CORRUPT : error;
-    error = error ? error : warm_reindex_begin(reindex);
+    if (error != 0) {
+        return error;
+    }
+    if (attempt->lacks_segments && !attempt->is_whole) {
+        return TIERS_CORRUPT;
+    }
+    error = warm_reindex_begin(reindex);
     for (size_t i = 0; i < attempt->n_segments && error == 0; i++) {
-        struct segment *segment = &attempt->segments[i];
-        unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
-        MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
-        error = attempt->is_whole ? segment_size_find(attempt, segment)
-                : segment->stored.bytes < segment->counted.bytes ? TIERS_CORRUPT
-                                                                 : 0;
-        warm_segment_key(segment->id, id);
-        warm_segment_row_encode(attempt->is_whole ? &segment->counted : &segment->stored, id,
-                                bytes);
-        error = error ? error
-                      : warm_write_error(reindex->write,
-                                         mdb_put(reindex->write->view.txn, reindex->warm->segments,
-                                                 &key, &row, 0));
+        error = put_segment(attempt, &attempt->segments[i]);
     }
     return error;
 }
@@ -390,7 +450,9 @@ static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers
            (error = warm_next(read, space, key, key_len, &key, &key_len, &item)) == 0) {
         sums->digests += item.digest;
         sums->short_keys += !warm_key_is_long(key_len);
-        error = item.cold ? record_count(attempt, &item.location) : 0;
+        if (item.cold) {
+            error = record_count(attempt, &item.location);
+        }
     }
     attempt->is_whole &= error == TIERS_NOT_FOUND;
     return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
@@ -404,7 +466,9 @@ static int keys_check(struct attempt *attempt)
     struct warm_read *read = NULL;
     struct sums sums[WARM_SPACE_KEPT + 1] = {0};
     int error = warm_read_open(warm, &read);
-    error = error ? error : warm_read_begin(read);
+    if (error == 0) {
+        error = warm_read_begin(read);
+    }
     attempt->is_whole = !attempt->reindex.lacks_blocks;
     for (enum tiers_space space = 0; space <= WARM_SPACE_KEPT && error == 0; space++) {
         error = space_sum(attempt, read, space, &sums[space]);
@@ -412,14 +476,19 @@ static int keys_check(struct attempt *attempt)
     if (read != NULL) {
         warm_read_close(read);
     }
+    if (error != 0) {
+        return error;
+    }
     const uint64_t digests = sums[TIERS_SPACE_USER].digests + sums[TIERS_SPACE_SYSTEM].digests;
-    if ((attempt->is_whole && !warm->is_inexact && digests != warm->position.state_hash) ||
-        (attempt->reindex.may_lack_system_keys &&
-         sums[TIERS_SPACE_SYSTEM].short_keys != warm->runs->totals.system_keys)) {
-        return error ? error : TIERS_CORRUPT;
+    if (attempt->is_whole && !warm->is_inexact && digests != warm->position.state_hash) {
+        return TIERS_CORRUPT;
+    }
+    if (attempt->reindex.may_lack_system_keys &&
+        sums[TIERS_SPACE_SYSTEM].short_keys != warm->runs->totals.system_keys) {
+        return TIERS_CORRUPT;
     }
     warm->is_inexact = warm->is_inexact || !attempt->is_whole;
-    return error;
+    return 0;
 }
 
 /* The assumptions of one attempt. The first two are arguments of warm_remains_open. */
@@ -429,40 +498,79 @@ struct way {
     bool is_last; /* Accept a loss even if the opposite `heeds_free_list` might have avoided it */
 };
 
+/* Opens the old file and the new index, and copies the rows: steps 1 to 3 in the head of this file.
+ * The caller closes both, also after a failure. */
+static int copy_index(struct attempt *attempt, int fd, const struct way *way)
+{
+    struct warm_reindex *reindex = &attempt->reindex;
+    int error =
+        warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
+    if (error != 0) {
+        return error;
+    }
+    error = index_open(attempt);
+    if (error != 0) {
+        return error;
+    }
+    /* Reopen the old file: the long keys need a second walk through "meta", and a tree can be
+     * walked only once. */
+    warm_remains_close(reindex->remains);
+    reindex->remains = NULL;
+    error =
+        warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_reindex_runs(reindex);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_reindex_rows(reindex);
+    if (error != 0) {
+        return error;
+    }
+    return values_copy(reindex);
+}
+
 /* Makes one attempt, with the steps in the head of this file. Leaves the new index closed in
  * `new_dir`. */
 static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
                         struct tiers_reindexed *ret_result)
 {
     struct warm_reindex *reindex = &attempt->reindex;
-    int error =
-        warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
-    error = error ? error : index_open(attempt);
-    /* Reopen the old file: the long keys need a second walk through "meta", and a tree can be
-     * walked only once. */
-    warm_remains_close(reindex->remains);
-    reindex->remains = NULL;
-    error = error ? error
-                  : warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread,
-                                      &reindex->remains);
-    error = error ? error : warm_reindex_runs(reindex);
-    error = error ? error : warm_reindex_rows(reindex);
-    error = error ? error : values_copy(reindex);
-    error = error ? error : keys_check(attempt);
-    if (error == 0 && !attempt->is_whole && !way->is_last &&
+    int error = copy_index(attempt, fd, way);
+    if (error != 0) {
+        goto done;
+    }
+    error = keys_check(attempt);
+    if (error != 0) {
+        goto done;
+    }
+    /* Refuse a loss for now if an attempt that treats the free list differently may do better. */
+    if (!attempt->is_whole && !way->is_last &&
         (!way->heeds_free_list || warm_remains_conflict(reindex->remains))) {
         error = TIERS_CORRUPT;
+        goto done;
     }
-    error = error ? error : segments_put(attempt);
-    error = error ? error : warm_reindex_commit(reindex);
-    if (error == 0) {
-        *ret_result = (struct tiers_reindexed){reindex->warm->position, attempt->is_whole};
-        error = warm_error(mdb_env_sync(reindex->warm->env, 1));
+    error = segments_put(attempt);
+    if (error != 0) {
+        goto done;
     }
+    error = warm_reindex_commit(reindex);
+    if (error != 0) {
+        goto done;
+    }
+    *ret_result = (struct tiers_reindexed){reindex->warm->position, attempt->is_whole};
+    error = warm_error(mdb_env_sync(reindex->warm->env, 1));
+
+done:
     index_close(reindex);
     warm_remains_close(reindex->remains);
     free(attempt->segments);
-    return error ? error : warm_structure_check(attempt->new_dir);
+    if (error != 0) {
+        return error;
+    }
+    return warm_structure_check(attempt->new_dir);
 }
 
 /* Decides whether a loss may be accepted despite read errors. Returns 0 if no read has failed, or
@@ -495,13 +603,31 @@ static int index_replace(const struct attempt *blank, int fd, struct tiers_reind
         struct attempt attempt = *blank;
         attempt.new_dir = draft.path;
         error = warm_draft_begin(&draft, attempt.warm_dir);
-        error = error ? error : attempt_make(&attempt, fd, &ways[i], ret_result);
+        if (error == 0) {
+            error = attempt_make(&attempt, fd, &ways[i], ret_result);
+        }
         if (error == 0 && (!attempt.is_whole || ways[i].age > 0 || blank->unread->has_meta_page)) {
             error = unread_check(blank, fd);
         }
         error = warm_draft_end(&draft, error, error == 0 && !attempt.is_whole);
     }
-    return error == TIERS_CORRUPT && unread_check(blank, fd) == TIERS_IO ? TIERS_IO : error;
+    if (error == TIERS_CORRUPT && unread_check(blank, fd) == TIERS_IO) {
+        return TIERS_IO;
+    }
+    return error;
+}
+
+/* Checks the structure of the old index, and gets the status of its file. `fd` is the result of
+ * opening that file: -1 with errno after a failure. */
+static int check_old_index(const char *warm_dir, int fd, struct stat *ret_status)
+{
+    if (fd < 0 || fstat(fd, ret_status) != 0) {
+        return warm_error(errno);
+    }
+    if (ret_status->st_size == 0) {
+        return TIERS_CORRUPT;
+    }
+    return warm_structure_check(warm_dir);
 }
 
 /* Reindexes if the structure of the index is damaged or unreadable, and sets the error text. With
@@ -522,12 +648,12 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     int lock_fd = -1;
     snprintf(path, sizeof(path), "%s/data.mdb", warm_dir);
     const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
-    int error = fd < 0 || fstat(fd, &status) != 0 ? warm_error(errno)
-                : status.st_size == 0             ? TIERS_CORRUPT
-                                                  : warm_structure_check(warm_dir);
+    int error = check_old_index(warm_dir, fd, &status);
     if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
         error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
-        error = error ? error : index_replace(&blank, fd, ret_result);
+        if (error == 0) {
+            error = index_replace(&blank, fd, ret_result);
+        }
     } else if (error == 0) {
         error = TIERS_NOT_FOUND;
     }

@@ -64,9 +64,11 @@ static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
     struct copy *copy = context;
     const MDB_val last = warm_name_whole(&copy->last);
     (void)low, (void)high;
-    const int error = copy->is_in_hole ? 0 : warm_spans_add(&copy->holes, &last, &none);
+    if (copy->is_in_hole) {
+        return 0;
+    }
     copy->is_in_hole = true;
-    return error;
+    return warm_spans_add(&copy->holes, &last, &none);
 }
 
 /* Handles the next row of "meta" in key order. A damaged trie row opens a hole, and an intact one
@@ -79,9 +81,12 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
         return TIERS_NOT_FOUND;
     }
     const int error = row_take(copy, key, len, bytes);
-    if (error) {
-        const int hole_error = error == TIERS_NOT_FOUND ? hole_begin(copy, NULL, NULL) : 0;
-        return hole_error ? hole_error : error;
+    if (error == TIERS_NOT_FOUND) {
+        const int hole_error = hole_begin(copy, NULL, NULL);
+        return hole_error != 0 ? hole_error : TIERS_NOT_FOUND;
+    }
+    if (error != 0) {
+        return error;
     }
     if (copy->is_in_hole) {
         warm_name_copy(&copy->holes.all[copy->holes.n - 1].high, key);
@@ -128,7 +133,10 @@ static int spans_find(struct copy *copy, uint64_t n_missing, bool lacks_links)
                       high = warm_name_whole(&copy->holes.all[i].high);
         error = warm_spans_nodes_add(copy->spans, &low, &high, lacks_links);
     }
-    return error == 0 && copy->spans->n == 0 ? TIERS_CORRUPT : error;
+    if (error == 0 && copy->spans->n == 0) {
+        return TIERS_CORRUPT;
+    }
+    return error;
 }
 
 int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_spans)
@@ -136,23 +144,35 @@ int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_
     const uint64_t n = reindex->n_long_rows;
     struct copy copy = {.reindex = reindex, .spans = ret_spans};
     int error = warm_spans_begin(ret_spans, reindex, true);
-    if (error == 0 && n > 0) {
-        error = warm_remains_walk(reindex->remains, WARM_META_TREE,
-                                  &(struct warm_remains_visitor){row_walk, hole_begin, &copy});
+    if (error != 0 || n == 0) {
+        goto done;
     }
-    if (error == 0 && copy.n_copied < n) {
+    error = warm_remains_walk(reindex->remains, WARM_META_TREE,
+                              &(struct warm_remains_visitor){row_walk, hole_begin, &copy});
+    if (error != 0) {
+        goto done;
+    }
+    if (copy.n_copied < n) {
         /* If the index has blocks, take only leaves. A link on an unreached page might belong to
          * the trie in the tree "blocks". */
         const bool has_blocks = warm_remains_entries(reindex->remains, WARM_BLOCKS_TREE) > 0;
         const struct warm_remains_visitor visitor = {has_blocks ? leaf_copy : row_take,
                                                      warm_remains_pass, &copy};
         error = warm_remains_leaves(reindex->remains, &visitor);
+        if (error != 0) {
+            goto done;
+        }
     }
-    if (error == 0 && copy.n_copied < n) {
+    if (copy.n_copied < n) {
         const uint64_t n_rows = warm_remains_entries(reindex->remains, WARM_META_TREE);
         error = spans_find(&copy, n - copy.n_copied, copy.n_others + n != n_rows);
     }
+
+done:
     reindex->n_long_rows = copy.n_copied;
     free(copy.holes.all);
-    return error ? error : warm_spans_links_drop(ret_spans);
+    if (error != 0) {
+        return error;
+    }
+    return warm_spans_links_drop(ret_spans);
 }

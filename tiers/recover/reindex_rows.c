@@ -105,8 +105,13 @@ static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *byte
     }
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
     int error = warm_reindex_begin(rows->reindex);
-    error = error ? error : warm_find_entry(&rows->reindex->write->view, &name, &entry);
-    if (error == 0 ? !rows->is_in_loss : error != TIERS_NOT_FOUND && error != TIERS_CORRUPT) {
+    if (error == 0) {
+        error = warm_find_entry(&rows->reindex->write->view, &name, &entry);
+    }
+    if (error == 0 && !rows->is_in_loss) {
+        return 0;
+    }
+    if (error != 0 && error != TIERS_NOT_FOUND && error != TIERS_CORRUPT) {
         return error;
     }
     rows->n_copied++;
@@ -120,9 +125,12 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     struct rows *rows = context;
     struct warm_name name = {0}; /* The run id 0 is that of the base */
     const int error = row_copy(rows, key, len, bytes);
-    if (error) {
-        const int loss_error = error == TIERS_NOT_FOUND ? loss_begin(rows, NULL, NULL) : 0;
-        return loss_error ? loss_error : error;
+    if (error == TIERS_NOT_FOUND) {
+        const int loss_error = loss_begin(rows, NULL, NULL);
+        return loss_error != 0 ? loss_error : TIERS_NOT_FOUND;
+    }
+    if (error != 0) {
+        return error;
     }
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
     rows->n_missing[rows->space]--;
@@ -197,9 +205,11 @@ static int rows_copy(struct rows *rows)
             warm_name_key_set(&rows->last, &key);
         }
     }
-    error = error == TIERS_NOT_FOUND ? 0 : error;
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
     rows->base_end = rows->last;
-    for (rows->space = 0; rows->space <= TIERS_SPACE_SYSTEM && error == 0; rows->space++) {
+    for (rows->space = 0; rows->space <= TIERS_SPACE_SYSTEM; rows->space++) {
         if (rows->last.bytes[1] < rows->space) {
             warm_name_set(&rows->last, rows->space, NULL, 0);
         }
@@ -208,8 +218,14 @@ static int rows_copy(struct rows *rows)
             warm_remains_entries(rows->reindex->remains, trees[rows->space]);
         error = warm_remains_walk(rows->reindex->remains, trees[rows->space],
                                   &(struct warm_remains_visitor){row_walk, loss_begin, rows});
+        if (error != 0) {
+            return error;
+        }
     }
-    return error == 0 && rows->n_losses > 0 ? strays_copy(rows) : error;
+    if (rows->n_losses == 0) {
+        return 0;
+    }
+    return strays_copy(rows);
 }
 
 /* ---- Losses ---- */
@@ -228,7 +244,10 @@ static int span_lose(struct rows *rows, const struct warm_names *span)
     if (name_compare(&loss.after, &rows->base_end) < 0) {
         loss.after = rows->base_end;
     }
-    return name_compare(&loss.after, &loss.before) < 0 ? loss_add(rows, loss) : TIERS_CORRUPT;
+    if (name_compare(&loss.after, &loss.before) >= 0) {
+        return TIERS_CORRUPT;
+    }
+    return loss_add(rows, loss);
 }
 
 static int loss_compare(const void *a, const void *b)
@@ -262,7 +281,10 @@ static int losses_settle(struct rows *rows)
     warm_source_begin(&first, WARM_SOURCE_ROWS);
     const int error = warm_source_enter(&first, &rows->reindex->write->view, &start, true);
     rows->is_mixed |= !first.is_done && name_compare(&first.name, &rows->base_end) <= 0;
-    return error == 0 && rows->is_mixed ? TIERS_CORRUPT : error;
+    if (error == 0 && rows->is_mixed) {
+        return TIERS_CORRUPT;
+    }
+    return error;
 }
 
 /* ---- Merging ---- */
@@ -307,36 +329,78 @@ static int rows_lift(struct warm_reindex *reindex)
     return rows_merge(reindex, 1, (struct warm_name){.len = 2}, NULL);
 }
 
+/* Copies the intact rows of long and of short keys, and collects the losses of both. */
+static int collect_rows(struct rows *rows)
+{
+    struct warm_spans spans;
+    int error = warm_reindex_long_rows(rows->reindex, &spans);
+    if (error != 0) {
+        goto done;
+    }
+    error = rows_copy(rows);
+    for (size_t i = 0; i < spans.n && error == 0; i++) {
+        error = span_lose(rows, &spans.all[i]);
+    }
+
+done:
+    free(spans.all);
+    return error;
+}
+
+/* Moves the copied rows into runs, and adds the stopgaps: steps 3 to 5 in the head of this file. */
+static int convert_rows(const struct rows *rows)
+{
+    struct warm_reindex *reindex = rows->reindex;
+    struct warm_name hand;
+    reindex->write->view.runs->totals.rows = rows->n_copied + reindex->n_long_rows;
+    warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
+    for (size_t i = 0; i < rows->n_losses; i++) {
+        const int error = rows_merge(reindex, 0, hand, &rows->losses[i].after);
+        if (error != 0) {
+            return error;
+        }
+        hand = rows->losses[i].before;
+    }
+    int error = rows_merge(reindex, 0, hand, NULL);
+    if (error != 0) {
+        return error;
+    }
+    error = rows_lift(reindex);
+    if (error != 0) {
+        return error;
+    }
+    for (size_t i = 0; i < rows->n_losses; i++) {
+        reindex->lacks_blocks = true;
+        error = warm_reindex_gap_stop(reindex, &rows->losses[i].after, &rows->losses[i].before);
+        if (error != 0) {
+            return error;
+        }
+    }
+    /* Count one missing entry for each loss. Otherwise the base would seem complete, and the next
+     * reindex would drop its stopgaps. */
+    reindex->write->view.runs->runs[0].entries += rows->n_losses;
+    return 0;
+}
+
 int warm_reindex_rows(struct warm_reindex *reindex)
 {
     struct rows rows = {.reindex = reindex};
-    struct warm_spans spans;
-    struct warm_name hand;
-    int error = warm_reindex_long_rows(reindex, &spans);
-    error = error ? error : rows_copy(&rows);
-    for (size_t i = 0; i < spans.n && error == 0; i++) {
-        error = span_lose(&rows, &spans.all[i]);
+    int error = collect_rows(&rows);
+    if (error != 0) {
+        goto done;
     }
-    free(spans.all);
-    error = error || rows.n_losses == 0 ? error : losses_settle(&rows);
-    if (error == 0) {
-        reindex->write->view.runs->totals.rows = rows.n_copied + reindex->n_long_rows;
+    if (rows.n_losses > 0) {
+        error = losses_settle(&rows);
+        if (error != 0) {
+            goto done;
+        }
     }
-    warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
-    for (size_t i = 0; i < rows.n_losses && error == 0; hand = rows.losses[i++].before) {
-        error = rows_merge(reindex, 0, hand, &rows.losses[i].after);
-    }
-    error = error ? error : rows_merge(reindex, 0, hand, NULL);
-    error = error ? error : rows_lift(reindex);
-    for (size_t i = 0; i < rows.n_losses && error == 0; i++) {
-        reindex->lacks_blocks = true;
-        error = warm_reindex_gap_stop(reindex, &rows.losses[i].after, &rows.losses[i].before);
-    }
-    if (error == 0) {
-        /* Count one missing entry for each loss. Otherwise the base would seem complete, and the
-         * next reindex would drop its stopgaps. */
-        reindex->write->view.runs->runs[0].entries += rows.n_losses;
-    }
+    error = convert_rows(&rows);
+
+done:
     free(rows.losses);
-    return error ? error : warm_reindex_commit(reindex);
+    if (error != 0) {
+        return error;
+    }
+    return warm_reindex_commit(reindex);
 }

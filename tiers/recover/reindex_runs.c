@@ -90,9 +90,10 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
         const MDB_val row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
         if (warm_long_is_link(key.mv_size)) {
             const int error = warm_spans_link_note(&gathering->spans, &key, &row);
-            return error == TIERS_NOT_FOUND
-                       ? warm_spans_node_add(&gathering->spans, warm_long_node(&key), &key, &key)
-                       : error;
+            if (error != TIERS_NOT_FOUND) {
+                return error;
+            }
+            return warm_spans_node_add(&gathering->spans, warm_long_node(&key), &key, &key);
         }
         if (warm_long_decode(&key, &row, &leaf) == 0) {
             key = leaf.key;
@@ -124,9 +125,13 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
     MDB_val block =
         head < bytes->mv_size ? warm_val(in + head, bytes->mv_size - head) : (MDB_val){0};
     const int error = block_take(context, &block);
-    bytes->mv_size = error == 0 ? head + block.mv_size : bytes->mv_size;
-    return error == TIERS_NOT_FOUND && key->mv_size > 1 ? failure_note(context, *key, len, bytes)
-                                                        : error;
+    if (error == 0) {
+        bytes->mv_size = head + block.mv_size;
+    }
+    if (error == TIERS_NOT_FOUND && key->mv_size > 1) {
+        return failure_note(context, *key, len, bytes);
+    }
+    return error;
 }
 
 /* Notes the span of a damaged page, and the spans of the long names that the page may have held. */
@@ -134,9 +139,10 @@ static int span_note(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct gathering *gathering = context;
     const int error = warm_spans_add(&gathering->spans, low, high);
-    return error || gathering->reindex->warm->runs->totals.long_keys == 0
-               ? error
-               : warm_spans_nodes_add(&gathering->spans, low, high, true);
+    if (error != 0 || gathering->reindex->warm->runs->totals.long_keys == 0) {
+        return error;
+    }
+    return warm_spans_nodes_add(&gathering->spans, low, high, true);
 }
 
 /* Restores each missing block of the run that has a twin. */
@@ -171,9 +177,10 @@ static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *nam
     if (block_exists(reindex, &key)) {
         return 0;
     }
-    return ++reindex->n_stopgaps <= WARM_REINDEX_PLACES_MAX
-               ? warm_reindex_put(reindex, WARM_TREE_BLOCKS, &key, &row, 0)
-               : TIERS_CORRUPT;
+    if (++reindex->n_stopgaps > WARM_REINDEX_PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    return warm_reindex_put(reindex, WARM_TREE_BLOCKS, &key, &row, 0);
 }
 
 /* Whether the range between the two names overlaps the span of a damaged page. */
@@ -236,7 +243,10 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
     struct warm_name name = *after;
     if (before->bytes[1] != after->bytes[1]) {
         warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
-        return name_is_below(after, &name) ? stopgap_put(reindex, &name) : TIERS_CORRUPT;
+        if (!name_is_below(after, &name)) {
+            return TIERS_CORRUPT;
+        }
+        return stopgap_put(reindex, &name);
     }
     if (!warm_key_is_long(after->len + 1) && !reindex->warm->has_long_keys[WARM_TREE_BLOCKS]) {
         name.bytes[name.len++] = 0;
@@ -244,8 +254,10 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
         name = *before;
         warm_reindex_name_lower(&name);
     }
-    return name_is_below(after, &name) && name_is_below(&name, before) ? stopgap_put(reindex, &name)
-                                                                       : 0;
+    if (!name_is_below(after, &name) || !name_is_below(&name, before)) {
+        return 0; /* No key fits into the gap */
+    }
+    return stopgap_put(reindex, &name);
 }
 
 /* Handles a gap in which a block may be missing. Lost user keys get a stopgap, and replaced
@@ -262,7 +274,10 @@ static int gap_stop(struct gathering *gathering, const struct warm_name *after,
         reindex->may_lack_system_keys = true;
         warm_kept_lose(reindex->write, reindex->write->kept.until_max);
     }
-    return after->bytes[1] == TIERS_SPACE_USER ? warm_reindex_gap_stop(reindex, after, before) : 0;
+    if (after->bytes[1] != TIERS_SPACE_USER) {
+        return 0;
+    }
+    return warm_reindex_gap_stop(reindex, after, before);
 }
 
 /* Visits the gaps before, between and after the blocks of the run, and calls gap_stop for each that
@@ -283,9 +298,10 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
             warm_name_copy(&next, &name);
             /* The gap ends at the block's first key. A row that does not open is a stopgap, which
              * already hides the gap before it. */
-            error = warm_block_open(&name, &data, &block) == 0
-                        ? warm_block_next(&block, &before, &entry)
-                        : TIERS_NOT_FOUND;
+            if (warm_block_open(&name, &data, &block) != 0) {
+                continue;
+            }
+            error = warm_block_next(&block, &before, &entry);
         }
         if ((error == 0 || is_last) && is_in_span(gathering, &after, &before)) {
             *ret_has_any = true;
@@ -312,18 +328,32 @@ static int run_complete(struct gathering *gathering, size_t place)
         return error;
     }
     gathering->reindex->lacks_blocks = true;
-    error = entries > run.entries ? TIERS_CORRUPT : 0;
-    for (size_t i = 0; i < gathering->n_failed && error == 0; i++) {
-        error = gathering->failed[i].bytes[0] == run.id
-                    ? stopgap_put(gathering->reindex, &gathering->failed[i])
-                    : 0;
+    if (entries > run.entries) {
+        return TIERS_CORRUPT;
     }
-    error = error ? error : gaps_stop(gathering, run.id, &has_gaps);
-    if (error == 0 && gathering->reindex->n_stopgaps == n_stopgaps) {
-        gathering->reindex->write->view.runs->runs[place].entries = entries;
-        return has_gaps && has_system_keys(gathering, run.id) ? 0 : TIERS_CORRUPT;
+    for (size_t i = 0; i < gathering->n_failed; i++) {
+        if (gathering->failed[i].bytes[0] == run.id) {
+            error = stopgap_put(gathering->reindex, &gathering->failed[i]);
+            if (error != 0) {
+                return error;
+            }
+        }
     }
-    return error;
+    error = gaps_stop(gathering, run.id, &has_gaps);
+    if (error != 0) {
+        return error;
+    }
+    if (gathering->reindex->n_stopgaps != n_stopgaps) {
+        return 0;
+    }
+    gathering->reindex->write->view.runs->runs[place].entries = entries;
+    if (!has_gaps) {
+        return TIERS_CORRUPT;
+    }
+    if (!has_system_keys(gathering, run.id)) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 static bool runs_are_whole(const struct gathering *gathering)
@@ -336,30 +366,61 @@ static bool runs_are_whole(const struct gathering *gathering)
     return i == runs->n;
 }
 
+/* Runs the four steps in the head of this file. */
+static int copy_runs(struct gathering *gathering)
+{
+    struct warm_reindex *reindex = gathering->reindex;
+    const struct warm_remains_visitor visitor = {row_take, span_note, gathering};
+    int error = warm_spans_begin(&gathering->spans, reindex, false);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_twins_doubt(reindex->write, &gathering->had_all_twins);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_spans_links_drop(&gathering->spans);
+    if (error != 0) {
+        return error;
+    }
+    if (!runs_are_whole(gathering)) {
+        error = warm_remains_strays(reindex->remains, &visitor);
+        if (error != 0) {
+            return error;
+        }
+    }
+    for (size_t i = 0; i < reindex->warm->runs->n; i++) {
+        error = run_complete(gathering, i);
+        if (error != 0) {
+            return error;
+        }
+    }
+    /* A count that is left belongs to a run that is not in the list. */
+    for (size_t id = 0; id < WARM_TWIN_RUN; id++) {
+        if (gathering->entries[id] != 0) {
+            return TIERS_CORRUPT;
+        }
+    }
+    return 0;
+}
+
 int warm_reindex_runs(struct warm_reindex *reindex)
 {
     struct gathering *gathering = calloc(1, sizeof(*gathering));
     if (gathering == NULL) {
         return TIERS_NO_MEMORY;
     }
-    const struct warm_remains_visitor visitor = {row_take, span_note, gathering};
     gathering->reindex = reindex;
-    int error = warm_spans_begin(&gathering->spans, reindex, false);
-    error = error ? error : warm_twins_doubt(reindex->write, &gathering->had_all_twins);
-    error = error ? error : warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
-    error = error ? error : warm_spans_links_drop(&gathering->spans);
-    if (error == 0 && !runs_are_whole(gathering)) {
-        error = warm_remains_strays(reindex->remains, &visitor);
-    }
-    for (size_t i = 0; i < reindex->warm->runs->n && error == 0; i++) {
-        error = run_complete(gathering, i);
-    }
-    for (size_t id = 0; id < WARM_TWIN_RUN && error == 0; id++) {
-        /* A count that is left belongs to a run that is not in the list. */
-        error = gathering->entries[id] == 0 ? 0 : TIERS_CORRUPT;
-    }
+    const int error = copy_runs(gathering);
     free(gathering->spans.all);
     free(gathering->failed);
     free(gathering);
-    return error ? error : warm_reindex_commit(reindex);
+    if (error != 0) {
+        return error;
+    }
+    return warm_reindex_commit(reindex);
 }

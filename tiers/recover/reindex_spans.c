@@ -56,8 +56,10 @@ int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB
 {
     const MDB_val link = warm_val(key->mv_data, key->mv_size - 1);
     uint64_t child = 0;
-    return warm_number_decode(key, row, &child) == 0 ? link_put(spans, child, &link)
-                                                     : TIERS_NOT_FOUND;
+    if (warm_number_decode(key, row, &child) != 0) {
+        return TIERS_NOT_FOUND;
+    }
+    return link_put(spans, child, &link);
 }
 
 bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *ret_parent)
@@ -153,7 +155,9 @@ int warm_spans_nodes_add(struct warm_spans *spans, const MDB_val *low, const MDB
     uint64_t node = warm_long_is_row(low) ? warm_long_node(low) - 1 : 0, parent = 0;
     int error = 0;
     while (error == 0 && warm_spans_node_next(spans, &node, &parent) && node <= last) {
-        error = parent != 0 || with_roots ? warm_spans_node_add(spans, node, low, high) : 0;
+        if (parent != 0 || with_roots) {
+            error = warm_spans_node_add(spans, node, low, high);
+        }
     }
     return error;
 }

@@ -123,7 +123,9 @@ static int overflow_visit(struct warm_remains *remains, const struct warm_remain
     }
     MDB_val bytes = warm_val(remains->row + PAGE_HEADER_BYTES, n * page_bytes - PAGE_HEADER_BYTES);
     const int error = visitor->row(visitor->context, key, len, &bytes);
-    use_set(remains, first, error == 0 ? pages_for(remains, bytes.mv_size) : 0, USE_TAKEN);
+    if (error == 0) {
+        use_set(remains, first, pages_for(remains, bytes.mv_size), USE_TAKEN);
+    }
     return error;
 }
 
@@ -159,12 +161,14 @@ static int leaf_visit(struct warm_remains *remains, const struct warm_remains_vi
         if (first < i || !warm_page_node_find(&remains->pages, page, i, false, &node)) {
             continue;
         }
-        MDB_val rest = rest_of_page(remains, page, &node);
-        const int error =
-            (node.flags & NODE_ELSEWHERE) != 0
-                ? overflow_visit(remains, visitor, &node.key, node.data_len,
-                                 number_get(node.data, 0, 8), pages_for(remains, node.data_len))
-                : visitor->row(visitor->context, &node.key, node.data_len, &rest);
+        int error;
+        if ((node.flags & NODE_ELSEWHERE) != 0) {
+            error = overflow_visit(remains, visitor, &node.key, node.data_len,
+                                   number_get(node.data, 0, 8), pages_for(remains, node.data_len));
+        } else {
+            MDB_val rest = rest_of_page(remains, page, &node);
+            error = visitor->row(visitor->context, &node.key, node.data_len, &rest);
+        }
         if (error == 0) {
             use_set(remains, number, 1, USE_TAKEN);
         } else if (error != TIERS_NOT_FOUND) {
@@ -251,7 +255,10 @@ static int tree_walk(struct warm_remains *remains, uint64_t root, bool has_numbe
                      const struct warm_remains_visitor *visitor)
 {
     const struct walk walk = {remains, visitor, has_numbers};
-    return root == NO_PAGE ? 0 : page_walk(&walk, root, 0, &none, &none);
+    if (root == NO_PAGE) {
+        return 0;
+    }
+    return page_walk(&walk, root, 0, &none, &none);
 }
 
 static const struct tree *tree_find(const struct warm_remains *remains, const char *name)
@@ -268,8 +275,10 @@ int warm_remains_walk(struct warm_remains *remains, const char *tree,
                       const struct warm_remains_visitor *visitor)
 {
     const struct tree *found = tree_find(remains, tree);
-    return found != NULL ? tree_walk(remains, found->root, false, visitor)
-                         : visitor->span(visitor->context, &none, &none);
+    if (found == NULL) {
+        return visitor->span(visitor->context, &none, &none);
+    }
+    return tree_walk(remains, found->root, false, visitor);
 }
 
 uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tree)
@@ -304,16 +313,17 @@ static void header_correct(struct warm_remains *remains, uint64_t number, unsign
 static int stray_leaf_visit(struct warm_remains *remains,
                             const struct warm_remains_visitor *visitor, const unsigned char *page)
 {
-    int error = 0;
-    for (size_t i = 0; i < nodes_count(remains, page) && error == 0; i++) {
+    for (size_t i = 0; i < nodes_count(remains, page); i++) {
         struct warm_node node;
         if (warm_page_node_find(&remains->pages, page, i, false, &node)) {
             MDB_val rest = rest_of_page(remains, page, &node);
-            error = visitor->row(visitor->context, &none, 0, &rest);
-            error = error == TIERS_NOT_FOUND ? 0 : error;
+            const int error = visitor->row(visitor->context, &none, 0, &rest);
+            if (error != 0 && error != TIERS_NOT_FOUND) {
+                return error;
+            }
         }
     }
-    return error;
+    return 0;
 }
 
 /* Gives the visitor the rows on all strays, in file order. With `needs_keys` it visits only leaves,
@@ -337,8 +347,12 @@ static int strays_visit(struct warm_remains *remains, const struct warm_remains_
         }
         const uint64_t flags = number_get(page, PAGE_FLAGS_AT, 2);
         if (flags == PAGE_OVERFLOW && n > 0 && n <= end - number) {
-            error = needs_keys ? 0 : overflow_visit(remains, visitor, &none, 0, number, n);
-            error = error == TIERS_NOT_FOUND ? 0 : error;
+            if (!needs_keys) {
+                error = overflow_visit(remains, visitor, &none, 0, number, n);
+            }
+            if (error == TIERS_NOT_FOUND) {
+                error = 0;
+            }
             number += n - 1; /* Skip the rest of the value, whose bytes may look like pages */
         } else if (flags != PAGE_OVERFLOW && !needs_keys) {
             error = stray_leaf_visit(remains, visitor, page);
@@ -393,8 +407,13 @@ static int free_pages_take(void *context, const MDB_val *key, size_t len, MDB_va
 static int tree_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct warm_remains *remains = context;
-    if (len != TREE_BYTES || len > bytes->mv_size || remains->n_trees == TREES_MAX ||
-        key->mv_size >= sizeof(remains->trees->name)) {
+    if (len != TREE_BYTES || len > bytes->mv_size) {
+        return TIERS_CORRUPT;
+    }
+    if (remains->n_trees == TREES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (key->mv_size >= sizeof(remains->trees->name)) {
         return TIERS_CORRUPT;
     }
     memcpy(remains->trees[remains->n_trees].name, key->mv_data, key->mv_size);
@@ -421,6 +440,32 @@ static int meta_choose(struct warm_remains *remains, unsigned age)
     return warm_pages_length_check(&remains->pages);
 }
 
+/* Allocates the buffers, and reads the meta page, the free list and the roots of the named trees. */
+static int load_roots(struct warm_remains *remains, unsigned age)
+{
+    const struct warm_remains_visitor free_list = {free_pages_take, span_refuse, remains};
+    const struct warm_remains_visitor trees = {tree_take, span_refuse, remains};
+    remains->levels = malloc(WARM_PAGES_DEPTH_MAX * (size_t)remains->pages.meta.page_bytes);
+    if (remains->levels == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error = meta_choose(remains, age);
+    if (error != 0) {
+        return error;
+    }
+    remains->uses = calloc(remains->pages.file_pages / 4 + 1, 1);
+    if (remains->uses == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    if (remains->heeds_free_list) {
+        error = tree_walk(remains, remains->pages.meta.free.root, true, &free_list);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return tree_walk(remains, remains->pages.meta.main.root, false, &trees);
+}
+
 int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_unread *unread,
                       struct warm_remains **ret_remains)
 {
@@ -429,20 +474,10 @@ int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_un
         return TIERS_NO_MEMORY;
     }
     const size_t page_bytes = number_least((size_t)getpagesize(), LMDB_PAGE_BYTES_MAX);
-    const struct warm_remains_visitor free_list = {free_pages_take, span_refuse, remains},
-                                      trees = {tree_take, span_refuse, remains};
     remains->pages = (struct warm_pages){.fd = fd, .meta.page_bytes = (uint32_t)page_bytes};
     remains->unread = unread;
     remains->heeds_free_list = heeds_free_list;
-    remains->levels = malloc(WARM_PAGES_DEPTH_MAX * page_bytes);
-    int error = remains->levels != NULL ? meta_choose(remains, age) : TIERS_NO_MEMORY;
-    if (error == 0 && (remains->uses = calloc(remains->pages.file_pages / 4 + 1, 1)) == NULL) {
-        error = TIERS_NO_MEMORY;
-    }
-    if (error == 0 && heeds_free_list) {
-        error = tree_walk(remains, remains->pages.meta.free.root, true, &free_list);
-    }
-    error = error ? error : tree_walk(remains, remains->pages.meta.main.root, false, &trees);
+    const int error = load_roots(remains, age);
     if (error) {
         warm_remains_close(remains);
         return error;

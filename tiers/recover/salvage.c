@@ -33,7 +33,10 @@ static int item_keep(void *context, enum tiers_space space, const MDB_val *key,
 {
     struct warm_write *write = NULL;
     const int error = warm_fill_write(context, key->mv_size + warm_item_size(item), &write);
-    return error ? error : warm_put(write, space, key->mv_data, key->mv_size, item);
+    if (error != 0) {
+        return error;
+    }
+    return warm_put(write, space, key->mv_data, key->mv_size, item);
 }
 
 /* Copies what the index has besides items and dictionaries: the sizes of the cold segments, the
@@ -45,21 +48,23 @@ static int rest_copy(struct salvage *salvage)
     struct warm_write *write = NULL;
     size_t n = 0;
     int error = warm_segments(warm, &segments, &n);
-    error = error ? error : warm_fill_write(salvage->fill, 0, &write);
+    if (error == 0) {
+        error = warm_fill_write(salvage->fill, 0, &write);
+    }
     for (size_t i = 0; i < n && error == 0; i++) {
         error = warm_segment_put(write, segments[i].id, segments[i].bytes);
     }
     free(segments);
-    if (error == 0) {
-        warm_kept_lose(write, warm->kept.lost_until);
-        warm_kept_lose(write,
-                       warm_readable_lacks_kept(salvage->readable) && warm->kept.n > write->kept.n
-                           ? warm->kept.until_max
-                           : 0);
-        write->kept.until_max = warm->kept.until_max;
-        write->format = number_most(write->format, warm->format);
+    if (error != 0) {
+        return error;
     }
-    return error;
+    const bool has_lost_kept =
+        warm_readable_lacks_kept(salvage->readable) && warm->kept.n > write->kept.n;
+    warm_kept_lose(write, warm->kept.lost_until);
+    warm_kept_lose(write, has_lost_kept ? warm->kept.until_max : 0);
+    write->kept.until_max = warm->kept.until_max;
+    write->format = number_most(write->format, warm->format);
+    return 0;
 }
 
 /* Fills the new index, and commits it with the old position and the new state hash. */
@@ -70,14 +75,20 @@ static int index_write(struct salvage *salvage)
     while (error == 0 && (error = warm_copy_next(salvage->copy, &row)) == 0) {
         error = warm_fill_row(salvage->fill, WARM_COPY_DICTIONARIES, &row);
     }
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
     struct tiers_position position;
     warm_copy_position(salvage->copy, &position);
-    if (error == TIERS_NOT_FOUND) {
-        error =
-            warm_readable_pass(salvage->readable, item_keep, salvage->fill, &position.state_hash);
+    error = warm_readable_pass(salvage->readable, item_keep, salvage->fill, &position.state_hash);
+    if (error != 0) {
+        return error;
     }
-    error = error ? error : rest_copy(salvage);
-    return error ? error : warm_fill_end(salvage->fill, &position);
+    error = rest_copy(salvage);
+    if (error != 0) {
+        return error;
+    }
+    return warm_fill_end(salvage->fill, &position);
 }
 
 /* Writes the new index in a subfolder, and moves it in place. First deletes the damaged file that
@@ -86,15 +97,19 @@ static int index_replace(struct salvage *salvage, char *error_text, size_t error
 {
     struct warm_draft draft = {0};
     int error = warm_draft_begin(&draft, salvage->options->warm_dir);
-    if (error == 0) {
-        warm_draft_forget(&draft);
-        error = warm_fill_open(draft.path, warm_copy_needs(salvage->copy), &salvage->fill,
-                               error_text, error_text_size);
+    if (error != 0) {
+        goto done;
     }
-    if (error == 0) {
-        error = index_write(salvage);
-        warm_fill_close(salvage->fill);
+    warm_draft_forget(&draft);
+    error = warm_fill_open(draft.path, warm_copy_needs(salvage->copy), &salvage->fill, error_text,
+                           error_text_size);
+    if (error != 0) {
+        goto done;
     }
+    error = index_write(salvage);
+    warm_fill_close(salvage->fill);
+
+done:
     return warm_draft_end(&draft, error, false);
 }
 
@@ -109,8 +124,9 @@ int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
     }
     if ((error = warm_copy_open(salvage.warm, &salvage.copy)) == 0) {
         error = warm_readable_open(salvage.copy, options, &salvage.readable, &lacks_vital);
-        error = error || options->is_preview ? error
-                                             : index_replace(&salvage, error_text, error_text_size);
+        if (error == 0 && !options->is_preview) {
+            error = index_replace(&salvage, error_text, error_text_size);
+        }
         warm_readable_close(salvage.readable);
         warm_copy_close(salvage.copy);
     }
