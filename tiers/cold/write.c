@@ -1,14 +1,19 @@
-/* The buffers between appends and the active segment file.
+/* Buffers the records that are appended to the cold tier, and writes them to the active segment
+ * file.
  *
- * The happy path: records gather in the filling buffer. The kernel gets it when it is full, and the
- * next buffer fills. So several large writes are under way while the mover encodes records. All
- * buffers lie in one piece of memory. The first ones are pinned for the kernel and used first. The
- * others are for urgent work; their memory is freed afterwards.
+ * Records are copied into one buffer, the "filling" buffer. When it is full, its write is submitted
+ * to the I/O ring, and a free buffer takes its place. So several large writes are in flight while
+ * the mover encodes more records. After cold_hold, full buffers are "held": their writes wait for a
+ * sync, or until no buffer is free.
  *
- * Failures: a short or interrupted write continues at the last whole block. If a write fails or
- * makes no progress, cold->failure keeps the error. It voids the records since the last sync
- * (cold.c). If the ring fails, the cold tier stops for good. Runs on the mover thread, or on the
- * producer in its place.
+ * All buffers share one allocation. The first COLD_BUFFERS_KEPT buffers are used first. The others
+ * are for urgent work, and cold_write_rest returns their memory to the kernel.
+ *
+ * Failures: a short or interrupted write continues after its last whole block. If a write fails or
+ * makes no progress, cold->failure keeps the error, and the records since the last sync are
+ * discarded (cold.c). If the ring fails, the cold tier stops permanently.
+ *
+ * Runs on the mover thread, or on the producer thread that prepares the mover's next batch.
  */
 #include "base/file.h"
 #include "cold/internal.h"
@@ -22,18 +27,20 @@
 #include <string.h>
 #include <sys/mman.h>
 
-/* The buffers, one read or fsync, and the reads ahead of the scans. */
+/* The ring has room for one write per buffer, one read or fsync, and the read-ahead of all scans.
+ */
 #define RING_DEPTH (COLD_BUFFERS + 1 + COLD_SCANS_AHEAD_MAX * COLD_SCAN_READS_AHEAD)
 
 _Static_assert(COLD_BUFFERS *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for aligned_alloc");
 _Static_assert(COLD_BUFFERS_KEPT *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0,
                "what is given back is whole pages");
 
-/* Held buffers under way. The first reader after a quiet time waits for them. */
+/* How many held buffers are written at a time while nobody reads the cold tier. The next read has
+ * to wait behind these writes. */
 #define HELD_DEPTH 2
 
-/* Blocks are allocated in pieces of these sizes. Segments then lie in few pieces on the disk, and
- * urgent writes seldom wait for the file system's journal. */
+/* Lower and upper limit of the disk space that is preallocated in one step. Large steps keep
+ * segments from fragmenting, and urgent writes seldom wait for the file system's journal. */
 #define PREALLOCATE_BYTES_MIN ((uint64_t)8 << 20)
 #define PREALLOCATE_BYTES_MAX ((uint64_t)64 << 20)
 
@@ -47,7 +54,7 @@ int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size)
         snprintf(error_text, error_text_size, "out of memory for the cold tier's buffers");
         return TIERS_NO_MEMORY;
     }
-    /* Only advice: it also works with ordinary pages. */
+    /* The result is ignored, because the buffers also work without huge pages. */
     (void)madvise(cold->memory, n_bytes, MADV_HUGEPAGE);
     for (size_t i = 0; i < COLD_BUFFERS; i++) {
         cold->buffers[i].cold = cold;
@@ -130,6 +137,9 @@ static void buffer_submit(struct cold_buffer *buffer)
     uring_submit(cold->ring, &buffer->op);
 }
 
+/* Completion callback of a buffer's write. Resubmits the rest of a short or interrupted write.
+ * After EINVAL it retries without direct I/O. Any other error sets cold->failure, and so do
+ * COLD_TRIES_MAX attempts without progress. */
 static void buffer_written(struct uring_op *op)
 {
     struct cold_buffer *buffer = op->owner;
@@ -138,7 +148,7 @@ static void buffer_written(struct uring_op *op)
         uint32_t written = buffer->written + (uint32_t)op->result;
         assert(written <= buffer->length);
         atomic_fetch_add(&cold->health.writes, 1);
-        /* The rest must begin with a whole block. */
+        /* After a short write, the retry must start at a block boundary. */
         if (written < buffer->length) {
             written = (uint32_t)cold_align_down(written);
         }
@@ -164,7 +174,8 @@ static void buffer_written(struct uring_op *op)
     }
 }
 
-/* Waits until an operation has ended. False: the ring has failed. */
+/* Waits until an I/O operation has completed. If the ring has failed, stops the cold tier and
+ * returns false. */
 static bool ring_wait(struct cold *cold)
 {
     int result = uring_wait(cold->ring);
@@ -180,7 +191,8 @@ void cold_hold(struct cold *cold, bool holds)
     cold->holds = holds;
 }
 
-/* Submits the held buffers in the order of the file. Beside readers, only one is under way at a time. */
+/* Submits the writes of the held buffers in file order. While readers use the cold tier, only one
+ * write is in flight at a time. After a failure, the held buffers are discarded. */
 static void held_submit(struct cold *cold)
 {
     for (;;) {
@@ -216,7 +228,8 @@ int cold_write_drain(struct cold *cold)
     return cold->failure;
 }
 
-/* The first buffer that is neither held nor being written; COLD_BUFFERS: none. */
+/* Returns the index of the first buffer that is neither held nor being written, or COLD_BUFFERS if
+ * there is none. */
 static unsigned buffer_free(const struct cold *cold)
 {
     unsigned i = 0;
@@ -243,11 +256,12 @@ void cold_write_rest(struct cold *cold)
     cold->in_hurry = false;
 }
 
-/* Allocates blocks up to `end` and beyond. False: the disk is too full for `end`.
+/* Preallocates the active segment file at least up to the offset `end`. Returns false if the disk
+ * is too full for that. If the preallocation itself fails, writing continues without it.
  *
- * If the allocation itself fails, writing continues without it. Preallocation also extends the
- * file. A direct write beyond the file's end would have to be alone in the file, and all other
- * writes would queue behind it. */
+ * Preallocation also extends the file. This matters because a direct write beyond the end of a file
+ * needs exclusive access, so all other writes would queue behind it.
+ */
 static bool blocks_preallocate(struct cold *cold, uint64_t end)
 {
     if (end <= cold->preallocated) {
@@ -257,7 +271,8 @@ static bool blocks_preallocate(struct cold *cold, uint64_t end)
     if (!cold_room_has(cold, end - cold->preallocated, &spare)) {
         return false;
     }
-    /* A segment that stops growing must not hold much, nor may one take most of a small disk. */
+    /* Limit the preallocation, so that a segment that stops growing wastes little space, and no
+     * segment takes most of a small disk. */
     uint64_t ahead = end / 4 > PREALLOCATE_BYTES_MIN ? end / 4 : PREALLOCATE_BYTES_MIN;
     ahead = ahead < PREALLOCATE_BYTES_MAX ? ahead : PREALLOCATE_BYTES_MAX;
     ahead = ahead < spare / 8 ? ahead : spare / 8;

@@ -23,26 +23,26 @@
 #define HOT_BUCKET_SLOTS 8
 #define HOT_BUCKET_LAST  (HOT_BUCKET_SLOTS - 1)
 
-/* Buckets of the smallest table. */
+/* The number of buckets in the smallest table. */
 #define HOT_BUCKETS_MIN_LOG2 4
 #define HOT_BUCKETS_MIN      ((size_t)1 << HOT_BUCKETS_MIN_LOG2)
 
-/* Buckets lie in segments. Let a bucket's position be its number plus MIN. Each doubling of the
- * position takes PARTS segments of equal size. So the first segments hold MIN / PARTS buckets
- * each. */
+/* Buckets are stored in arrays called segments. A bucket's "position" is its number plus
+ * HOT_BUCKETS_MIN. The positions from one power of two to the next are divided into HOT_PARTS
+ * segments of equal size. So the first segments hold HOT_BUCKETS_MIN / HOT_PARTS buckets each. */
 #define HOT_PARTS_LOG2 2
 #define HOT_PARTS      (1u << HOT_PARTS_LOG2)
 
 #define HOT_ADDRESS_BITS 48
 #define HOT_CHAINED      ((uint64_t)1)
 
-/* Which bits of the hash are in a tag. When a bucket is split, the lower ones often tell where an
- * entry goes, without a look at the entry. The bits that do not select the bucket tell its keys
- * apart. */
+/* The bits of the hash that form the tag. When a bucket is split, the tag often contains the bit
+ * that decides where an entry goes, so the entry need not be read. The tag bits that do not select
+ * the bucket tell the keys within that bucket apart. */
 #define HOT_TAG_SHIFT 8
 #define HOT_TAG_BITS  16
 
-/* Address of an entry, with its tag above; 0: free. */
+/* The address of an entry, with its tag in the upper bits. A free slot is 0. */
 typedef _Atomic uint64_t hot_slot;
 
 struct hot_bucket {
@@ -87,8 +87,8 @@ static inline unsigned hot_slots_matching(const struct hot_bucket *bucket, uint6
     return matching;
 }
 
-/* The same for callers that hold the owner's lock. With SSE2 it compares eight tags at once, and
- * takes a quarter of the instructions. */
+/* Like hot_slots_matching, for callers that hold the lock of the table's shard. With SSE2 it
+ * compares eight tags at once, which takes a quarter of the instructions. */
 static inline unsigned hot_slots_matching_locked(const struct hot_bucket *bucket, uint64_t hash)
 {
 #ifdef __SSE2__
@@ -110,16 +110,16 @@ static inline unsigned hot_slots_matching_locked(const struct hot_bucket *bucket
 
 /* ---- Buckets ---- */
 
-/* The address that position 0 would have if the segment reached back that far. One addition then
- * finds any bucket of the segment. */
+/* The "origin" of a segment: the address that position 0 would have if the segment reached back
+ * that far. Any bucket of the segment is then at origin + position * bucket size. */
 typedef _Atomic uintptr_t hot_segment;
 
 static inline struct hot_bucket *hot_bucket_at(const hot_segment *segments, size_t i)
 {
     size_t number = i + HOT_BUCKETS_MIN;
     unsigned part_log2 = hot_log2(number) - HOT_PARTS_LOG2;
-    /* Includes the top bit of the position, so it is too high by PARTS. The next line corrects
-     * this. */
+    /* `part` includes the top bit of the position, so it is too high by HOT_PARTS. The next
+     * statement corrects this. */
     size_t part = number >> part_log2;
     size_t segment = part_log2 * HOT_PARTS + part -
                      ((HOT_BUCKETS_MIN_LOG2 - HOT_PARTS_LOG2) * HOT_PARTS + HOT_PARTS);
@@ -132,7 +132,7 @@ static inline size_t hot_bucket_of(size_t n_buckets, uint64_t hash)
 {
     const size_t mask = SIZE_MAX >> __builtin_clzll(n_buckets - 1);
     const size_t i = hash & mask;
-    /* Must not become a branch: the processor could not predict it. */
+    /* The hint asks the compiler to avoid a branch here, which the processor could not predict. */
     return __builtin_expect_with_probability(i < n_buckets, 1, 0.5) ? i : i & (mask >> 1);
 }
 

@@ -1,11 +1,14 @@
-/* The buffer of dirty records: see dirty.h for its contract.
+/* The buffer of dirty records, which are not yet flushed to the warm tier. dirty.h has its
+ * contract.
  *
- * The active generation is an array of records in the order of their arrival, with a map from keys
- * to places in the array. Freezing frees the map, sets the position of the generation, and appends
- * it to the queue. The mover takes the oldest one from there.
+ * New records go into the active generation. This is an array of records in the order of their
+ * arrival, with a map from keys to array indexes. Freezing the generation frees the map, sets the
+ * generation's log position, and appends it to a queue. The mover thread flushes the oldest
+ * generation of that queue.
  *
- * Fails only if out of memory, and then changes nothing. The applier owns the active generation.
- * The lock guards only the queue; the sum of bytes is atomic.
+ * A function fails only if out of memory, and then changes nothing. The applier thread owns the
+ * active generation. The lock guards only the queue and the flush limit; the sum of bytes is
+ * atomic.
  */
 #include "hot/dirty.h"
 
@@ -25,10 +28,10 @@
 #define PREFETCH_DISTANCE 16
 
 struct dirty {
-    struct dirty_generation *active; /* NULL until its first record */
+    struct dirty_generation *active; /* NULL until the generation's first record is added */
     size_t records_max;              /* Capacity of the active generation's array */
-    struct dirty_map map;            /* Of the active generation */
-    struct dirty_order order;        /* Of the active generation */
+    struct dirty_map map;            /* Finds a key's record in the active generation */
+    struct dirty_order order;        /* The active generation in key order, for scans */
     uint64_t frozen_index;
     _Atomic uint64_t bytes;
 
@@ -148,7 +151,8 @@ static int records_reserve(struct dirty *dirty)
     return 0;
 }
 
-/* Views may still see the record. */
+/* Keeps a replaced record alive until its generation is freed, because a view (dirty_view.h) may
+ * still point to it. */
 static int record_keep(struct dirty_generation *active, const struct tiers_record *record)
 {
     if (!array_reserve(&active->kept, &active->kept_capacity, active->n_kept + 1)) {
@@ -202,7 +206,7 @@ int dirty_add(struct dirty *dirty, uint64_t hash, const struct tiers_record *rec
     active->records[active->n++] = record;
     active_grew(dirty, record->charge);
     if (active->opened_ms == 0) {
-        /* 0 means empty, even if the clock begins at 0 */
+        /* Never store 0, which would mean that the generation is empty. */
         active->opened_ms = now_ms > 0 ? now_ms : 1;
     }
     return 0;
@@ -307,7 +311,7 @@ void dirty_done(struct dirty *dirty, struct dirty_generation *generation)
     dirty_release(generation);
 }
 
-/* ---- For views ---- */
+/* ---- Access for views (dirty_view.h) ---- */
 
 size_t dirty_frozen(struct dirty *dirty, size_t n_max, struct dirty_generation *generations[])
 {

@@ -1,11 +1,14 @@
-/* The buffer of dirty records: those that are not yet in the warm tier. It keeps them in
- * generations.
+/* The buffer of dirty records, which are not yet flushed to the warm tier. The records are
+ * collected in batches called generations.
  *
- * The applier adds records to the active generation. If a key is written again, the new record
- * replaces the old one there. So even a key that changes often costs one write to the warm tier per
- * flush. dirty_freeze closes the generation at the end of a group. From then on it never changes,
- * and is exactly the difference between two positions. The mover writes it in one transaction.
- * Several frozen generations may wait.
+ * The applier thread adds records to the active generation. If a key is written again, the new
+ * record replaces the old one there. So even a key that changes often costs one write to the warm
+ * tier per flush. dirty_freeze closes the generation at the end of a group (the changes of one log
+ * entry). A frozen generation never changes, and is exactly the difference between two log
+ * positions. The mover thread flushes it in one transaction. Several frozen generations may wait in
+ * a queue.
+ *
+ * Scans read the buffer through a view, which is a snapshot in key order (dirty_view.h).
  *
  * Only the active generation has a map from keys to records. All memory of the buffer counts as
  * dirty bytes.
@@ -23,14 +26,16 @@ struct dirty_order;
 
 struct dirty_generation {
     struct dirty_generation *next;
-    atomic_uint references;         /* The buffer's own, and one per view */
-    pthread_mutex_t sort_mutex;     /* Guards `sorted`, and `records` while they are being sorted */
-    struct tiers_position position; /* Of the store, this generation included */
-    uint64_t bytes;     /* Charges of the records, and the memory of this struct, array and map */
-    uint64_t opened_ms; /* Time of the first record; 0: there is none */
+    atomic_uint references;     /* One reference for the buffer, and one per view */
+    pthread_mutex_t sort_mutex; /* Guards `sorted`, and `records` while they are being sorted */
+    /* The store's position after the last change of this generation. */
+    struct tiers_position position;
+    uint64_t bytes;     /* Memory of the records, of this struct, and of the array and the map */
+    uint64_t opened_ms; /* When the first record was added; 0 if there is no record */
     bool sorted;
     size_t n;
-    const struct tiers_record **records; /* One per key. dirty_sort sorts them by space and key */
+    /* One record per key. dirty_sort sorts them by space and key. */
+    const struct tiers_record **records;
     /* Replaced records that views may still see */
     size_t n_kept, kept_capacity;
     const struct tiers_record **kept;
@@ -39,54 +44,68 @@ struct dirty_generation {
 int dirty_open(struct dirty **ret_dirty);
 void dirty_close(struct dirty *dirty);
 
-/* Adds a record, and takes its own reference. `now_ms` matters only if the active generation is
- * empty. Returns 0, or TIERS_NO_MEMORY with no record changed. Applier. */
+/* Adds a record to the active generation, and takes its own reference. `now_ms` is used only if
+ * that generation is empty. Returns 0, or TIERS_NO_MEMORY with no record changed. Applier thread
+ * only. */
 int dirty_add(struct dirty *dirty, uint64_t hash, const struct tiers_record *record,
               uint64_t now_ms);
 
-/* Makes the processor fetch what dirty_add reads first. Applier. */
+/* Prefetches the memory that dirty_add will read first for this hash. Applier thread only. */
 void dirty_prefetch(const struct dirty *dirty, uint64_t hash);
 
-/* Closes the active generation and puts it into the queue. Does nothing if it has no records and
- * the index of the position is the same as last time. An empty generation moves the durable
- * position past log entries that changed nothing. The index never goes back. Returns 0, or
- * TIERS_NO_MEMORY with nothing changed. Applier, or the mover while it keeps the applier out. */
+/* Closes the active generation and appends it to the queue. Does nothing if it has no records and
+ * position->index is the same as in the last call. An empty generation moves the durable position
+ * past log entries that changed nothing. The index must never decrease.
+ *
+ * Returns 0, or TIERS_NO_MEMORY with nothing changed. Called by the applier, or by the mover while
+ * it has locked the applier out.
+ */
 int dirty_freeze(struct dirty *dirty, const struct tiers_position *position);
 
-/* Bytes, keys and age of the active generation. Applier. */
+/* Return the active generation's size, its number of keys, and the time of its first record. All
+ * are 0 if there is no active generation. Applier thread only. */
 uint64_t dirty_active_bytes(const struct dirty *dirty);
 size_t dirty_active_keys(const struct dirty *dirty);
-uint64_t dirty_active_opened_ms(const struct dirty *dirty); /* 0: empty */
+uint64_t dirty_active_opened_ms(const struct dirty *dirty);
 
 /* Bytes of all generations, including those that wait or are being flushed. Any thread. */
 uint64_t dirty_bytes(const struct dirty *dirty);
 
-/* The oldest frozen generation. NULL: there is none, or the limit holds it back. It stays in the queue until
- * dirty_done. Mover. */
+/* Returns the oldest frozen generation, or NULL if there is none or dirty_limit holds it back. The
+ * generation stays in the queue until dirty_done. Mover thread only. */
 struct dirty_generation *dirty_oldest(struct dirty *dirty);
-/* Sorts the records of a frozen generation, once. Any thread that has a reference. */
+/* Sorts the records of a frozen generation, unless they are sorted already. Any thread with a
+ * reference to the generation may call it. */
 void dirty_sort(struct dirty_generation *generation);
 /* Releases the oldest generation after it has become durable. Its memory stays until the last view
- * ends, but does not count as dirty. Mover. */
+ * is closed, but no longer counts as dirty. Mover thread only. */
 void dirty_done(struct dirty *dirty, struct dirty_generation *generation);
 
-/* Holds back the generations that contain the group `index` or a later one. Any thread. */
+/* Sets the flush limit: generations that contain the log entry `index`, or a later one, are held
+ * back from flushing. Any thread. */
 void dirty_limit(struct dirty *dirty, uint64_t index);
-/* Whether the limit lets everything up to that group go. Any thread. */
+/* Whether the flush limit allows all changes up to the log entry `index` to be flushed. Any thread.
+ */
 bool dirty_may_flush(struct dirty *dirty, uint64_t index);
-/* Whether the oldest frozen generation is held back. Any thread. */
+/* Whether the flush limit holds back the oldest frozen generation. Any thread. */
 bool dirty_held_back(struct dirty *dirty);
 
-/* For views. The caller is the applier, or keeps it out. dirty_frozen takes references to the frozen
- * generations, oldest first, if they are at most `n_max`, and returns their number. dirty_active
- * brings the order of the active generation up to date, and takes a reference to the generation.
- * NULL: it is empty. */
+/* Access for views. The caller of the first two functions must be the applier, or have locked it
+ * out.
+ *
+ * - dirty_frozen returns the number of frozen generations. If there are at most `n_max`, it stores
+ *   them in `generations`, oldest first, and takes a reference to each.
+ * - dirty_active updates the key order of the active generation, and takes a reference to that
+ *   generation. *ret_generation is NULL if there is none. Returns 0 or TIERS_NO_MEMORY.
+ * - dirty_release drops one reference.
+ */
 size_t dirty_frozen(struct dirty *dirty, size_t n_max, struct dirty_generation *generations[]);
 int dirty_active(struct dirty *dirty, struct dirty_generation **ret_generation,
                  struct dirty_order **ret_order);
 void dirty_release(struct dirty_generation *generation);
 
-/* The order of a record and a key: below, at or above 0. */
+/* Compares the record's space and key with the given ones. The result is negative, 0 or positive,
+ * as for memcmp. */
 int dirty_compare(const struct tiers_record *record, enum tiers_space space, const void *key,
                   size_t key_len);
 /* Sorts records by space and key. */

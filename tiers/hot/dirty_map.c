@@ -1,5 +1,10 @@
-/* See dirty_map.h. Copying leaves the place in the old table as it was. Both tables give the same
- * number for a key, so a search may use the first match in either. */
+/* The hash table that finds a key's record in the active generation of dirty records (dirty_map.h).
+ * It uses linear probing, and calls its slots "places".
+ *
+ * When the table doubles, each later insertion copies a few places from the old table to the new
+ * one. The old table is not changed by this. Both tables give the same record number for a key, so
+ * a search may use the first match in either.
+ */
 #include "hot/dirty_map.h"
 
 #include "record/record.h"
@@ -12,8 +17,8 @@
 /* The table doubles when this many places are used. */
 #define USED_MAX(places) ((places) / 4 * 3)
 
-/* The new table is full after as many insertions as three quarters of the old table's places. At
- * this rate all old places have been copied by then. */
+/* How many places of the old table each insertion copies. The new table doubles again after 3/4 *
+ * n_old insertions. At this rate the copying has finished by then. */
 #define COPIES_PER_INSERT 4
 
 void dirty_map_free(struct dirty_map *map)

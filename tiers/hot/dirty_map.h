@@ -13,11 +13,11 @@
 
 #include "base/prefetch.h"
 
-/* The tag is half of the hash. Because of it, a search seldom has to look at records of other
- * keys. */
+/* One slot of the table. `tag` is the lower half of the key's hash, so a search seldom has to read
+ * the records of other keys. */
 struct dirty_place {
     uint32_t tag;
-    uint32_t number_plus_1; /* 0: free */
+    uint32_t number_plus_1; /* The record's number plus 1; 0 if the place is free */
 };
 
 /* A struct of zeros is an empty map without memory. */
@@ -25,7 +25,7 @@ struct dirty_map {
     struct dirty_place *places;
     size_t n_places; /* A power of two, or 0 */
     size_t used;
-    /* NULL unless the table is growing. Entries that were copied are in `places` too */
+    /* The previous table while it is being copied, else NULL. Copied entries are in both tables */
     struct dirty_place *old;
     size_t n_old;
     size_t old_next; /* The old places below this one have been copied */
@@ -33,14 +33,15 @@ struct dirty_map {
 
 void dirty_map_free(struct dirty_map *map);
 
-/* Makes room for one more number. Returns 0, or TIERS_NO_MEMORY with nothing changed. */
+/* Makes room for one more entry. Returns 0, or TIERS_NO_MEMORY with nothing changed. */
 int dirty_map_reserve(struct dirty_map *map);
 
-/* Adds a number that is not in the map yet, below UINT32_MAX. Call dirty_map_reserve first. */
+/* Adds a record number under the hash of its key. The number must be below UINT32_MAX, and not in
+ * the map yet. Call dirty_map_reserve first. */
 void dirty_map_insert(struct dirty_map *map, uint64_t hash, uint32_t number);
 
-/* Finds the number of the record with the same key as `record`. `records` has all records by
- * number. False: there is none. */
+/* Finds the number of the record with the same key as `record`. `records` is the array that the
+ * numbers index. Returns false if the key is not in the map. */
 bool dirty_map_find(const struct dirty_map *map, uint64_t hash, const struct tiers_record *record,
                     const struct tiers_record *const *records, uint32_t *ret_number);
 

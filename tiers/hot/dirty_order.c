@@ -1,4 +1,13 @@
-/* See dirty_order.h. Fails only if out of memory. */
+/* Keeps the active generation of dirty records in key order for scans, as a few sorted arrays
+ * called runs (dirty_order.h).
+ *
+ * 1. dirty_order_update collects the records that were added or replaced since its last call into a
+ *    new run.
+ * 2. The scan sorts that run with dirty_run_sort, while the applier goes on writing.
+ * 3. dirty_order_join merges the newest runs if their lengths are similar.
+ *
+ * Fails only if out of memory.
+ */
 #include "hot/dirty_order.h"
 
 #include "base/array.h"
@@ -8,7 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A run is joined with the older one before it unless that has this many times its records. */
+/* A run is merged with the next older run, unless the older run is at least this many times as
+ * long. */
 #define OLDER_RUN_FACTOR 2
 
 void dirty_order_open(struct dirty_order *order)
@@ -56,7 +66,8 @@ void dirty_run_sort(struct dirty_run *run)
     pthread_mutex_unlock(&run->mutex);
 }
 
-/* Merges two sorted runs. Where both have a key, the newer record stays. */
+/* Merges two sorted runs into a new run. If both have a key, the newer record wins. Returns NULL if
+ * out of memory. */
 static struct dirty_run *runs_merge(const struct dirty_run *older, const struct dirty_run *newer)
 {
     struct dirty_run *merged = run_new(older->n + newer->n);
@@ -94,7 +105,7 @@ static size_t changed_count(const struct dirty_order *order)
     return n;
 }
 
-/* Makes room for the bits of `n` records. */
+/* Grows the bitmap `changed` to at least `n` bits. The new bits are 0. */
 static int changed_reserve(struct dirty_order *order, size_t n)
 {
     const size_t before = order->n_words;
@@ -107,6 +118,7 @@ static int changed_reserve(struct dirty_order *order, size_t n)
     return 0;
 }
 
+/* Appends the records that are marked in the bitmap `changed` to `run`, and clears their bits. */
 static void changed_take(struct dirty_order *order, const struct tiers_record *const *records,
                          struct dirty_run *run)
 {
@@ -126,8 +138,8 @@ int dirty_order_update(struct dirty_order *order, const struct tiers_record *con
     if (n_new == 0) {
         return 0;
     }
-    /* Others may join runs meanwhile, but only this function adds one. If nobody joined them, this
-     * takes all records again. */
+    /* If the array of runs is full, drop all runs and put all records into the new one. Other
+     * threads may merge runs after this check, but only this function adds a run. */
     pthread_mutex_lock(&order->mutex);
     bool full = order->n_runs == DIRTY_RUNS_MAX;
     pthread_mutex_unlock(&order->mutex);
@@ -167,7 +179,7 @@ void dirty_order_clear(struct dirty_order *order)
     pthread_mutex_unlock(&order->mutex);
 }
 
-/* ---- Using them ---- */
+/* ---- Reading and merging runs ---- */
 
 size_t dirty_order_runs(struct dirty_order *order, struct dirty_run *runs[DIRTY_RUNS_MAX])
 {
@@ -181,7 +193,8 @@ size_t dirty_order_runs(struct dirty_order *order, struct dirty_run *runs[DIRTY_
     return n;
 }
 
-/* Replaces `runs` in the order by their merged run, unless another thread or a freeze was first. */
+/* Replaces `runs` in order->runs by `merged`. Does nothing if they are no longer there, because
+ * another thread has merged them or the generation was frozen. */
 static void runs_replace(struct dirty_order *order, struct dirty_run *const *runs, size_t n,
                          struct dirty_run *merged)
 {

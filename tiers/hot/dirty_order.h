@@ -1,11 +1,12 @@
-/* The active generation in key order, for scans.
+/* Keeps the active generation of dirty records (dirty.h) in key order, for scans.
  *
- * Nobody sorts while nobody scans. A scan first makes a run: the records that came or changed since
- * the last run, sorted. Scans join neighbouring runs of similar length, so that few remain and each
- * record is moved seldom. A put only asks whether a run has the record that it replaces.
+ * Records are sorted only when a scan needs them. The scan first makes a run: a sorted array of the
+ * records that were added or replaced since the last run. Scans merge neighbouring runs of similar
+ * length, so that few runs remain and each record is seldom moved. A put only checks whether a run
+ * has the record that it replaces.
  *
- * A run names records of the generation, and needs a reference to that. "Exclusive" below means:
- * the applier, or a thread that keeps it out.
+ * A run points to the generation's records, so its user needs a reference to the generation. Below,
+ * "exclusive access" means that the caller is the applier thread, or has locked the applier out.
  */
 #ifndef TIERS_HOT_DIRTY_ORDER_H
 #define TIERS_HOT_DIRTY_ORDER_H
@@ -27,8 +28,10 @@ struct dirty_run {
 };
 
 struct dirty_order {
-    size_t n_taken;    /* The records below this number are in runs. Exclusive */
-    uint64_t *changed; /* One bit for each of them: the runs have an older record. Exclusive */
+    size_t n_taken; /* Records with a lower number than this are in runs. Needs exclusive access */
+    /* A bitmap of the first `n_taken` records. A bit is set if the record was replaced after it
+     * entered a run. Needs exclusive access. */
+    uint64_t *changed;
     size_t n_words;
     pthread_mutex_t mutex; /* Guards the runs */
     size_t n_runs;
@@ -38,8 +41,8 @@ struct dirty_order {
 void dirty_order_open(struct dirty_order *order);
 void dirty_order_close(struct dirty_order *order);
 
-/* Exclusive. The record with this number is being replaced. True: runs have the old one, so that it
- * must live as long as its generation. */
+/* Notes that the record with this number is being replaced. Returns true if a run points to the old
+ * record, which must then live as long as its generation. Needs exclusive access. */
 static inline bool dirty_order_replaces(struct dirty_order *order, size_t number)
 {
     if (number >= order->n_taken) {
@@ -51,19 +54,23 @@ static inline bool dirty_order_replaces(struct dirty_order *order, size_t number
     return first;
 }
 
-/* Exclusive. Brings the runs up to date with the generation's records. 0 or TIERS_NO_MEMORY. */
+/* Adds a run with the records that were added or replaced since the last call. `records` has all
+ * `n` records of the generation. Returns 0 or TIERS_NO_MEMORY. Needs exclusive access. */
 int dirty_order_update(struct dirty_order *order, const struct tiers_record *const *records,
                        size_t n);
-/* Exclusive. Drops all runs: there is no active generation. */
+/* Drops all runs, for example when the generation is frozen. Needs exclusive access. */
 void dirty_order_clear(struct dirty_order *order);
 
-/* Any thread. Takes references to the runs, oldest first; returns their number. */
+/* Stores the current runs in `runs`, oldest first, and takes a reference to each. Returns their
+ * number. Any thread. */
 size_t dirty_order_runs(struct dirty_order *order, struct dirty_run *runs[DIRTY_RUNS_MAX]);
-/* Any thread. Joins the newest of these runs if that pays, in the array and, if they are still
- * there, in the order. Returns their new number. Without memory nothing changes. */
+/* Merges the newest of the `n` sorted runs if their lengths are similar. The merged run replaces
+ * them in `runs`, and also in `order` if they are still there. Returns the new length of `runs`.
+ * Changes nothing if out of memory. Any thread. */
 size_t dirty_order_join(struct dirty_order *order, struct dirty_run *runs[], size_t n);
 
-/* Any thread that has a reference. */
+/* Sorts the run, unless it is sorted already. Any thread with a reference to the run may call this
+ * function and the next. */
 void dirty_run_sort(struct dirty_run *run);
 void dirty_run_release(struct dirty_run *run);
 

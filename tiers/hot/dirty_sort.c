@@ -1,10 +1,17 @@
 /* Sorts dirty records by space and key.
  *
- * Records lie scattered in memory, and a comparison of two keys would wait for both. So this file
- * sorts numbers that lie beside the pointers: the eight bytes after those that all
- * keys have in common. It repeats that within each group of equal numbers, such as the keys of one folder.
+ * Records are scattered in memory, so comparing two keys would cost two cache misses. Instead, the
+ * sort works on an array that has a number beside each record pointer. At first all records form
+ * one group.
  *
- * In small groups, and without memory, it compares the keys themselves. Cannot fail. Any thread. */
+ * 1. For each key of a group, take the eight bytes after the group's common prefix as a number, the
+ *    "head".
+ * 2. Radix-sort the group by its heads.
+ * 3. Repeat within each smaller group of equal heads, such as the keys of one folder.
+ *
+ * Small groups are finished by qsort, which compares whole keys where needed. qsort is also the
+ * fallback if there is no memory, so sorting cannot fail. Any thread.
+ */
 #include "hot/dirty.h"
 
 #include "base/bytes.h"
@@ -17,9 +24,9 @@
 #include <string.h>
 
 #define PREFETCH_DISTANCE 16
-/* From this size on, a group is sorted by the bytes of its numbers. */
+/* A group with at least this many records is sorted by radix sort, a smaller one by qsort. */
 #define RADIX_PLACES_MIN 64
-/* What is still undecided after these is compared. */
+/* The maximum number of passes. The last pass finishes all remaining groups with qsort. */
 #define PASSES 7
 
 int dirty_compare(const struct tiers_record *record, enum tiers_space space, const void *key,
@@ -32,7 +39,8 @@ int dirty_compare(const struct tiers_record *record, enum tiers_space space, con
 }
 
 struct place {
-    /* The eight bytes as a number that sorts like them. Shorter keys are filled up with zeros */
+    /* The eight key bytes after the common prefix, as a big-endian number. A shorter key is padded
+     * with zeros */
     uint64_t head;
     const struct tiers_record *record;
 };
@@ -59,7 +67,8 @@ static int compare_places(const void *left, const void *right)
     return compare_records(a->record, b->record);
 }
 
-/* Keys of another space than this one go to an end, where a later pass sorts them. */
+/* Returns the eight bytes of the key that follow the first `skipped` bytes, as a number. A key
+ * outside `space` gets the lowest or highest number, and a later pass sorts it. */
 static uint64_t head_of(const struct tiers_record *record, uint8_t space, size_t skipped)
 {
     if (record->space != space) {
@@ -72,7 +81,9 @@ static uint64_t head_of(const struct tiers_record *record, uint8_t space, size_t
     return big_endian_get(head, 8);
 }
 
-/* The common prefix is mostly known after a few keys. Only those are read twice. */
+/* Finds the common prefix of the `n` keys, and sets each head to the bytes after it. When the
+ * prefix turns out shorter, the earlier heads must be computed again. That usually affects only the
+ * first few keys. */
 static void heads_read(struct place *places, size_t n)
 {
     const struct tiers_record *first = places[0].record;
@@ -96,7 +107,8 @@ static void heads_read(struct place *places, size_t n)
     }
 }
 
-/* A radix sort, from the lowest byte on. `spare` has room for n places. */
+/* Radix-sorts the places by `head`, least significant byte first. `spare` is scratch space for `n`
+ * places. */
 static void heads_sort(struct place *places, struct place *spare, size_t n)
 {
     struct place *from = places, *to = spare;
@@ -127,8 +139,9 @@ static void heads_sort(struct place *places, struct place *spare, size_t n)
     }
 }
 
-/* Sorts the group places[first, end) further. Afterwards each head is the position at which its smaller
- * group begins. False: all of them are single records. */
+/* Sorts the group places[first, end) by the next bytes of its keys, which splits it into subgroups.
+ * Afterwards each `head` holds the index at which its subgroup begins. Returns true if a subgroup
+ * has more than one record, and so needs another pass. */
 static bool group_split(struct place *places, struct place *spare, size_t first, size_t end,
                         bool is_last)
 {
@@ -150,7 +163,8 @@ static bool group_split(struct place *places, struct place *spare, size_t first,
     return has_groups;
 }
 
-/* False: there is no memory. */
+/* Sorts the records by the steps at the top of this file. Returns false, with nothing changed, if
+ * out of memory. */
 static bool sort_by_heads(const struct tiers_record **records, size_t n)
 {
     struct place *places = calloc(2 * n, sizeof(*places));

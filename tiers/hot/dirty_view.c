@@ -1,9 +1,11 @@
-/* A view of the dirty records: see hot/dirty_view.h.
+/* Iterates over a snapshot of the dirty records in key order (hot/dirty_view.h).
  *
- * Each generation is a sorted run of records. The view keeps one place in each run, in a heap with
- * the lowest key at its top. Of equal keys the newest one comes first; the others are passed over.
+ * The records come from several sorted arrays: one for each frozen generation, and the runs of the
+ * active generation (hot/dirty_order.h). The view keeps one cursor (struct place) for each array,
+ * in a heap with the lowest key at its top. If several arrays have a key, the newest record is
+ * returned, and the others are skipped.
  *
- * Fails only if out of memory. One thread uses a view.
+ * Fails only if out of memory. Only one thread may use a view.
  */
 #include "hot/dirty_view.h"
 
@@ -11,19 +13,20 @@
 
 #include <stdlib.h>
 
-/* Views of more frozen generations need memory of their own. */
+/* struct dirty_view has room for this many frozen generations. For more, the view allocates
+ * separate arrays. */
 #define FROZEN_FEW 8
 
-/* The next record of a run, or of a frozen generation. */
+/* A cursor in the sorted records of a run or of a frozen generation. */
 struct place {
     const struct tiers_record *const *at;
     const struct tiers_record *const *end;
-    size_t age; /* The oldest has 0 */
+    size_t age; /* 0 for the oldest array; newer arrays have higher numbers */
 };
 
 struct dirty_view {
     struct dirty_order *order;
-    struct dirty_generation *active; /* To which the runs belong; NULL: none */
+    struct dirty_generation *active; /* The generation that owns the records in `runs`, or NULL */
     struct dirty_run *runs[DIRTY_RUNS_MAX];
     size_t n_runs;
     struct dirty_generation **frozen; /* Oldest first */
@@ -107,7 +110,7 @@ static bool is_before(const struct place *a, const struct place *b)
     return order != 0 ? order < 0 : a->age > b->age;
 }
 
-/* Moves the place at `i` down until it lies before both places below it. */
+/* Sifts the heap element `i` down until it sorts before both of its children. */
 static void heap_sink(struct dirty_view *view, size_t i)
 {
     struct place *heap = view->heap;
@@ -126,7 +129,8 @@ static void heap_sink(struct dirty_view *view, size_t i)
     }
 }
 
-/* Moves the top place on to its next record of this space, and out of the heap if there is none. */
+/* Advances the cursor at the top of the heap. Removes it from the heap if it has no more records in
+ * view->space. */
 static void heap_advance(struct dirty_view *view)
 {
     struct place *top = &view->heap[0];
@@ -156,7 +160,8 @@ static const struct tiers_record *const *records_find(const struct tiers_record 
     return records;
 }
 
-/* Not done by dirty_view_open, because the applier waits for that. */
+/* Sorts the view's generations and runs, and merges the newest runs. This is not done in
+ * dirty_view_open, because the applier is blocked during that call. */
 static void view_sort(struct dirty_view *view)
 {
     for (size_t i = 0; i < view->n_frozen; i++) {

@@ -10,15 +10,17 @@
 
 struct dirty_view;
 
-/* The caller keeps the applier out during this call. TIERS_NO_MEMORY. */
+/* Opens a view of the present dirty records. The caller must lock the applier out during this call.
+ * Returns 0 or TIERS_NO_MEMORY. */
 int dirty_view_open(struct dirty *dirty, struct dirty_view **ret_view);
 void dirty_view_close(struct dirty_view *view);
 
-/* Goes to the first key of a space that is not below `key`. key_len 0: to the first of all. */
+/* Positions the view at the first key of `space` that is not below `key`. If `key_len` is 0, that
+ * is the first key of the space. */
 void dirty_view_seek(struct dirty_view *view, enum tiers_space space, const void *key,
                      size_t key_len);
-/* The next record of that space, which may be a tombstone. NULL: there is none. The view has a
- * reference to it. */
+/* Returns the next record in the space of the last seek, or NULL at the end. The record may be a
+ * tombstone. It stays valid until the view is closed. */
 const struct tiers_record *dirty_view_next(struct dirty_view *view);
 
 #endif

@@ -1,11 +1,13 @@
-/* The slow part of latch.h, for a latch that is taken. Any thread. */
+/* The slow path of the lock in latch.h: spins and then sleeps on a futex while another thread holds
+ * the latch. Any thread. */
 #include "hot/latch.h"
 
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Several times the length of a usual critical section. */
+/* How often a waiting thread polls the latch before it sleeps. This takes several times as long as
+ * a usual critical section. */
 #define LOOKS_MAX 100
 
 static void pause_briefly(void)
@@ -17,7 +19,7 @@ static void pause_briefly(void)
 #endif
 }
 
-/* Waits until the latch is free, but not for longer than going to sleep would take. */
+/* Spins until the latch is free, but not for longer than going to sleep would take. */
 static void latch_watch(const struct latch *latch)
 {
     for (unsigned i = 0; i < LOOKS_MAX; i++) {
@@ -28,9 +30,12 @@ static void latch_watch(const struct latch *latch)
     }
 }
 
-/* A thread that has slept takes the latch as LATCH_AWAITED. Others may still sleep, and the release
- * must wake one. The sleep may end for no reason, or not begin because the state has changed. So
- * the loop always checks again. */
+/* Takes a contended latch: spins briefly, and then sleeps until it is free.
+ *
+ * A thread that has slept sets the state to LATCH_AWAITED, because other threads may still sleep,
+ * and the next release must wake one of them. The futex wait may end spuriously, or not begin
+ * because the state has changed. So the loop always checks the state again.
+ */
 void latch_wait(struct latch *latch)
 {
     uint32_t expected = LATCH_FREE;

@@ -14,12 +14,12 @@
 
 enum latch_state { LATCH_FREE, LATCH_TAKEN, LATCH_AWAITED };
 
-/* All zero means free. Needs no closing. */
+/* A zeroed latch is unlocked and ready for use. It needs no clean-up. */
 struct latch {
     _Atomic uint32_t state; /* enum latch_state */
 };
 
-/* Only for the functions below. */
+/* The slow paths of latch_take and latch_leave. Do not call them directly. */
 void latch_wait(struct latch *latch);
 void latch_wake(struct latch *latch);
 

@@ -1,5 +1,9 @@
-/* See hot/policy.h. During a switch, victims come from the old instance while it has any: the shard
- * would have evicted these anyway. No I/O and no lock. Fails only if out of memory. */
+/* Connects a shard of the hot tier to its eviction policy: reports hits in batches, and switches
+ * from one policy to another (hot/policy.h).
+ *
+ * During a switch, victims come from the old instance while it has entries, because the shard would
+ * have evicted these anyway. Uses no I/O and no lock. Fails only if out of memory.
+ */
 #include "hot/policy.h"
 
 #include "heat/heat.h"
@@ -29,8 +33,9 @@ void hot_policy_first_hit(struct hot_policy *policy, struct hot_entry *entry)
     }
 }
 
-/* If the policy tolerates it, hits on the newest entries are left out. Otherwise threads that read
- * the same few keys would pass the policy's lists back and forth between their processor caches. */
+/* Reports the buffered hits to the policy. If the policy tolerates it, hits on the most recently
+ * used entries are left out. Otherwise threads that read the same few keys would pass the policy's
+ * lists back and forth between their processor caches. */
 void hot_policy_tell_hits(struct hot_policy *policy)
 {
     for (unsigned i = 0; i < policy->n_hits; i++) {
@@ -68,7 +73,8 @@ static void instance_close(struct hot_policy_instance *instance)
     *instance = (struct hot_policy_instance){0};
 }
 
-/* Call it after `n` or the instance has changed. */
+/* Recomputes policy->late, the age below which a hit need not be reported. Call it after `n` or the
+ * current instance has changed. */
 static void late_set(struct hot_policy *policy)
 {
     size_t late = policy->n / POLICY_LATE_HITS_DIVISOR;
@@ -157,7 +163,8 @@ size_t hot_policy_bytes(const struct hot_policy *policy)
     return instance_bytes(&policy->now) + instance_bytes(&policy->before);
 }
 
-/* The old instance takes no more entries, so it keeps its capacity. */
+/* Resizes only the current instance. The old instance of a switch takes no more entries, so it
+ * keeps its capacity. */
 void hot_policy_resize(struct hot_policy *policy, uint64_t capacity)
 {
     hot_policy_tell_hits(policy);
@@ -207,7 +214,7 @@ bool hot_policy_move(struct hot_policy *policy, size_t n_max)
             return false;
         }
         before->type->remove(before->policy, node, false);
-        /* This is no access, so the new policy is not asked to prepare. */
+        /* Moving an entry is not an access, so the new policy's `prepare` is not called. */
         insert_now(policy, entry_of(node));
     }
     return true;

@@ -12,26 +12,29 @@ struct hot_policy_instance {
     struct policy *policy;
 };
 
-/* The policy is told of this many hits together, so that few look-ups have to do it. */
+/* Hits are buffered, and reported to the policy in batches of this size. So most look-ups do not
+ * call the policy. */
 #define HOT_POLICY_HITS_MAX 32
 _Static_assert(HOT_POLICY_HITS_MAX <= UINT8_MAX, "they are counted in a byte");
 
 struct hot_policy {
     struct hot_policy_instance now;
-    struct hot_policy_instance before; /* Only during a switch */
-    uint32_t time;      /* Counts the insertions and hits that the policy was told of */
-    uint32_t late;      /* Hits on entries younger than this need not be told */
-    uint8_t generation; /* Entries with another number are in `before` */
-    uint8_t n_hits;     /* Hits in `hits`, not told yet, in their order */
+    struct hot_policy_instance before; /* The old instance; exists only during a switch */
+    /* A logical clock: counts the insertions and hits that were reported to the policy. */
+    uint32_t time;
+    /* A hit is not reported if the entry was used less than this many ticks of `time` ago. */
+    uint32_t late;
+    uint8_t generation; /* Entries with this number are in `now`, the others in `before` */
+    uint8_t n_hits;     /* The number of unreported hits in `hits`, which has the oldest first */
     size_t n;           /* Entries in both instances */
     struct hot_entry *hits[HOT_POLICY_HITS_MAX];
-    struct heat *heat; /* See hot_options */
-    size_t n_read;     /* Entries of the shard with `was_read`, also dirty ones */
+    struct heat *heat; /* The access statistics from hot_options.heat, or NULL */
+    size_t n_read;     /* How many entries of the shard, clean or dirty, have `was_read` set */
 };
 
-/* Returns 0 or TIERS_NO_MEMORY. */
+/* Initialises `policy` with a new instance of `type`. Returns 0 or TIERS_NO_MEMORY. */
 int hot_policy_open(struct hot_policy *policy, const struct policy_type *type, uint64_t capacity);
-/* Forgets the entries that are still inside. */
+/* Frees the policy's instances. Does not touch the entries that are still in them. */
 void hot_policy_close(struct hot_policy *policy);
 
 /* Whether a record of this size may be cached. */
@@ -52,19 +55,21 @@ int hot_policy_begin(struct hot_policy *policy, const struct policy_type *type, 
 /* Undoes hot_policy_begin: the old instance is in use again. hot_policy_move then hands it the
  * entries that have entered since. */
 void hot_policy_revert(struct hot_policy *policy);
-/* Hands over up to `n_max` entries. Those that would be evicted first go first, so that their order
- * is kept. True: there are more. */
+/* Moves up to `n_max` entries from `before` to `now`. They move in eviction order, so that this
+ * order is kept. Returns false when the switch is complete. */
 bool hot_policy_move(struct hot_policy *policy, size_t n_max);
 
-/* For a hit on an entry without `was_read`. */
+/* Notes the first read of an entry: sets its `was_read`, which must be false, and updates the
+ * access statistics. */
 void hot_policy_first_hit(struct hot_policy *policy, struct hot_entry *entry);
 
-/* Only for hot_policy_hit. */
+/* Reports the buffered hits to the policy. Declared here only because the inline hot_policy_hit
+ * calls it. */
 void hot_policy_tell_hits(struct hot_policy *policy);
 
-/* Notes a hit. The policy is told of several hits together, always before it is told of anything
- * else or asked for a victim. Noting a hit needs no field of the entry, which may still be on its
- * way from memory. So the processor can begin the next look-up meanwhile. */
+/* Buffers a hit. Buffered hits are reported together, and always before the policy is told anything
+ * else or asked for a victim. Buffering reads no field of the entry, which may not be in the
+ * processor's cache yet. So the processor can begin the next look-up meanwhile. */
 static inline void hot_policy_hit(struct hot_policy *policy, struct hot_entry *entry)
 {
     policy->hits[policy->n_hits++] = entry;

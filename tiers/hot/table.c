@@ -34,7 +34,8 @@ static bool hash_has(uint64_t slot, uint64_t bit)
     return (hash & bit) != 0;
 }
 
-/* Writes the last slot again after the chain of its entry has changed. */
+/* Stores `last` in the bucket's last slot, with HOT_CHAINED set if entries are chained behind it.
+ * Call it whenever that chain has changed. */
 static void last_set(struct hot_bucket *bucket, const struct hot_entry *last)
 {
     slot_set(bucket, HOT_BUCKET_LAST, slot_of(last) | (last->chain != NULL ? HOT_CHAINED : 0));
@@ -77,7 +78,7 @@ static struct hot_entry *chain_pop(struct hot_bucket *bucket)
     return first;
 }
 
-/* The number of the slot that has the entry; HOT_BUCKET_SLOTS: none has. */
+/* Returns the index of the slot that holds the entry, or HOT_BUCKET_SLOTS if no slot does. */
 static unsigned slot_find(const struct hot_bucket *bucket, const struct hot_entry *entry)
 {
     unsigned i = 0;
@@ -106,7 +107,8 @@ static void bucket_clear(struct hot_bucket *bucket)
     }
 }
 
-/* Position (hot/bucket.h) of the segment's first bucket. */
+/* Returns the position of the segment's first bucket: its index plus HOT_BUCKETS_MIN
+ * (hot/bucket.h). */
 static size_t segment_number(unsigned segment)
 {
     return (size_t)(HOT_PARTS + segment % HOT_PARTS)
@@ -118,9 +120,9 @@ static size_t segment_bytes(unsigned segment)
     return (segment_number(segment + 1) - segment_number(segment)) * sizeof(struct hot_bucket);
 }
 
-/* Memory comes in blocks of whole pages, so that it can be given back. The segments below a page share
- * the first block, and each larger one has its own. The first block is mapped, so that its pages take
- * memory only once they are used. */
+/* Returns the size of the memory block that all segments smaller than a page share. Each larger
+ * segment has a block of its own. Blocks are whole pages, so that they can be returned to the
+ * kernel. The first block comes from mmap, so its pages take memory only once they are used. */
 static size_t first_block_bytes(void)
 {
     return HOT_PARTS * zero_page_bytes();
@@ -131,12 +133,13 @@ static bool is_in_first_block(unsigned segment)
     return segment_number(segment) * sizeof(struct hot_bucket) < first_block_bytes();
 }
 
-/* See hot_segment. 0: out of memory. */
+/* Provides the memory for a segment of buckets. Returns its origin, the base address from which
+ * hot_bucket_at finds the buckets, or 0 if out of memory. */
 static uintptr_t origin_make(const struct hot_table *table, unsigned segment)
 {
     if (!is_in_first_block(segment)) {
         uintptr_t block = (uintptr_t)aligned_alloc(zero_page_bytes(), segment_bytes(segment));
-        /* cppcheck-suppress memleak ; the origin leads to it */
+        /* cppcheck-suppress memleak ; segments_free finds the block from its origin */
         return block != 0 ? block - segment_number(segment) * sizeof(struct hot_bucket) : 0;
     }
     if (segment > 0) {
@@ -147,7 +150,8 @@ static uintptr_t origin_make(const struct hot_table *table, unsigned segment)
     return block != MAP_FAILED ? (uintptr_t)block : 0;
 }
 
-/* Takes the next segment into use. Clear its buckets before use. */
+/* Adds the next segment of buckets to the table. The caller must clear each bucket before using it.
+ * Returns false if out of memory. */
 static bool segment_add(struct hot_table *table)
 {
     unsigned segment = table->n_segments;
@@ -165,7 +169,8 @@ static bool segment_add(struct hot_table *table)
     return true;
 }
 
-/* Not freed: a thread that prefetches may still read it. */
+/* Removes the last segment, and returns its pages to the kernel. The segment is not freed, because
+ * a thread that prefetches without the lock may still read it. */
 static void segment_drop(struct hot_table *table)
 {
     unsigned segment = --table->n_segments;
@@ -243,7 +248,8 @@ void hot_table_prefetch_bucket(const struct hot_table *table, uint64_t hash)
     prefetch_line(hot_table_bucket(table, hash));
 }
 
-/* Does not read the entries: they may have been freed. */
+/* Prefetches the entries whose tag matches. Runs without the lock, so it must not dereference them:
+ * they may have been freed. */
 void hot_table_prefetch_entry(const struct hot_table *table, uint64_t hash)
 {
     const struct hot_bucket *bucket = hot_table_bucket(table, hash);
@@ -288,7 +294,7 @@ static void split_one(struct hot_table *table)
         chained = next;
     }
     atomic_store_explicit(&table->n_buckets, n_buckets + 1, memory_order_release);
-    /* Fetch the bucket that is split next, in good time. */
+    /* Prefetch the bucket that will be split next. */
     __builtin_prefetch(bucket_at(table, n_buckets + 1 - half), 1);
 }
 

@@ -26,14 +26,15 @@
 
 struct hot_table {
     _Atomic size_t n_buckets;
-    size_t n; /* Entries */
+    size_t n; /* The number of entries */
     uint64_t bytes;
-    unsigned n_segments;      /* In use */
-    unsigned n_segments_made; /* Also those that were given back */
+    unsigned n_segments; /* Segments in use */
+    /* Segments allocated, including unused ones whose pages were returned to the kernel. */
+    unsigned n_segments_made;
     hot_segment segments[HOT_TABLE_SEGMENTS_MAX];
 };
 
-/* Returns 0 or TIERS_NO_MEMORY. */
+/* Initialises an empty table. Returns 0 or TIERS_NO_MEMORY. */
 int hot_table_open(struct hot_table *table);
 
 /* Calls `free_entry` for every entry, then frees the buckets. */
@@ -42,8 +43,9 @@ void hot_table_close(struct hot_table *table, void (*free_entry)(struct hot_entr
 /* Bytes to prefetch of an entry: the entry, the head of its record and a key of usual length. */
 #define HOT_PREFETCHED_BYTES 128
 
-/* A thread that sees the new number of buckets also sees their segments. Without the lock, the key
- * may have moved to another bucket meanwhile. */
+/* Returns the bucket for a hash. The acquire load ensures that a thread which sees a new number of
+ * buckets also sees their segments. If the caller does not hold the lock, the key may have moved to
+ * another bucket meanwhile. */
 static inline struct hot_bucket *hot_table_bucket(const struct hot_table *table, uint64_t hash)
 {
     size_t n_buckets = atomic_load_explicit(&table->n_buckets, memory_order_acquire);
@@ -61,8 +63,9 @@ static inline bool hot_entry_is(const struct hot_entry *entry, uint64_t hash,
 struct hot_entry *hot_table_find_chained(const struct hot_bucket *bucket, uint64_t hash,
                                          enum tiers_space space, const void *key, size_t key_len);
 
-/* The entry of a key, or NULL. Inlined into the caller: most of its time is two waits for memory.
- * The processor can use them for the caller's next instructions if these follow closely. */
+/* Returns the entry of a key, or NULL. A look-up spends most of its time in two cache misses. The
+ * function is inline, so that the processor can run the caller's next instructions during these
+ * misses. */
 static inline struct hot_entry *hot_table_find(const struct hot_table *table, uint64_t hash,
                                                enum tiers_space space, const void *key,
                                                size_t key_len)
@@ -86,21 +89,24 @@ static inline struct hot_entry *hot_table_find(const struct hot_table *table, ui
     return hot_table_find_chained(bucket, hash, space, key, key_len);
 }
 
-/* The two steps of a look-up, for many keys at a time, without the lock. The first fetches the
- * bucket into the processor's cache, the second the entries that may match. */
+/* Prefetch the memory of a look-up in two steps, without the lock. The first function fetches the
+ * bucket, and the second the entries that may match. Do the first step for a batch of keys before
+ * the second. */
 void hot_table_prefetch_bucket(const struct hot_table *table, uint64_t hash);
 void hot_table_prefetch_entry(const struct hot_table *table, uint64_t hash);
 
-/* The key must not be in the table. Never fails: without memory to grow, chains become longer. */
+/* Inserts an entry whose key is not in the table yet. Never fails: if there is no memory for more
+ * buckets, the chains become longer. */
 void hot_table_insert(struct hot_table *table, struct hot_entry *entry);
 
 /* Puts `by` in the place of `entry`, which must be in the table. Both have the same hash. */
 void hot_table_replace(struct hot_table *table, struct hot_entry *entry, struct hot_entry *by);
 
-/* The entry must be in the table. */
+/* Removes an entry, which must be in the table. */
 void hot_table_remove(struct hot_table *table, struct hot_entry *entry);
 
-/* Removes up to `n_max` buckets that the entries do not need. True: there may be more. */
+/* Removes up to `n_max` buckets that the entries do not need. Returns true if another call may
+ * remove more. */
 bool hot_table_shrink(struct hot_table *table, size_t n_max);
 
 /* Memory of the buckets, in bytes. */

@@ -1,4 +1,6 @@
-/* See walk.h. A table never shrinks, so the number of a bucket stays valid. */
+/* Iterates over the records of the hot tier, one bucket per call (walk.h). The shard is unlocked
+ * between calls. The walk assumes that its bucket index is still within the table at the next call.
+ */
 #include "hot/walk.h"
 
 #include "hot/shard.h"

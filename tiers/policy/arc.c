@@ -17,10 +17,12 @@ struct policy {
     struct ghost *b1;
     struct ghost *b2;
     uint64_t capacity;
-    double target;                          /* Of T1's size; p in the paper */
-    enum { NEW, FROM_B1, FROM_B2 } arrival; /* Of the entry that is being prepared */
+    double target; /* The target size of T1; p in the paper */
+    /* Where arc_prepare found the key that is about to be inserted. */
+    enum { NEW, FROM_B1, FROM_B2 } arrival;
     uint32_t arrival_size;
-    bool forget; /* The current victim leaves no ghost: T1 alone fills the directory */
+    /* Do not add the current victim to a ghost list, because T1 alone fills the cache. */
+    bool forget;
 };
 
 static void arc_destroy(struct policy *arc)
@@ -108,7 +110,8 @@ static void arc_remove(struct policy *arc, struct policy_node *node, bool evicte
     node->list = 0;
 }
 
-/* REPLACE in the paper. */
+/* Chooses the victim: the oldest entry of T1 if T1 exceeds its target size, else that of T2. This
+ * is REPLACE in the paper. */
 static struct policy_node *replace(struct policy *arc)
 {
     double t1 = (double)arc->t1.size;
@@ -124,7 +127,7 @@ static struct policy_node *arc_victim(struct policy *arc)
     uint64_t l2 = arc->t2.size + ghost_size(arc->b2);
 
     arc->forget = false;
-    if (arc->arrival == NEW) { /* Case IV in the paper */
+    if (arc->arrival == NEW) { /* A key that is in no list: case IV in the paper */
         if (l1 + arc->arrival_size > arc->capacity) {
             if (ghost_size(arc->b1) == 0 && arc->t1.tail != NULL) {
                 arc->forget = true;
@@ -154,5 +157,5 @@ const struct policy_type policy_arc = {
     .prepare = arc_prepare,
     .resize = arc_resize,
     .bytes = arc_bytes,
-    .bytes_per_entry = 40, /* One ghost each */
+    .bytes_per_entry = 40, /* One ghost-list entry per cached entry */
 };

@@ -1,22 +1,23 @@
-/* policy_auto: follows the best of the other policies, and finds it while running.
+/* policy_auto: an eviction policy that finds the best of the other policies while it runs, and
+ * imitates it.
  *
- * Each policy runs as a shadow that sees every access. The one with the fewest misses leads, and
- * the cache follows it: entries that the leader would no longer hold leave first. So the cache gets
- * the leader's entries, as if that policy had run from the start, with its ghosts and frequencies.
- * A change of the leader drops nothing at once. (Combining experts by their virtual caches:
- * Gramacy, Warmuth, Brandt, Ari, "Adaptive Caching by Refetching", NIPS 2002. The rule that chooses
- * the leader is our own.)
+ * Each candidate policy runs in a shadow: a simulated cache without values that sees every access
+ * (shadow.h). The candidate with the fewest misses is the "leader". The real cache first evicts the
+ * entries that the leader's shadow no longer holds. So it gets the leader's entries, as if that
+ * policy had run from the start, with its ghost lists and frequencies. A change of the leader
+ * evicts nothing at once. (Combining experts by their virtual caches: Gramacy, Warmuth, Brandt,
+ * Ari, "Adaptive Caching by Refetching", NIPS 2002. The rule that chooses the leader is our own.)
  *
- * A change costs misses until the new leader's entries have come in. The first change is cheap,
- * since the caches hardly differ yet. Later ones must promise to save a good part of the entries.
+ * A change of the leader costs misses until the new leader's entries are cached. The first change
+ * is cheap, since the shadows hardly differ yet. Later changes require a larger gain (GAIN_LATER).
  * If policies are nearly equal, the most adaptable one leads. The cost shows in short traces whose
  * second half favours another policy than the first.
  *
  * An access costs eight times the work of one policy. The engine's option "auto" is another
  * algorithm: it chooses from shadows of a sample of the keys.
  *
- * Entries are in two lists: those that the leader holds, too, and the others. A table finds an
- * entry when the leader drops its key. Pure: the owner's lock guards it.
+ * Entries are in one of two lists, depending on whether the leader holds them too. A hash table
+ * finds an entry when the leader evicts its key. Not thread-safe: the caller locks.
  */
 #include "list.h"
 #include "shadow.h"
@@ -24,20 +25,21 @@
 
 #include <stdlib.h>
 
-/* The most adaptable one first: it wins a tie. */
+/* The candidate policies, most adaptable first. An earlier one wins a tie. */
 static const struct policy_type *const candidates[] = {
     &policy_wtinylfu, &policy_s3fifo, &policy_arc,   &policy_twoq,
     &policy_slru,     &policy_sieve,  &policy_clock, &policy_lru,
 };
 #define N_CANDIDATES (sizeof(candidates) / sizeof(candidates[0]))
-#define LEADER_FIRST 2 /* arc: never far from the best on short runs */
+#define LEADER_FIRST 2 /* The first leader is ARC, which is never far from the best on short runs */
 
-/* Another policy leads if it has fewer misses by at least this number per entry. */
+/* A policy becomes the leader if it has saved more than this many misses per cached entry.
+ * GAIN_FIRST applies to the first change of the leader, GAIN_LATER to all others. */
 #define GAIN_FIRST 0.05
 #define GAIN_LATER 0.3
-/* With a smaller difference in misses per entry, policies count as equal. */
+/* Policies count as equal if their misses per cached entry differ by at most this much. */
 #define GAIN_EVEN 0.02
-/* The counts are halved after this many accesses per entry. */
+/* The miss counts are halved after this many accesses per cached entry. */
 #define MEMORY_PER_ENTRY 200
 
 #define TABLE_FIRST 1024u
@@ -46,15 +48,15 @@ static const struct policy_type *const candidates[] = {
 enum { KEPT = 1, LEAVING = 2 };
 
 struct policy {
-    struct policy_list kept;    /* The leader holds them, too */
-    struct policy_list leaving; /* The leader does not hold them */
+    struct policy_list kept;    /* Entries that the leader's shadow holds too */
+    struct policy_list leaving; /* Entries that the leader's shadow lacks; evicted first */
     struct shadow *shadows[N_CANDIDATES];
     uint64_t misses[N_CANDIDATES];
-    uint64_t accesses; /* Since the last halving */
+    uint64_t accesses; /* Accesses since `misses` was last halved */
     size_t leader;
     bool changed; /* The leader has changed at least once */
-    /* Open addressing by key hash. A node with mark 0 found no place: it leaves when it is the
-     * oldest. */
+    /* Finds a node by its key hash, with open addressing. A node with mark 0 did not fit into the
+     * table, and is evicted only when it is the oldest. */
     struct policy_node **table;
     uint64_t table_size; /* A power of two */
     uint64_t table_used;
@@ -118,7 +120,8 @@ static void table_remove(struct policy *ensemble, const struct policy_node *node
         gap = (gap + 1) & mask;
     }
     ensemble->table_used--;
-    /* Closes the gap: the next nodes move up, unless that would put them before their home. */
+    /* Close the gap: move the following nodes back, unless that would put a node before its home
+     * slot. */
     for (uint64_t i = (gap + 1) & mask; table[i] != NULL; i = (i + 1) & mask) {
         uint64_t home = home_of(ensemble->table_size, table[i]->key_hash);
         if (((i - home) & mask) >= ((i - gap) & mask)) {
@@ -145,14 +148,16 @@ static struct policy_list *list_of(struct policy *ensemble, const struct policy_
     return node->list == KEPT ? &ensemble->kept : &ensemble->leaving;
 }
 
-/* Puts the node at the head of the list where it belongs now. */
+/* Puts the node at the head of `kept` if the leader's shadow holds its key, else at the head of
+ * `leaving`. */
 static void place(struct policy *ensemble, struct policy_node *node)
 {
     node->list = shadow_holds(ensemble->shadows[ensemble->leader], node->key_hash) ? KEPT : LEAVING;
     policy_list_push(list_of(ensemble, node), node);
 }
 
-/* The leader has dropped the key. */
+/* Callback for a key that the leader's shadow has evicted. Moves the key's entry to the list
+ * `leaving`. */
 static void leader_evicted(void *context, uint64_t key_hash)
 {
     struct policy *ensemble = context;
@@ -166,6 +171,8 @@ static void leader_evicted(void *context, uint64_t key_hash)
     policy_list_push(&ensemble->leaving, node);
 }
 
+/* Makes the candidate with index `leader` the leader, and sorts all entries into `kept` and
+ * `leaving` again. */
 static void lead(struct policy *ensemble, size_t leader)
 {
     struct policy_list lists[] = {ensemble->leaving, ensemble->kept};
@@ -183,7 +190,7 @@ static void lead(struct policy *ensemble, size_t leader)
     }
 }
 
-/* Changes the leader if another policy is enough better. */
+/* Changes the leader if another policy has clearly fewer misses. */
 static void choose(struct policy *ensemble)
 {
     uint64_t entries = shadow_entries(ensemble->shadows[ensemble->leader]), least = UINT64_MAX;
@@ -204,7 +211,7 @@ static void choose(struct policy *ensemble)
         return;
     }
     gain = ensemble->misses[ensemble->leader] - ensemble->misses[best];
-    /* Chance alone makes counts differ by about their square root. */
+    /* The gain must also exceed random noise, which is about the square root of the miss count. */
     if ((double)gain * (double)gain > (double)ensemble->misses[best] &&
         (double)gain > (ensemble->changed ? GAIN_LATER : GAIN_FIRST) * (double)entries) {
         lead(ensemble, best);
@@ -266,8 +273,9 @@ static void ensemble_resize(struct policy *ensemble, uint64_t capacity)
     }
 }
 
-/* An entry that the leader refuses would push out entries that it keeps. The shadows do not see
- * such an access: the others get no credit for holding the key. */
+/* Admits only the sizes that the leader admits, because other entries would push out entries that
+ * the leader keeps. The shadows do not see a refused access, so the other policies get no credit
+ * for holding that key. */
 static bool ensemble_admits(const struct policy *ensemble, uint32_t size)
 {
     return shadow_admits(ensemble->shadows[ensemble->leader], size);
@@ -293,7 +301,7 @@ static void ensemble_hit(struct policy *ensemble, struct policy_node *node)
 
 static void ensemble_remove(struct policy *ensemble, struct policy_node *node, bool evicted)
 {
-    (void)evicted; /* The shadows decide for themselves */
+    (void)evicted; /* The shadows are not told; each evicts by its own policy */
     policy_list_remove(list_of(ensemble, node), node);
     table_remove(ensemble, node);
     node->list = 0;

@@ -1,5 +1,7 @@
-/* See ghost.h. Slots lie in one array and refer to each other by index. They form a free list, a
- * list by age, and a chain for each bucket. Slots and buckets double together.
+/* A ghost list, which remembers the hashes of recently evicted keys (ghost.h).
+ *
+ * Slots lie in one array and refer to each other by index. They form a free list, a list by age,
+ * and a chain for each hash bucket. Slots and buckets double together.
  */
 #include "ghost.h"
 
@@ -34,6 +36,8 @@ static uint32_t *bucket_of(const struct ghost *ghost, uint64_t key_hash)
     return &ghost->buckets[(key_hash >> 24) & (ghost->n_slots - 1)];
 }
 
+/* Doubles the slots and the buckets, and rehashes the keys. Returns false, with nothing changed, if
+ * out of memory. */
 static bool grow(struct ghost *ghost)
 {
     uint32_t old = ghost->n_slots, n = old == 0 ? 64 : old * 2;
@@ -95,7 +99,8 @@ void ghost_free(struct ghost *ghost)
     free(ghost);
 }
 
-/* The link to the key's slot. *link is NONE if the key is absent. */
+/* Returns the link in the bucket's chain that holds the index of the key's slot. *link is NONE if
+ * the key is absent. */
 static uint32_t *find(const struct ghost *ghost, uint64_t key_hash)
 {
     uint32_t *link = bucket_of(ghost, key_hash);

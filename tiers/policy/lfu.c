@@ -10,7 +10,7 @@
 
 struct policy {
     uint8_t count_max;
-    struct policy_list lists[]; /* For the counts from 1 */
+    struct policy_list lists[]; /* lists[i] has the entries with count i + 1 */
 };
 
 static size_t bytes_for(uint8_t count_max)

@@ -16,24 +16,25 @@
 #include <stdlib.h>
 
 enum { LIR = 1, HIR = 2 };
-enum { HIR_SHARE, GHOST_SHARE }; /* The parameters */
+enum { HIR_SHARE, GHOST_SHARE }; /* Indexes into policy_lirs_tuning.parameters */
 
 struct policy {
-    struct policy_list lir; /* In the order of the stack */
+    struct policy_list lir; /* The LIR entries, in the order of the stack */
     struct policy_list hir;
-    struct ghost *stack;   /* Each key has the size 1 */
-    struct ghost *evicted; /* The keys of the stack that have no entry */
-    uint64_t n_keys;       /* The entries, and the keys in `evicted` */
-    uint64_t n_reserved;   /* The stack has memory for so many keys */
+    /* The LIRS stack. Each key is added with size 1, so ghost_size counts the keys. */
+    struct ghost *stack;
+    struct ghost *evicted; /* The keys in the stack whose entries were evicted */
+    uint64_t n_keys;       /* The number of cached entries plus keys in `evicted` */
+    uint64_t n_reserved;   /* How many keys the stack has preallocated memory for */
     uint64_t lir_capacity;
     uint64_t hir_capacity;
     uint64_t evicted_capacity;
     double hir_share;
     double ghost_share;
-    bool returns; /* The stack had the key of the entry that is being prepared */
+    bool returns; /* lirs_prepare found the key of the next insertion in the stack */
 };
 
-/* Takes a key out of the stack. True: it was there. */
+/* Removes a key from the stack and from `evicted`. Returns whether it was in the stack. */
 static bool forget(struct policy *lirs, uint64_t key_hash)
 {
     lirs->n_keys -= ghost_remove(lirs->evicted, key_hash);
@@ -47,7 +48,8 @@ static void evicted_limit(struct policy *lirs)
     }
 }
 
-/* Puts the key on top of the stack. Takes no memory, since a hit must not. */
+/* Puts the key on top of the stack, if the reserved memory has room. Never allocates, because a hit
+ * must not change the policy's memory use. */
 static void stack_push(struct policy *lirs, uint64_t key_hash)
 {
     if (ghost_size(lirs->stack) < lirs->n_reserved) {
@@ -109,8 +111,9 @@ static struct policy_list *list_of(struct policy *lirs, const struct policy_node
     return node->list == LIR ? &lirs->lir : &lirs->hir;
 }
 
-/* Moves the LIR entries that do not fit to the queue. Then prunes the stack, so that it ends with the
- * oldest LIR entry. If that entry shared its hash and has lost its place, the stack keeps its keys. */
+/* Moves the LIR entries that exceed lir_capacity to the HIR queue. Then prunes the stack, so that
+ * it ends with the oldest LIR entry. Pruning is skipped if that entry is missing from the stack,
+ * which can happen when two keys have the same hash. */
 static void settle(struct policy *lirs)
 {
     struct policy_node *oldest;
@@ -127,7 +130,8 @@ static void settle(struct policy *lirs)
     }
 }
 
-/* For a node that is in no list. */
+/* Adds a node to the LIR or the HIR list, and puts its key on top of the stack. The node must not
+ * be in a list. */
 static void touch(struct policy *lirs, struct policy_node *node, bool is_lir)
 {
     node->list = is_lir ? LIR : HIR;
@@ -210,5 +214,5 @@ const struct policy_type policy_lirs = {
     .admits = lirs_admits,
     .resize = lirs_resize,
     .bytes = lirs_bytes,
-    .bytes_per_entry = 120, /* Two keys in the stack, and one in `evicted` */
+    .bytes_per_entry = 120, /* For each cached entry: two keys in the stack, and one in `evicted` */
 };

@@ -1,6 +1,5 @@
-/* A doubly linked list of policy nodes with its size. Most policies build their queues from it.
- * Entries arrive at the head and leave at the tail. Pure; the caller's thread.
- */
+/* A doubly linked list of policy nodes that tracks their total size. Most eviction policies build
+ * their queues from it. Entries arrive at the head and leave at the tail. Not thread-safe. */
 #ifndef TIERS_POLICY_LIST_H
 #define TIERS_POLICY_LIST_H
 
@@ -12,7 +11,8 @@ struct policy_list {
     uint64_t size; /* Sum of the nodes' sizes */
 };
 
-/* In a list, `previous` points towards the head and `next` towards the tail. */
+/* Adds the node at the head. In a list, `previous` points towards the head and `next` towards the
+ * tail. */
 static inline void policy_list_push(struct policy_list *list, struct policy_node *node)
 {
     node->previous = NULL;

@@ -1,14 +1,15 @@
-/* LRU: the least recently used entry leaves first. FIFO is the same, but ignores hits.
+/* LRU: the least recently used entry is evicted first. FIFO is the same, but ignores hits.
  *
- * One ring through a sentinel: `next` of the sentinel is the newest entry, `previous` the oldest.
- * Every operation is O(1) and needs no memory. Pure: the owner's lock guards it.
+ * The entries form a circular list with a sentinel. The sentinel's `next` is the newest entry, and
+ * its `previous` the oldest. Every operation is O(1) and allocates nothing. Not thread-safe: the
+ * caller locks.
  */
 #include "types.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-/* policy_node.list of entries in the ring. */
+/* The value of policy_node.list for an entry that is in the circular list. */
 #define LIST_RING 1
 
 struct policy {

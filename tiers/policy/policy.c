@@ -1,5 +1,5 @@
-/* The list of eviction policies, by name and by number. No lock: any thread may read it, but
- * none while a policy is registered. */
+/* The registry of eviction policies: finds them by name or by number. It has no lock. Any thread
+ * may read it, but not during a call of tiers_policy_register. */
 #include "types.h"
 
 #include <string.h>
@@ -38,7 +38,8 @@ static const struct policy_type *find_in(const struct policy_type *const list[],
     return NULL;
 }
 
-/* The names of the extras are free: programs have their own "fifo". */
+/* Finds a policy in `types` or `registered`. The names in `extras` do not count as taken, so that a
+ * program can register its own "fifo". */
 static const struct policy_type *find_taken(const char *name)
 {
     const struct policy_type *type = find_in(types, COUNT(types), name);

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 enum { SMALL = 1, MAIN = 2 };
-enum { SMALL_SHARE, GHOST_SHARE, HITS_TO_MOVE }; /* The parameters */
+enum { SMALL_SHARE, GHOST_SHARE, HITS_TO_MOVE }; /* Indexes into policy_s3fifo_tuning.parameters */
 
 #define MAIN_HITS_MAX 3
 
@@ -23,14 +23,14 @@ struct policy {
     double small_share;
     double ghost_share;
     uint8_t hits_to_move;
-    bool returns; /* The ghost list had the key of the entry that is being prepared */
+    bool returns; /* s3fifo_prepare found the key of the next insertion in the ghost list */
 };
 
 static void size_queues(struct policy *s3fifo, uint64_t capacity)
 {
     s3fifo->small_capacity = policy_share(capacity, s3fifo->small_share);
     if (s3fifo->small_capacity < 2) {
-        s3fifo->small_capacity = 2; /* In a smaller one not even an entry of size 1 fits */
+        s3fifo->small_capacity = 2; /* A smaller queue would not even admit an entry of size 1 */
     }
     if (s3fifo->small_capacity > capacity) {
         s3fifo->small_capacity = capacity;
@@ -128,7 +128,8 @@ static struct policy_node *main_victim(struct policy *s3fifo)
     return s3fifo->main.tail;
 }
 
-/* Moves entries with enough hits to the main queue. NULL: the small queue is empty. */
+/* Returns the victim from the small queue, or NULL if that queue runs empty. Entries at its tail
+ * that have enough hits move to the main queue instead. */
 static struct policy_node *small_victim(struct policy *s3fifo)
 {
     struct policy_node *node;
@@ -171,5 +172,5 @@ const struct policy_type policy_s3fifo = {
     .admits = s3fifo_admits,
     .resize = s3fifo_resize,
     .bytes = s3fifo_bytes,
-    .bytes_per_entry = 36, /* 0.9 ghosts */
+    .bytes_per_entry = 36, /* 0.9 ghost-list entries per cached entry */
 };

@@ -1,6 +1,8 @@
-/* See shadow.h. Entries lie in slabs that double in size and never move, since the policy links the
- * entries. A hash table with one chain per bucket finds them. Memory is freed only at the end; the
- * capacity bounds it.
+/* A shadow: a simulated cache that tracks only key hashes and sizes (shadow.h).
+ *
+ * Entries lie in slabs that double in size and never move, since the policy links the entries. A
+ * chained hash table finds them. Only shadow_free frees the slabs; the capacity bounds their
+ * memory.
  */
 #include "shadow.h"
 
@@ -24,7 +26,7 @@ struct shadow {
     struct entry **buckets;
     uint64_t n_buckets; /* A power of two */
     struct entry *free;
-    void (*evicted)(void *context, uint64_t key_hash); /* NULL: nobody watches */
+    void (*evicted)(void *context, uint64_t key_hash); /* The callback of shadow_watch, or NULL */
     void *context;
     struct entry *slabs[SLABS_MAX];
     unsigned n_slabs;
@@ -32,12 +34,13 @@ struct shadow {
 
 static struct entry **bucket_of(struct entry **buckets, uint64_t n_buckets, uint64_t key_hash)
 {
-    /* The low bits may have chosen a shard, and the high ones the sample. So mix them for the
-     * bucket. */
+    /* Mix all bits of the hash. Its low bits may have selected a shard, and its high bits the
+     * sample of keys, so neither are evenly distributed. */
     return &buckets[((key_hash * 0x9e3779b97f4a7c15u) >> 20) & (n_buckets - 1)];
 }
 
-/* The link to the key's entry. *link is NULL if the key is absent. */
+/* Returns the link in the bucket's chain that points to the key's entry. *link is NULL if the key
+ * is absent. */
 static struct entry **find(const struct shadow *shadow, uint64_t key_hash)
 {
     struct entry **link = bucket_of(shadow->buckets, shadow->n_buckets, key_hash);
@@ -48,7 +51,8 @@ static struct entry **find(const struct shadow *shadow, uint64_t key_hash)
     return link;
 }
 
-/* gcc 12 drops calls of a function that only prefetches. The empty statement prevents this. */
+/* Prefetches an address. The empty asm statement is needed because gcc 12 drops calls of a function
+ * that only prefetches. */
 static void fetch(const void *address)
 {
     __builtin_prefetch(address);
@@ -122,7 +126,8 @@ static void grow_buckets(struct shadow *shadow)
     shadow->n_buckets = n;
 }
 
-/* NULL: out of memory. */
+/* Takes an entry from the free list, and allocates a new slab if that list is empty. Returns NULL
+ * if out of memory. */
 static struct entry *take_free(struct shadow *shadow)
 {
     struct entry *entry = shadow->free;
@@ -145,7 +150,7 @@ static struct entry *take_free(struct shadow *shadow)
     return entry;
 }
 
-/* Removes the linked entry from policy and table. */
+/* Removes the entry *link from the policy and the table, and puts it on the free list. */
 static void drop(struct shadow *shadow, struct entry **link, bool evicted)
 {
     struct entry *entry = *link;
@@ -178,6 +183,8 @@ bool shadow_admits(const struct shadow *shadow, uint32_t size)
            (shadow->type->admits == NULL || shadow->type->admits(shadow->policy, size));
 }
 
+/* Inserts an absent key, after evicting enough others. Does nothing if the policy refuses the size,
+ * or if out of memory. */
 static void admit(struct shadow *shadow, uint64_t key_hash, uint32_t size)
 {
     if (!shadow_admits(shadow, size)) {

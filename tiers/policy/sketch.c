@@ -1,5 +1,7 @@
-/* See sketch.h. The position in a row is a few bits of a hash. So a row doubles by copying it: each
- * key finds its old count in either half.
+/* A count-min sketch, which estimates how often a key was seen (sketch.h).
+ *
+ * A key's position in a row is the low bits of a hash. So a row is doubled by copying it into both
+ * halves of the new row: each key finds its old count in either half.
  */
 #include "sketch.h"
 

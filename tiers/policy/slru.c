@@ -85,7 +85,8 @@ static void slru_hit(struct policy *slru, struct policy_node *node)
     }
     take(slru, node);
     put(slru, node, segment + 1);
-    /* The lowest segment may overflow: the cache as a whole is no fuller than before. */
+    /* Move the overflow of each segment to the segment below. The lowest segment may stay too full,
+     * because the cache as a whole has not grown. */
     for (unsigned i = segment + 1; i > 0; i--) {
         struct policy_node *sinking;
         while (slru->segments[i].size > slru->segment_capacity &&

@@ -1,4 +1,5 @@
-/* The parameters of the built-in policies. Pure. */
+/* Looks up the tunable parameters of the built-in eviction policies, and computes shares of a
+ * capacity for them. Has no state. */
 #include "types.h"
 
 #include <math.h>

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 enum { A1IN = 1, AM = 2 };
-enum { IN, OUT }; /* The parameters */
+enum { IN, OUT }; /* Indexes into policy_twoq_tuning.parameters */
 
 struct policy {
     struct policy_list a1in;
@@ -19,7 +19,7 @@ struct policy {
     uint64_t a1in_capacity;
     double in_share;
     double out_share;
-    bool returns; /* A1out had the key of the entry that is being prepared */
+    bool returns; /* twoq_prepare found the key of the next insertion in A1out */
 };
 
 static struct policy *twoq_create_tuned(uint64_t capacity, const double *values)
@@ -122,5 +122,5 @@ const struct policy_type policy_twoq = {
     .admits = twoq_admits,
     .resize = twoq_resize,
     .bytes = twoq_bytes,
-    .bytes_per_entry = 20, /* Half a ghost */
+    .bytes_per_entry = 20, /* 0.5 ghost-list entries per cached entry */
 };

@@ -24,11 +24,11 @@ extern const struct tiers_policy_tuning policy_wtinylfu_tuning;
 extern const struct tiers_policy_tuning policy_lfu_tuning;
 extern const struct tiers_policy_tuning policy_lirs_tuning;
 
-/* Creates an instance with the usual value of each parameter. */
+/* Creates an instance of a policy with the default value of each parameter. */
 struct policy *policy_create_usual(const struct tiers_policy_tuning *tuning, uint64_t capacity);
 
-/* A share of a capacity, rounded down or up. The share counts in whole millionths, so that 0.1 gives
- * exactly a tenth. */
+/* Return capacity * share, rounded down or up. `share` is first rounded to whole millionths, so
+ * that 0.1 gives exactly a tenth. */
 uint64_t policy_share(uint64_t capacity, double share);
 uint64_t policy_share_up(uint64_t capacity, double share);
 

@@ -9,9 +9,9 @@
  * keys get a large window, loads that favour frequent keys a small one.
  *
  * All counts are halved after ten counted accesses per entry, so that the cache follows a moving
- * hotspot. On a pure loop this costs up to 0.016 more misses than libCacheSim has, which does not
- * forget while it misses. Right after a halving, keys that were just counted again win against
- * equally frequent cached ones.
+ * hotspot. Right after a halving, keys that were just counted again win against equally frequent
+ * cached ones. On a pure loop, the miss ratio is therefore up to 0.016 higher than in libCacheSim,
+ * which does not age its counts on misses.
  */
 #include "list.h"
 #include "sketch.h"
@@ -25,11 +25,13 @@ enum { WINDOW = 1, PROBATION = 2, PROTECTED = 3 };
 #define WINDOW_SHARE_MOST  0.80
 #define STEP_FIRST         0.0625
 #define STEP_DECAY         0.98
-#define RESTART_CHANGE     0.05 /* Of the hit rate, compared with the last period */
-#define PERIOD_PER_ENTRY   10   /* Accesses per period and cached entry */
-#define PERIOD_LEAST       1000
-#define AGE_PER_ENTRY      10 /* Counted accesses per entry between two agings of the sketch */
-#define AGE_LEAST          1000
+/* If the hit rate changes by this much between two periods, the step size returns to STEP_FIRST. */
+#define RESTART_CHANGE   0.05
+#define PERIOD_PER_ENTRY 10 /* A period lasts this many accesses per cached entry */
+#define PERIOD_LEAST     1000
+/* The sketch's counts are halved after this many counted accesses per cached entry. */
+#define AGE_PER_ENTRY 10
+#define AGE_LEAST     1000
 
 struct policy {
     struct policy_list window;
@@ -38,7 +40,7 @@ struct policy {
     struct sketch *sketch;
     uint64_t capacity;
     uint64_t entries;
-    uint64_t counted; /* In the sketch since the last aging */
+    uint64_t counted; /* Accesses added to the sketch since it was last halved */
     double window_share;
     bool adapts;
     double step; /* Next change of window_share, with its sign */
@@ -208,10 +210,13 @@ static struct policy_node *main_victim(struct policy *lfu)
     return lfu->probation.tail != NULL ? lfu->probation.tail : lfu->protected.tail;
 }
 
-/* The window's oldest entries move to the main region while that has room. Then the oldest one and
- * the main region's victim compete. So until the cache is full, all entries are in the window, by
- * their last use, and nothing is counted. In measurements this beats filling the main region by
- * order of arrival. */
+/* Chooses the entry to evict. The window's oldest entries move to the main region while that has
+ * room. Then the window's oldest entry competes with the main region's victim, and the less
+ * frequent one is returned.
+ *
+ * So until the cache is full, all entries stay in the window in LRU order, and their hits are not
+ * counted. In measurements this beats filling the main region in the order of arrival.
+ */
 static struct policy_node *wtinylfu_victim(struct policy *lfu)
 {
     uint64_t main_most = main_capacity(lfu);
@@ -255,5 +260,6 @@ const struct policy_type policy_wtinylfu = {
     .prepare = wtinylfu_prepare,
     .resize = wtinylfu_resize,
     .bytes = wtinylfu_bytes,
-    .bytes_per_entry = 24, /* Four to eight counters in each of four rows */
+    /* The sketch has four rows, each with four to eight counters per entry. */
+    .bytes_per_entry = 24,
 };

@@ -1,14 +1,18 @@
-/* See cache_model.h for what is simulated. A point is a capacity with a small cache for each
- * policy, all at one rate. Small capacities can afford higher rates than large ones.
+/* Predicts the hit rate of each eviction policy at several sizes of the hot tier, by simulating
+ * small caches on a sample of the keys (cache_model.h).
  *
- * If a step brings too many samples, keys that alone are a large part of them are excluded until
- * the end of the window. They are known to hit. Only without such keys are the rates lowered.
+ * A "point" is one simulated size. It has one small cache (a shadow) for each policy, and one
+ * sampling rate for all of them. Small sizes can afford higher rates than large ones. A "step" ends
+ * with each call of cache_model_step, and a "window" after at least CACHE_MODEL_WINDOW_MS.
  *
- * After its rate was raised, a point does not count for the rest of the window: keys that are new
- * to it miss once, which means nothing. Its old figures keep a small weight until there are new
- * ones.
+ * If a step brings too many samples, keys that alone make up a large part of them are excluded
+ * until the end of the window. Such keys are known to hit. The sampling rates are lowered only if
+ * there are no such keys.
  *
- * Nothing fails after the creation: if a shadow has no memory for a key, it does not hold the key.
+ * After a point's rate was raised, its reads and misses are not counted for one window, because
+ * each newly sampled key misses once. Its old counts keep a small weight until there are new ones.
+ *
+ * Only the creation can fail. If a shadow has no memory for a key, it does not hold the key.
  */
 #include "profiler/cache_model.h"
 
@@ -29,13 +33,15 @@
 #define STEP_SAMPLES_MIN 64
 /* A key is heavy if it has more than 1/8 of a step's samples. */
 #define HEAVY_PART 8
-/* Rates are raised by this factor when keys and samples are below 1/8 of their limits. */
+/* A sampling rate is multiplied by RAISE_FACTOR when the point's keys and samples are both below
+ * 1/RAISE_PART of their limits. */
 #define RAISE_FACTOR 4
 #define RAISE_PART   8
-/* A cache with less than 1/16 of its capacity in use has 1/8 of keys_max. */
+/* A simulated cache that uses less than 1/16 of its capacity may track only 1/8 of keys_max. */
 #define SPARSE_USED_PART 16
 #define SPARSE_KEYS_PART 8
-/* Weight of the figures from before a raise, in samples. */
+/* When a sampling rate is raised, the old counts are scaled down to the weight of this many
+ * samples. */
 #define PRIOR_SAMPLES 64
 /* The hot tier admits a record that is seldom read only into this part of its budget. */
 #define SELDOM_ROOM(capacity) ((capacity) - (capacity) / 8)
@@ -44,17 +50,19 @@ static const double multiples[TIERS_CURVE_POINTS] = {0.125, 0.25, 0.5, 1, 1.5, 2
 #define POINT_NOW 3
 
 struct point {
-    uint64_t capacity; /* Of the simulated cache */
+    uint64_t capacity; /* The simulated size of the hot tier, before scaling by the sampling rate */
     uint64_t threshold;
     struct shadow *shadows[TIERS_CURVE_POLICIES_MAX];
-    double misses[TIERS_CURVE_POLICIES_MAX]; /* Of all keys, estimated */
+    /* Misses of each policy, extrapolated from the sample to all keys. */
+    double misses[TIERS_CURVE_POLICIES_MAX];
     double reads;
     uint64_t step_samples;
     uint64_t window_samples;
     bool warming;
 };
 
-/* Keys with a large part of the step's samples, by the summary of Misra and Gries (1982). */
+/* A key that may have a large part of the step's samples. Such keys are found with the
+ * frequent-items algorithm of Misra and Gries (1982). */
 struct heavy {
     uint64_t key_hash;
     uint64_t count;
@@ -85,7 +93,7 @@ static uint64_t point_scaled_capacity(const struct point *point)
     return (uint64_t)((double)point->capacity * point_rate(point));
 }
 
-/* ---- Making and freeing ---- */
+/* ---- Creating and freeing ---- */
 
 static bool point_open(struct cache_model *model, struct point *point, double multiple)
 {
@@ -142,7 +150,7 @@ void cache_model_free(struct cache_model *model)
     free(model);
 }
 
-/* ---- Rates ---- */
+/* ---- Sampling rates ---- */
 
 static uint64_t point_keys(const struct cache_model *model, const struct point *point)
 {
@@ -155,7 +163,9 @@ static uint64_t point_keys(const struct cache_model *model, const struct point *
     return most;
 }
 
-/* While a cache evicts nothing, all policies are alike. If it fills, its rate must fall that far in any case. */
+/* Returns how many keys each shadow of the point may hold before the sampling rate is halved. The
+ * limit is lower for an almost empty cache. Such a cache evicts nothing, so all policies are alike;
+ * and if it fills, its rate has to fall that far anyway. */
 static uint64_t point_keys_max(const struct cache_model *model, const struct point *point)
 {
     const bool is_sparse =
@@ -190,8 +200,10 @@ static void point_raise(struct cache_model *model, struct point *point)
     point->warming = true;
 }
 
-/* ---- Feeding ---- */
+/* ---- Processing samples ---- */
 
+/* Counts one sample of the key in model->heavy. If the key has no counter and none is free,
+ * decrements all counters instead. */
 static void heavy_count(struct cache_model *model, uint64_t key_hash)
 {
     struct heavy *free_one = NULL;
@@ -215,14 +227,15 @@ static void heavy_count(struct cache_model *model, uint64_t key_hash)
     }
 }
 
-/* Whether the hot tier would refuse this key, which is seldom read. */
+/* Whether the hot tier would refuse to admit the sample's key, given that the key is seldom read.
+ */
 static bool leaves_out(struct shadow *shadow, const struct sample *sample, uint64_t capacity)
 {
     return shadow_used(shadow) + sample->size > SELDOM_ROOM(capacity) &&
            !shadow_holds(shadow, sample->key_hash);
 }
 
-/* True: the sample was a read that missed. */
+/* Applies one sampled access to a shadow. Returns true if the access was a read that missed. */
 static bool shadow_feed(struct shadow *shadow, const struct sample *sample, uint64_t capacity)
 {
     switch ((enum sample_kind)sample->kind) {
@@ -284,7 +297,8 @@ void cache_model_feed(struct cache_model *model, const struct sample *samples, s
 
 /* ---- Steps ---- */
 
-/* Excludes heavy keys. True: there were some. */
+/* Excludes the keys that have more than 1/HEAVY_PART of the step's samples from sampling. Returns
+ * whether any key was excluded. */
 static bool heavy_exclude(struct cache_model *model)
 {
     bool found = false;

@@ -1,13 +1,15 @@
-/* See include/tiers/cost.h. Pure.
+/* Finds the cheapest split of the data over memory, SSD and hard disk that meets a target latency
+ * (include/tiers/cost.h). Has no state and does no I/O.
  *
- * Both curves consist of straight pieces, and the cost is linear. Within a pair of pieces, this is
- * a linear program of two variables and one constraint. So the cheapest split that meets a mean has
- * one of the two sizes at an end of its piece. It is enough to try each end of each piece, with the
- * smallest other size that then meets the target.
+ * Two curves give the share of reads that a hot tier, and a warm tier, of a given size can answer.
+ * Both are piecewise linear, and the cost is linear. Within one piece of each curve, this is a
+ * linear program of two variables and one constraint. So the cheapest split that meets a mean
+ * latency has one of the two sizes at an end of its piece. It is enough to try each end of each
+ * piece, with the smallest other size that then meets the target.
  *
- * If the warm tier answers nothing that memory does not answer, it is best empty, or full if the
- * SSD is cheaper. Both are ends. For a quantile, a size either answers that share of reads or not.
- * Those sizes are tried, too.
+ * If the warm tier answers no more reads than memory does, it is best empty, or full if the SSD is
+ * cheaper than the hard disk. Both sizes are ends of pieces. If the target is for a quantile, the
+ * smallest sizes that answer that share of reads are tried too.
  */
 #include "tiers/cost.h"
 
@@ -17,9 +19,11 @@
 #include <stdlib.h>
 
 #define GB_BYTES 1e9
-/* The curve's points, both ends, and the size that answers the quantile. */
+/* The most sizes to try for one tier: the curve's points, both of its ends, the minimum size, and
+ * the size that reaches the quantile. */
 #define CANDIDATES_MAX (TIERS_COST_POINTS_MAX + 4)
-/* Rounding must not reject a split that meets the target exactly. */
+/* Tolerance of comparisons, so that rounding errors do not reject a split that meets the target
+ * exactly. */
 #define TOLERANCE 1e-9
 
 /* A complete curve: rising, from (0, 0) to (all bytes, 1). */
@@ -107,7 +111,7 @@ static double line_share(const struct line *line, double bytes)
            (to->share - from->share) * (bytes - from->bytes) / (to->bytes - from->bytes);
 }
 
-/* The least bytes that answer this share of reads (at most 1). */
+/* Returns the smallest size, in bytes, that answers `share` of the reads. `share` is at most 1. */
 static double line_bytes(const struct line *line, double share)
 {
     size_t i = 0;
@@ -123,6 +127,8 @@ static double line_bytes(const struct line *line, double share)
            (to->bytes - from->bytes) * (share - from->share) / (to->share - from->share);
 }
 
+/* Computes the cost and the latency of the split with these tier sizes, and whether it meets the
+ * target. */
 static void split_judge(const struct problem *problem, double hot_bytes, double warm_bytes,
                         struct tiers_cost_split *ret_split)
 {
@@ -193,8 +199,9 @@ static void candidates_make(const struct line *line, double bytes_min, double qu
     ret_candidates->n = n;
 }
 
-/* The share of reads that one tier must speed up to bring the mean to the target. The other tier
- * has already saved `saved_us`. At most 1. */
+/* Returns the share of reads, at most 1, that one tier must answer to bring the mean latency down
+ * to the target. Each read that it answers saves `saving_per_share_us`. The other tier already
+ * lowers the mean by `saved_us`. */
 static double share_missing(const struct tiers_cost_input *input, double saved_us,
                             double saving_per_share_us)
 {
@@ -206,8 +213,8 @@ static double share_missing(const struct tiers_cost_input *input, double saved_u
     return saving_per_share_us > wanted_us ? wanted_us / saving_per_share_us : 1;
 }
 
-/* For each size of the warm tier, tries the least memory that meets the mean. Then the other way
- * round. */
+/* For each candidate size of the warm tier, tries the smallest hot tier that meets the target for
+ * the mean latency. Then does the same with the tiers swapped. Updates *best. */
 static void consider_means(const struct problem *problem, const struct candidates *hot,
                            const struct candidates *warm, struct tiers_cost_split *best)
 {
@@ -218,8 +225,8 @@ static void consider_means(const struct problem *problem, const struct candidate
     for (size_t i = 0; i < warm->n; i++) {
         double share = line_share(&problem->values, warm->bytes[i]);
         double hot_share = share_missing(input, share * by_ssd, by_memory);
-        /* If memory answers more reads than the warm tier, it saves the whole way to the hard disk
-         * for the rest. */
+        /* If memory must answer more reads than the warm tier does, the warm tier adds nothing.
+         * Each read from memory then replaces a read from the hard disk. */
         if (hot_share > share) {
             hot_share = share_missing(input, 0, by_memory + by_ssd);
         }
@@ -288,7 +295,8 @@ bool tiers_cost_tiers_parse(const char *text, struct tiers_cost_tiers *ret_tiers
 
     for (size_t i = 0; i < 3; i++) {
         char *end = NULL;
-        /* strtod also accepts blanks, signs, words and hexadecimal digits. */
+        /* Allow only digits and the point. strtod alone would also accept blanks, signs, words and
+         * hexadecimal numbers. */
         size_t digits = 0;
         while ((text[digits] >= '0' && text[digits] <= '9') || text[digits] == '.') {
             digits++;

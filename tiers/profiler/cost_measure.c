@@ -14,24 +14,28 @@
 #include <math.h>
 #include <string.h>
 
-/* What LMDB needs for a key with metadata and pointer, with free space in pages. */
+/* Estimated bytes in LMDB for one key with its metadata and its pointer to the cold tier, including
+ * free space in pages. */
 #define INDEX_BYTES_PER_KEY 120.0
-/* What a record needs in memory, and in a segment, beside its value. Both have a usual key. */
+/* Estimated bytes of a record without its value: in memory, and in a segment of the cold tier. Both
+ * assume a key of typical length. */
 #define MEMORY_BYTES_PER_KEY 200.0
 #define COLD_BYTES_PER_KEY   115.0
-/* SSD for each stored byte of a value. Random inserts leave leaves 69 % full. A value above half a
- * page has pages of its own, and the last one may be almost empty. */
+/* SSD bytes used for each stored byte of a value. After random inserts, LMDB's leaf pages are 69 %
+ * full, which gives LEAF_PER_BYTE. A value above half a page has pages of its own, and the last one
+ * may be almost empty. This is the worst case, PER_BYTE_MAX. */
 #define LEAF_PER_BYTE   1.45
 #define PER_BYTE_MAX    2.1
 #define HALF_PAGE_BYTES 2048.0
 /* Demotion empties the warm tier down to this share of warm_bytes. */
 #define WARM_FILL     (15.0 / 16)
 #define HOT_BYTES_MIN (1u << 20)
-/* Fewer reads do not give a reliable share. */
+/* The measured share of cold reads is used only after this many reads, because it is unreliable
+ * with fewer. */
 #define READS_MIN 1000
 
-/* The bytes that the cold values would have in the warm index. They may be of another kind than the
- * warm ones, so the worse of both tiers' compressions counts. */
+/* Estimates the bytes that the cold values would take in the warm tier. They may compress
+ * differently from the warm values, so the worse of the two tiers' compression ratios is used. */
 static double cold_stored_bytes(const struct tiers_stats *stats)
 {
     double plain = (double)stats->cold_value_bytes, keys = (double)stats->cold_keys;
@@ -47,6 +51,7 @@ static double cold_stored_bytes(const struct tiers_stats *stats)
     return fmin(fmax(stored, 0), plain);
 }
 
+/* Fills in the sizes of `input` and `measured` from the engine's statistics. */
 static void sizes_measure(struct tiers *tiers, const struct tiers_placement *placement,
                           struct tiers_cost_input *input, struct tiers_cost_measured *measured)
 {
@@ -56,23 +61,27 @@ static void sizes_measure(struct tiers *tiers, const struct tiers_placement *pla
     double stored = fmin((double)stats.warm_stored_bytes, used), cold = cold_stored_bytes(&stats);
     double per_byte = stored > 0 ? (used - keys * INDEX_BYTES_PER_KEY) / stored : PER_BYTE_MAX;
 
-    /* The pages that the values do not explain belong to the index. */
+    /* Clamp the ratio to a plausible range. All used space beyond the values is counted as index.
+     */
     per_byte = fmin(fmax(per_byte, 1), PER_BYTE_MAX);
     input->index_bytes = (used - stored * per_byte) / WARM_FILL;
     measured->warm_bytes = stored * per_byte / WARM_FILL;
     measured->hot_bytes = (double)placement->hot.budget_bytes;
-    /* Promotion splits pages, also those that sorted writes have filled. */
+    /* Estimate the SSD space of the cold values. Their promotion would split pages, even pages that
+     * sorted writes have filled. */
     double split = fmin(cold * LEAF_PER_BYTE, cold + (double)stats.cold_keys * HALF_PAGE_BYTES);
     double cold_on_ssd = fmax(cold * per_byte, split) / WARM_FILL;
     input->data_bytes = measured->warm_bytes + cold_on_ssd;
-    /* Without cold values to measure, a record's header takes about what free space takes here. */
+    /* If there are no cold values to measure, assume a ratio of 1. A cold record's header takes
+     * about as much as the free space in pages on the SSD. */
     input->hdd_bytes_per_byte = cold_on_ssd > 0 ? (double)stats.cold_live_bytes / cold_on_ssd : 1;
     input->memory_bytes =
         (double)(stats.warm_value_bytes + stats.cold_value_bytes) + keys * MEMORY_BYTES_PER_KEY;
     input->hot_bytes_min = HOT_BYTES_MIN;
 }
 
-/* The index of the current policy's curve. A registered policy has none, and gets that of lru. */
+/* Returns the index of the named policy in curve->policies. A policy without a curve, such as a
+ * user's own, gets index 0, which is LRU. */
 static size_t policy_row(const struct tiers_curve *curve, const char *name)
 {
     size_t i = curve->n_policies - 1;
@@ -94,7 +103,8 @@ static void point_add(struct tiers_cost_curve *curve, double bytes, double share
     curve->n++;
 }
 
-/* `scale` converts bytes of memory to those of the result. */
+/* Converts a policy's predicted hit rates into a curve for the cost model. The sizes, which are
+ * bytes of memory, are multiplied by `scale`. */
 static struct tiers_cost_curve curve_of(const struct tiers_curve *curve, const char *policy,
                                         double scale)
 {
@@ -109,7 +119,8 @@ static struct tiers_cost_curve curve_of(const struct tiers_curve *curve, const c
     return result;
 }
 
-/* No smaller size is promised more than was measured. */
+/* Adds a measured point to the curve. The predicted shares of all smaller sizes are capped at the
+ * measured share. */
 static void point_measure(struct tiers_cost_curve *curve, double bytes, double share)
 {
     for (size_t i = 0; i < curve->n && curve->points[i].bytes <= bytes; i++) {
@@ -139,7 +150,8 @@ int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
     const struct tiers_placement_hits *hits = &placement.windows[TIERS_PLACEMENT_WINDOWS - 1];
     uint64_t reads = hits->hot + hits->warm + hits->cold;
     if (placement.cold.keys > 0 && reads >= READS_MIN) {
-        /* A memory that holds more values than the SSD has the credit for these hits. */
+        /* Attribute the measured hits to the warm tier's size, or to the hot tier's if that holds
+         * more values. */
         double held = fmax(measured.warm_bytes, measured.hot_bytes * disk_bytes_per_memory_byte);
         point_measure(&filled.value_curve, held, 1 - (double)hits->cold / (double)reads);
     }

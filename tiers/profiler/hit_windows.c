@@ -1,4 +1,5 @@
-/* See hit_windows.h. */
+/* Keeps a ring buffer of counter readings, at most one per second, to tell how much the counters
+ * grew in a recent period (hit_windows.h). */
 #include "profiler/hit_windows.h"
 
 #include <string.h>

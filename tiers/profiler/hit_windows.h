@@ -1,6 +1,5 @@
-/* Growth of counters during sliding windows. Keeps one reading of all counters for each second of
- * the longest window. Pure; one thread at a time.
- */
+/* Tells how much a set of counters grew during sliding time windows. Keeps one reading of all
+ * counters for each second of the longest window. Not thread-safe. */
 #ifndef TIERS_PROFILER_HIT_WINDOWS_H
 #define TIERS_PROFILER_HIT_WINDOWS_H
 
@@ -15,9 +14,10 @@ struct hit_windows_reading {
     uint64_t totals[HIT_WINDOWS_COUNTERS];
 };
 
-/* All zero: no reading yet. */
+/* The stored readings. A zeroed struct is valid and empty. */
 struct hit_windows {
-    struct hit_windows_reading readings[HIT_WINDOWS_SECONDS_MAX + 1]; /* A ring */
+    /* A ring buffer of `n` readings that ends at index `newest`. */
+    struct hit_windows_reading readings[HIT_WINDOWS_SECONDS_MAX + 1];
     size_t n;
     size_t newest;
 };
@@ -26,8 +26,9 @@ struct hit_windows {
 void hit_windows_read(struct hit_windows *windows, uint64_t now_ms,
                       const uint64_t totals[static HIT_WINDOWS_COUNTERS]);
 
-/* The growth of the totals in the last `span_ms`, or since the oldest reading if that is later.
- * Returns the real span. It differs by at most the time between two readings. */
+/* Computes how much the totals grew in the last `span_ms`, or since the oldest reading if that is
+ * later. Returns the period that the result really covers. That period exceeds `span_ms` by at most
+ * the time between two readings. */
 uint64_t hit_windows_growth(const struct hit_windows *windows, uint64_t now_ms, uint64_t span_ms,
                             const uint64_t totals[static HIT_WINDOWS_COUNTERS],
                             uint64_t ret_growth[static HIT_WINDOWS_COUNTERS]);

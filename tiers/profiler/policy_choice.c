@@ -1,6 +1,9 @@
-/* See policy_choice.h. A leader stays leader while it beats the current policy by the margin, even
- * if a third policy is slightly better. Otherwise two good policies could block each other for
- * ever.
+/* Decides when the hot tier should switch to an eviction policy with a better predicted hit rate
+ * (policy_choice.h).
+ *
+ * The "leader" is the candidate to replace the current policy. It stays the leader while it beats
+ * the current policy by the margin, even if a third policy is slightly better. Otherwise two good
+ * policies could block each other for ever.
  */
 #include "profiler/policy_choice.h"
 
@@ -36,6 +39,8 @@ static bool policy_beats(const struct policy_choice_input *input, size_t policy,
            gain >= POLICY_CHOICE_MARGIN_MISSES * (1 - input->hit_rates[other]);
 }
 
+/* Updates the leader and the number of windows that it has led. Returns POLICY_CHOICE_SWITCH, or
+ * the reason for not switching. */
 static enum policy_choice_reason leader_judge(struct policy_choice *choice,
                                               const struct policy_choice_input *input, size_t best)
 {
@@ -68,7 +73,8 @@ void policy_choice_step(struct policy_choice *choice, const struct policy_choice
     decision.reason = leader_judge(choice, input, decision.best);
     decision.switched = decision.reason == POLICY_CHOICE_SWITCH;
     if (decision.switched) {
-        /* The leader has been better for long enough, even if another one is the best just now. */
+        /* Switch to the leader, which has been better for long enough, even if another policy is
+         * the best in this window. */
         choice->policy = choice->leader;
         choice->lead_windows = 0;
         choice->switched_ms = input->now_ms;

@@ -1,5 +1,5 @@
-/* Chooses the eviction policy by the predicted hit rates. Pure: one step after each window of the
- * cache model.
+/* Chooses the eviction policy by the predicted hit rates. Call policy_choice_step after each
+ * measurement window of the cache model. Uses no I/O and no clock.
  *
  * A switch has a cost: the new policy knows nothing about its entries yet. So another policy must
  * be better by a margin, in several windows in a row. Some time must also have passed since the
@@ -12,7 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The margin: a minimum gain in hit rate, and a minimum part of the remaining misses. */
+/* The margin: a better policy must raise the hit rate by the first number, and avoid the share of
+ * misses that the second number gives. */
 #define POLICY_CHOICE_MARGIN        0.004
 #define POLICY_CHOICE_MARGIN_MISSES 0.03
 #define POLICY_CHOICE_LEAD_WINDOWS  3
@@ -33,32 +34,33 @@ enum policy_choice_reason {
 #undef X
 };
 
-/* At first all zero, except `policy` and `switched_ms` (now). */
+/* The state between steps. Initialise `policy`, set `switched_ms` to the current time, and zero the
+ * rest. */
 struct policy_choice {
-    size_t policy; /* The current one */
-    size_t leader; /* The candidate to replace it */
+    size_t policy; /* Index of the current policy */
+    size_t leader; /* Index of the candidate to replace the current policy */
     unsigned lead_windows;
     uint64_t switched_ms;
 };
 
 struct policy_choice_input {
     uint64_t now_ms;
-    double samples; /* Sampled reads behind the predictions */
+    double samples; /* How many sampled reads the predictions are based on */
     size_t n;
-    const double *hit_rates; /* Of n policies */
+    const double *hit_rates; /* The predicted hit rate of each of the `n` policies */
 };
 
 struct policy_choice_decision {
     bool switched;
     enum policy_choice_reason reason;
     size_t best;
-    double gain; /* Hit rate of the best policy less that of the one used so far */
+    double gain; /* Hit rate of the best policy minus that of the current policy */
 };
 
 void policy_choice_step(struct policy_choice *choice, const struct policy_choice_input *input,
                         struct policy_choice_decision *ret_decision);
 
-/* A constant string. */
+/* Returns a static string that explains the reason. */
 const char *policy_choice_reason_text(enum policy_choice_reason reason);
 
 #endif

@@ -1,6 +1,10 @@
-/* See profiler.h. Under load there are ten steps per second: take the samples, let the simulation
- * adapt, update the sampler. Results for other threads are copied under the lock, which is never
- * held during simulation. Only opening can fail.
+/* The profiler thread, which predicts the hot tier's hit rates and tracks the recent hits of all
+ * tiers (profiler.h).
+ *
+ * Under load it makes ten steps per second. A step feeds the sampled accesses to the cache model,
+ * lets the model adapt its sampling rates, and updates the sampler. Results for other threads are
+ * copied under the lock, which is never held while the model runs. Only opening and starting can
+ * fail.
  */
 #include "profiler/profiler.h"
 
@@ -21,21 +25,23 @@
 struct profiler {
     struct tiers *tiers;
     bool automatic;
-    struct cache_model *model; /* Profiler's thread. NULL: nothing is sampled */
+    struct cache_model *model; /* NULL if nothing is sampled. Only the profiler thread uses it */
     uint64_t model_hot_bytes;
-    uint64_t samples_before; /* Those of earlier models */
+    uint64_t samples_before; /* Samples counted by earlier models, before a resize */
     uint64_t reads_seen;
     uint64_t dropped_seen;
-    uint64_t due_ms; /* Of the next step of a simulation */
+    uint64_t due_ms; /* When profiler_simulate makes its next step */
 
-    _Atomic uint64_t scanned[TIERS_TIER_COLD + 1]; /* Any thread */
+    /* Reads by scans, for each tier. Any thread may add to them. */
+    _Atomic uint64_t scanned[TIERS_TIER_COLD + 1];
 
-    struct thread thread; /* Its lock guards the rest */
+    struct thread thread; /* The thread's lock guards the fields below */
     struct tiers_curve curve;
     struct hit_windows windows;
     uint64_t opened_ms;
-    const struct policy_type *policy; /* The current one */
-    struct policy_choice choice;      /* If `automatic`, its policy is the wanted one */
+    const struct policy_type *policy; /* The eviction policy that the hot tier uses now */
+    /* If `automatic`, choice.policy is the policy that the hot tier should use. */
+    struct policy_choice choice;
     struct policy_choice_decision decision;
     uint64_t switches;
 };
@@ -55,7 +61,8 @@ static void scans_add(const struct profiler *profiler, struct tiers_stats *stats
 
 /* ---- Opening and closing ---- */
 
-/* Only for a built-in policy. The automatic choice never meets another one. */
+/* Returns the index of `policy` for policy_at. The policy must be a built-in one, which is always
+ * so when the choice is automatic. */
 static size_t policy_number(const struct policy_type *policy)
 {
     size_t i = 0;
@@ -115,7 +122,8 @@ void profiler_close(struct profiler *profiler)
 
 /* ---- A step ---- */
 
-/* The simulated sizes lie around that of the hot tier. Without memory for others, the old ones stay. */
+/* Replaces the cache model if the hot tier's size has changed, because the simulated sizes are
+ * multiples of that size. Keeps the old model if out of memory. */
 static void simulation_follow(struct profiler *profiler, uint64_t now_ms)
 {
     const struct cache_model_options options = {.hot_bytes = profiler->tiers->budgets.hot_bytes,
@@ -127,7 +135,8 @@ static void simulation_follow(struct profiler *profiler, uint64_t now_ms)
         cache_model_free(profiler->model);
         profiler->model = model;
         profiler->model_hot_bytes = options.hot_bytes;
-        profiler->samples_before = profiler->curve.samples; /* No other thread writes it */
+        /* Reading `curve` needs no lock, because no other thread writes it. */
+        profiler->samples_before = profiler->curve.samples;
     }
 }
 
@@ -144,7 +153,8 @@ static size_t samples_take(struct profiler *profiler)
     return n;
 }
 
-/* Adapts the simulation, and what the sampler takes. True: a window has ended. */
+/* Ends a step of the cache model, and tells the sampler which keys to take from now on. Returns
+ * true if one of the model's measurement windows has ended. */
 static bool simulation_step(struct profiler *profiler, uint64_t now_ms, uint64_t reads)
 {
     struct sampler *sampler = profiler->tiers->sampler;
@@ -162,8 +172,8 @@ static bool simulation_step(struct profiler *profiler, uint64_t now_ms, uint64_t
     return ended;
 }
 
-/* Decides on a new policy, but not while a switch is pending. True: the mover should switch. The
- * caller holds the lock. */
+/* Decides whether to switch the eviction policy, unless a switch is already pending. Returns true
+ * if the mover should make a switch. The caller holds the lock. */
 static bool policy_choose(struct profiler *profiler, uint64_t now_ms)
 {
     const struct tiers_curve *curve = &profiler->curve;
@@ -184,7 +194,8 @@ static bool policy_choose(struct profiler *profiler, uint64_t now_ms)
     return profiler->decision.switched;
 }
 
-/* True: there were samples. */
+/* Makes one step: feeds the new samples to the cache model, publishes the results, and wakes the
+ * mover if the policy should change. Returns whether there were any samples. */
 static bool profiler_update(struct profiler *profiler)
 {
     size_t n = 0;

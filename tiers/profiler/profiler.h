@@ -15,8 +15,9 @@
 
 struct profiler;
 
-/* `policy` is the current one. `automatic`: the profiler may switch it. Without `curve` it samples
- * nothing, and `automatic` must be false. 0 or TIERS_NO_MEMORY. */
+/* `policy` is the hot tier's current eviction policy. If `automatic` is set, the profiler may
+ * switch it. `curve` enables the sampling and the prediction of hit rates, and `automatic` requires
+ * it. profiler_open and profiler_start return 0 or TIERS_NO_MEMORY. */
 struct profiler_options {
     const struct policy_type *policy;
     bool automatic;
@@ -28,26 +29,31 @@ int profiler_start(struct profiler *profiler);
 /* Stops the thread if it runs, and frees everything. The mover must have stopped before. */
 void profiler_close(struct profiler *profiler);
 
-/* Profiler thread, or a test without one. */
+/* Processes the pending samples once, on the caller's thread. For tests and simulations: the
+ * profiler's thread must not be running. */
 void profiler_step(struct profiler *profiler);
-/* For a simulation without the thread: takes a step if one is due by the clock. */
+/* Calls profiler_step if a step is due by the engine's clock. For simulations that run without the
+ * profiler's thread. */
 void profiler_simulate(struct profiler *profiler);
 
-/* Any thread. */
+/* Copies the latest predicted hit rates to *ret_curve. Any thread. */
 void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve);
-/* Any thread. Fills in the recent hits and the policy. */
+/* Fills in the hit counts and the eviction policy in `placement`. Any thread. */
 void profiler_placement(struct profiler *profiler, struct tiers_placement *placement);
 
-/* Any thread. Counts reads of a scan. They show in the hits, but not in engine_counters_sum, which placement goes by. */
+/* Counts `n` reads that a scan has made from `tier`. They appear in the reported hits, but not in
+ * engine_counters_sum, so they do not affect placement decisions. Any thread. */
 void profiler_scanned(struct profiler *profiler, enum tiers_tier tier, uint64_t n);
 
-/* Any thread. Fills in the profiler's counters, and adds the reads of scans to the hits. */
+/* Fills in the profiler's counters in `stats`, and adds the reads of scans to the hits. Any thread.
+ */
 void profiler_stats(struct profiler *profiler, struct tiers_stats *stats);
 
-/* Mover. Returns the policy to switch the hot tier to, or NULL. After a try, call
- * profiler_policy_switched. */
+/* Returns the policy that the hot tier should switch to, or NULL. After attempting the switch, call
+ * profiler_policy_switched. Mover thread only. */
 const struct policy_type *profiler_policy_wanted(struct profiler *profiler);
-/* `error`: 0, or why the hot tier has kept its policy. */
+/* Reports the result of a policy switch. If `error` is not 0, the hot tier has kept its old policy.
+ */
 void profiler_policy_switched(struct profiler *profiler, int error);
 
 #endif

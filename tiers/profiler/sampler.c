@@ -1,6 +1,9 @@
-/* See sampler.h. The ring is the bounded queue of D. Vyukov. Each slot has the number of the turn
- * at which it may be written or read next. A writer takes a turn by one compare-and-swap, and then
- * owns the slot. The only reader sees a slot when it is complete. Any thread.
+/* A queue that carries sampled accesses from any thread to the profiler, without a lock
+ * (sampler.h).
+ *
+ * The ring is the bounded queue of D. Vyukov. Each slot has a sequence number, `turn`, which tells
+ * when it may be written or read next. A writer claims a slot by one compare-and-swap on `tail`.
+ * The single reader sees a slot only when it is complete.
  */
 #include "profiler/sampler.h"
 
@@ -50,7 +53,7 @@ void sampler_push(struct sampler *sampler, uint64_t key_hash, uint32_t size, enu
     for (;;) {
         struct sampler_slot *slot = &sampler->slots[tail % SAMPLER_SLOTS];
         uint64_t turn = atomic_load_explicit(&slot->turn, memory_order_acquire);
-        if (turn < tail) { /* The slot of the last round was not read yet */
+        if (turn < tail) { /* The ring is full: this slot was not read yet */
             atomic_fetch_add_explicit(&sampler->dropped, 1, memory_order_relaxed);
             return;
         }

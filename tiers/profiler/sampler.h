@@ -15,14 +15,17 @@
 
 #define SAMPLER_EXCLUDED_MAX 8
 #define SAMPLER_SLOTS        4096u
-/* The threshold for all keys, except the one with the largest hash. */
+/* The threshold that samples every key (except a key whose hash is UINT64_MAX). */
 #define SAMPLER_ALL UINT64_MAX
 
 enum sample_kind {
     SAMPLE_READ,
-    SAMPLE_READ_SELDOM, /* The key is read so seldom that it may enter only while there is room */
+    /* A read of a seldom-read key, which the hot tier admits only while it has free room. */
+    SAMPLE_READ_SELDOM,
     SAMPLE_WRITE,
-    SAMPLE_WRITE_SELDOM, /* As seldom read; a new key stays only while there is room */
+    /* A write of a seldom-read key. If the key is new to the hot tier, it stays only while there is
+     * free room. */
+    SAMPLE_WRITE_SELDOM,
     SAMPLE_DELETE,
 };
 
@@ -38,34 +41,39 @@ struct sampler_slot {
 };
 
 struct sampler {
-    _Alignas(128) _Atomic uint64_t threshold; /* Read at each access, seldom written */
+    /* Keys with a lower hash are sampled. Read at each access, seldom written. */
+    _Alignas(128) _Atomic uint64_t threshold;
     _Atomic uint64_t excluded[SAMPLER_EXCLUDED_MAX];
-    _Alignas(128) _Atomic uint64_t tail; /* Next turn to write */
+    _Alignas(128) _Atomic uint64_t tail; /* Sequence number of the next slot to write */
     _Alignas(128) _Atomic uint64_t dropped;
-    _Alignas(128) uint64_t head; /* Next turn to read; the reader's */
+    /* Sequence number of the next slot to read. Only sampler_pop uses it. */
+    _Alignas(128) uint64_t head;
     struct sampler_slot slots[SAMPLER_SLOTS];
 };
 
-/* NULL: out of memory. At first it samples nothing. */
+/* Creates a sampler, which samples nothing until a threshold is set. Returns NULL if out of memory.
+ */
 struct sampler *sampler_new(void);
-/* NULL is ignored. */
+/* Frees the sampler, which may be NULL. */
 void sampler_free(struct sampler *sampler);
 
-/* Any thread. Whether accesses of the key are sampled. */
+/* Whether accesses of the key are sampled. Any thread. */
 static inline bool sampler_wants(const struct sampler *sampler, uint64_t key_hash)
 {
     return __builtin_expect(
         key_hash < atomic_load_explicit(&sampler->threshold, memory_order_relaxed), 0);
 }
 
-/* Any thread. Call it if sampler_wants returns true. Never blocks. */
+/* Queues one access of a key for which sampler_wants has returned true. Never blocks. Any thread.
+ */
 void sampler_push(struct sampler *sampler, uint64_t key_hash, uint32_t size, enum sample_kind kind);
 
-/* One thread. Takes up to `n_max` samples, oldest first. */
+/* Takes up to `n_max` samples, oldest first, and returns their number. Only one thread may call it.
+ */
 size_t sampler_pop(struct sampler *sampler, struct sample *ret_samples, size_t n_max);
 
-/* The same thread. Excludes very hot keys: a sample of each access would cost more than it tells.
- * Replaces the last list. */
+/* Replaces the list of keys that are not sampled. This is for very hot keys, whose samples would
+ * cost much and tell little. Call it on the thread that calls sampler_pop. */
 void sampler_exclude(struct sampler *sampler, const uint64_t *key_hashes, size_t n);
 void sampler_threshold_set(struct sampler *sampler, uint64_t threshold);
 

@@ -1,14 +1,18 @@
-/* Finds and reads kept versions: see include/tiers/kept.h. Runs on the caller's thread and blocks.
+/* Finds and reads kept versions: replaced versions of keys that the engine keeps until the program
+ * has fetched them (include/tiers/kept.h). Runs on the caller's thread and blocks.
  *
- * A flush moves a version from the user space to the kept space, so one snapshot has it in either. No snapshot stays open
- * while the cold disk is read: if compaction has moved the record meanwhile, it is looked up again. */
+ * A flush moves a version from the index's user space to its kept space, so a snapshot has the
+ * version in one of the two. No snapshot stays open while the cold disk is read. If compaction has
+ * moved the record meanwhile, it is looked up again.
+ */
 #include "cold/piece.h"
 #include "engine.h"
 #include "keeping.h"
 #include "mover/mover.h"
 #include "mover/trouble.h"
 
-/* A hard disk passes this much in the time of a seek. */
+/* Limit for the bytes of one read. A hard disk transfers about this much in the time of one seek.
+ */
 #define READ_BYTES_MAX (1u << 20)
 
 static struct tiers_kept kept_of(const void *key, size_t key_len, const struct warm_item *item)
@@ -105,7 +109,7 @@ bool tiers_kept_is_away(struct tiers *tiers, const struct tiers_kept *version)
 struct reading {
     struct tiers *tiers;
     struct warm_read *read;
-    struct cold_piece *piece; /* NULL: the cold disk was not read */
+    struct cold_piece *piece; /* The bytes last read from the cold disk, or NULL */
     bool has_sought;
 };
 
@@ -123,12 +127,14 @@ static int record_make(const struct tiers_kept *version, const struct warm_item 
     return record != NULL ? 0 : TIERS_NO_MEMORY;
 }
 
-/* With 0 and an inline item, also sets *ret_record. */
+/* Looks up the version's item in the warm index. If the value is stored there and not in the cold
+ * tier, also makes *ret_record from it. */
 static int item_take(struct reading *reading, const struct tiers_kept *version,
                      struct warm_item *ret_item, const struct tiers_record **ret_record)
 {
     const void *value = NULL;
-    /* First, since the mover forgets an erasure once it has removed its versions. */
+    /* Check for an erasure before taking the snapshot, because the mover forgets an erasure once it
+     * has removed the erased versions. */
     if (kept_is_erased(reading->tiers->kept, version->key, version->key_len, version->until)) {
         return TIERS_NOT_FOUND;
     }
@@ -144,7 +150,8 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
     return error ? error : record_make(version, ret_item, value, ret_record);
 }
 
-/* Reads the record at that place, and those of the versions that lie soon behind it. */
+/* Reads the cold record at `place` into reading->piece. The same disk read covers the following
+ * `versions`, as far as they lie within READ_BYTES_MAX. */
 static int piece_open(struct reading *reading, const struct cold_location *place,
                       const struct tiers_kept *versions, size_t n)
 {
@@ -176,7 +183,12 @@ static int cold_take(struct reading *reading, const struct tiers_kept *version,
                : record_make(version, item, record.value, ret_record);
 }
 
-/* Reads the first version. TIERS_PENDING: that would take a second seek. */
+/* Reads versions[0] into *ret_record. Returns TIERS_PENDING if that would need a second seek in
+ * this call of tiers_kept_read.
+ *
+ * If the cold record is missing or fails its check, compaction may have moved it, so the version is
+ * looked up again. If the index still has the same location, the record is reported as damaged.
+ */
 static int version_read(struct reading *reading, const struct tiers_kept *versions, size_t n,
                         const struct tiers_record **ret_record)
 {
@@ -222,7 +234,8 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
             break;
         }
         if (error == 0) {
-            warm_read_rest(reading.read); /* The caller may wait for a disk */
+            /* End the snapshot first, because the callback may wait for a disk. */
+            warm_read_rest(reading.read);
         }
         take(context, i, status, record);
         if (record != NULL) {

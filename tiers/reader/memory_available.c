@@ -1,7 +1,9 @@
-/* Asks the kernel about memory: see memory_available.h.
+/* Finds out how much memory this process can use for the page cache (memory_available.h).
  *
- * MemAvailable in /proc/meminfo is the limit of the system. A control group can still provide the memory below its
- * limit and the memory that its cached files occupy. Each version of control groups has its own names. */
+ * The system's limit is MemAvailable in /proc/meminfo. A control group (cgroup) can provide its
+ * unused memory, plus the memory that its cached files occupy. Versions 1 and 2 of control groups
+ * use different file names.
+ */
 #include "reader/memory_available.h"
 
 #include "base/control_groups.h"
@@ -13,10 +15,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* memory.stat is the longest file, with some fifty lines. */
+/* Size of the buffer for one kernel file. The longest is memory.stat, with about fifty lines. */
 #define TEXT_BYTES 8192
 
-/* The number after `name` at the start of a line. */
+/* Parses the number in the line of `text` that begins with `name`. Returns false if there is none.
+ */
 static bool field_find(const char *text, const char *name, uint64_t *ret_value)
 {
     size_t len = strlen(name);
@@ -29,7 +32,8 @@ static bool field_find(const char *text, const char *name, uint64_t *ret_value)
     return false;
 }
 
-/* Above memory.high the kernel kills nothing, but all but stops the process. */
+/* Returns the lowest memory limit of a control group, or UINT64_MAX. memory.high counts as a limit
+ * too: above it the kernel kills nothing, but throttles the process almost to a halt. */
 static uint64_t group_limit(const char *folder)
 {
     return number_least(number_least(control_group_number(folder, "memory.max"),
@@ -37,7 +41,8 @@ static uint64_t group_limit(const char *folder)
                         control_group_number(folder, "memory.limit_in_bytes"));
 }
 
-/* The memory that one group can still provide. */
+/* Returns a control group's limit minus the memory that it uses for anything but cached files.
+ * Returns UINT64_MAX if that is unknown. */
 static uint64_t group_available(const char *folder)
 {
     const uint64_t limit = group_limit(folder);

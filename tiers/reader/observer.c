@@ -1,5 +1,6 @@
-/* See include/tiers/observer.h. It has random numbers of its own, so that observing changes no
- * placement. */
+/* Reports a random sample of a reader's reads to a callback, the observer
+ * (include/tiers/observer.h). The sample has its own random number generator, so that observing
+ * does not change the placement of values. */
 #include "reader/private.h"
 
 void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer, void *context)

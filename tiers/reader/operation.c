@@ -20,10 +20,12 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
-/* Compaction seldom moves a record. Even two moves during one read are unusual. */
+/* Limit for the look-ups of one read whose cold record is moved by compaction. Even two moves
+ * during one read are unusual. */
 #define ATTEMPTS_MAX 8
 
-/* One more than both limits: an operation is taken before its limit is checked. */
+/* Returns the size of the reader's array of operations: the limits of both disks, plus one. The
+ * extra operation is needed because an operation is taken before its limit is checked. */
 static size_t operations_max(const struct tiers_reader *reader)
 {
     return 2 * (size_t)reader->tiers->options.read_depth_max + 1;
@@ -57,7 +59,8 @@ static void place_leave(struct operation *operation)
     }
 }
 
-/* Counts the operation at the disk of that stage. False: the disk has no room for it. */
+/* Counts the operation against the limit of the disk that `stage` uses. Returns false if that limit
+ * is reached. */
 static bool place_take(struct operation *operation, enum stage stage)
 {
     struct tiers_reader *reader = operation->reader;
@@ -92,7 +95,7 @@ static void operation_complete(struct operation *operation)
 
 /* ---- Starting ---- */
 
-/* On a thread of the pool. */
+/* Looks the operation's key up in the warm tier. Runs on a thread of the pool. */
 static void warm_run(struct reader_job *job, struct warm_read *snapshot)
 {
     struct operation *operation = (struct operation *)job;
@@ -104,7 +107,8 @@ static void warm_run(struct reader_job *job, struct warm_read *snapshot)
     }
 }
 
-/* On a thread of the pool. */
+/* Prepares the cold segment for the operation's read, which may block on the cold disk. Runs on a
+ * thread of the pool. */
 static void prepare_run(struct reader_job *job, struct warm_read *snapshot)
 {
     struct operation *operation = (struct operation *)job;
@@ -118,7 +122,8 @@ static void warm_returned(struct reader_job *job)
     operation_complete((struct operation *)job);
 }
 
-/* Runs inside cold_reader_reap. Only makes the record; the answer follows later. */
+/* Completion callback of a cold read; runs inside cold_reader_reap. Makes the record and queues the
+ * operation as completed. The caller is answered later. */
 static void cold_done(void *owner, int status, const struct cold_item *item)
 {
     struct operation *operation = owner;
@@ -142,7 +147,8 @@ static int cold_submit(struct operation *operation)
                               operation->item.meta.mod_revision, cold_done, operation);
 }
 
-/* Returns 0 if the pool has accepted the job. */
+/* Submits the warm look-up to the thread pool. Returns 0, or TIERS_BUSY if the pool has no thread.
+ */
 static int warm_submit(struct operation *operation)
 {
     struct tiers_reader *reader = operation->reader;
@@ -169,7 +175,8 @@ static int prepare_submit(struct operation *operation)
     return reader_pool_submit(reader->tiers->reader_pool, &operation->job) ? 0 : TIERS_BUSY;
 }
 
-/* The attempt may have ended already, so the reader looks soon in any case. */
+/* Puts the operation on the list of reads that wait for a repair. The repair may have ended
+ * already, so this also wakes the reader to check the list. */
 static void operation_park(struct operation *operation)
 {
     struct tiers_reader *reader = operation->reader;
@@ -179,6 +186,7 @@ static void operation_park(struct operation *operation)
     (void)eventfd_write(reader->event_fd, 1);
 }
 
+/* Starts the given stage of the operation. Returns TIERS_PENDING on success, else an error. */
 static int stage_submit(struct operation *operation, enum stage stage)
 {
     int error = 0;
@@ -197,7 +205,8 @@ static int stage_submit(struct operation *operation, enum stage stage)
     return error == 0 ? TIERS_PENDING : error;
 }
 
-/* Passes the status of a step on, unless it tells of damage. */
+/* Handles a `status` that means damage: reports the damage, and takes a repaired copy (0) or waits
+ * for the repair (TIERS_PENDING) if possible. Any other status is returned unchanged. */
 static int damage_handle(struct operation *operation, int status,
                          const struct tiers_record **ret_record)
 {
@@ -270,7 +279,8 @@ static int operation_advance(struct operation *operation, const struct tiers_rec
     *ret_record = operation->record;
     operation->record = NULL;
     if (operation->stage == STAGE_REPAIR && status == TIERS_CORRUPT) {
-        return operation_retry(operation, ret_record); /* The key may have a newer version */
+        /* The repair has failed. Look the key up again, since it may have a newer version. */
+        return operation_retry(operation, ret_record);
     }
     if (operation->stage == STAGE_WARM && status == TIERS_PENDING) {
         status = stage_submit(operation, STAGE_COLD);
@@ -287,6 +297,8 @@ static int operation_advance(struct operation *operation, const struct tiers_rec
     return status == TIERS_STALE ? operation_retry(operation, ret_record) : status;
 }
 
+/* Handles an operation whose step has completed: frees it if it was cancelled, or starts its next
+ * step, or calls the caller's `done`. */
 static void operation_finish(struct operation *operation)
 {
     struct tiers_read *read = operation->read;

@@ -1,4 +1,13 @@
-/* See page.h. Errors are passed on; the caller clears the page. */
+/* Fills one page of an ordered list of keys (page.h).
+ *
+ * 1. Take a view of the dirty (unflushed) records, and a snapshot of the warm index.
+ * 2. Walk both in key order, and copy each key into the page until the page is full.
+ * 3. Copy each value that is in memory or in the warm tier. For a value that only the cold tier
+ *    has, reserve memory and note its location in page->cold. reader/range.c reads these values.
+ *
+ * A value from a disk is checked against its digest, and reported for repair if it is damaged.
+ * Other errors are passed on; the caller clears the page.
+ */
 #include "reader/page.h"
 
 #include "base/array.h"
@@ -16,15 +25,18 @@
 #define MEMORY_BYTES_FIRST (16u << 10)
 #define MEMORY_BYTES_MAX   (256u << 10)
 #define SEARCH_BYTES       4096
-/* Reading so much of a scattered folder takes about as long as a seek. */
+/* In estimates, each SEEK_BYTES of a cold value count as one more seek. Reading this much of
+ * scattered values takes about as long as a seek. */
 #define SEEK_BYTES (256u << 10)
-/* A hot value needs no decompression. After so many misses in a row, only one row in a stride is looked for there. */
+/* A compressed warm value is first looked up in the hot tier, where it needs no decompression.
+ * After HOT_MISSES_MAX consecutive misses, this is tried only for one row in HOT_STRIDE. */
 #define HOT_MISSES_MAX 2
 #define HOT_STRIDE     16
 
 /* ---- Memory ---- */
 
-/* Blocks of memory, the newest first. Nothing in them moves. */
+/* One block of the arena that holds a page's keys and values. The blocks form a list, newest first,
+ * and their content never moves. */
 struct page_memory {
     struct page_memory *next;
     size_t used;
@@ -32,6 +44,7 @@ struct page_memory {
     unsigned char bytes[];
 };
 
+/* Allocates `n_bytes` from the page's arena. Returns NULL if out of memory. */
 static unsigned char *memory_take(struct page *page, size_t n_bytes)
 {
     struct page_memory *memory = page->memory;
@@ -48,7 +61,7 @@ static unsigned char *memory_take(struct page *page, size_t n_bytes)
     }
     unsigned char *bytes = memory->bytes + memory->used;
     memory->used += n_bytes;
-    if (memory->size - memory->used >= n_bytes) { /* For the next row */
+    if (memory->size - memory->used >= n_bytes) { /* Prefetch the memory for the next row */
         prefetch_bytes(bytes + n_bytes, n_bytes);
     }
     return bytes;
@@ -119,7 +132,9 @@ void page_options_set(struct page_query *query, const struct tiers_range_options
     }
 }
 
-/* Searches in pieces that overlap, so that memmem can do the work. */
+/* Searches `bytes` for the text query->contains, ignoring ASCII case, and notes the first match in
+ * `row`. The bytes are converted to lower case in overlapping pieces, so that memmem can search
+ * them. */
 static void match_find(const struct page_query *query, const unsigned char *bytes, size_t n,
                        struct tiers_row *row)
 {
@@ -137,6 +152,7 @@ static void match_find(const struct page_query *query, const unsigned char *byte
     }
 }
 
+/* Sets the row's `tier` and `heat`. */
 static void details_find(const struct page_query *query, const struct row *found,
                          struct tiers_row *row)
 {
@@ -152,7 +168,8 @@ static void details_find(const struct page_query *query, const struct row *found
     row->heat = (uint8_t)heat_estimate(query->tiers->heat, hash);
 }
 
-/* The length of the name of the row's folder. 0: it is in none. */
+/* Returns the length of the row's folder name: its key up to and including the first separator
+ * after the list's prefix. Returns 0 if there is no such separator. */
 static size_t folder_len(const struct page_query *query, const struct tiers_row *row)
 {
     const size_t skipped = query->options.prefix_len, len = query->options.separator.len;
@@ -164,8 +181,8 @@ static size_t folder_len(const struct page_query *query, const struct tiers_row 
     return separator != NULL ? (size_t)(separator - key) + len : 0;
 }
 
-/* Goes behind all keys that begin with the name. `room` keeps the bound. TIERS_NOT_FOUND: no key can
- * follow. */
+/* Skips all keys that begin with the folder name `name`. `room` receives the new start key, and
+ * must stay valid while `rows` is used. Returns TIERS_NOT_FOUND if no key can follow. */
 static int folder_leave(struct rows *rows, const unsigned char *name, size_t len,
                         unsigned char room[TIERS_LONG_KEY_BYTES_MAX])
 {
@@ -202,7 +219,8 @@ int page_value_repair(struct page *page, const struct page_query *query,
     page->n_damaged++;
     mover_report_damage(query->tiers->mover, &cold->location);
     if (page->n_awaited == DAMAGE_PENDING_MANY) {
-        return 0; /* The page is filled again in any case */
+        /* Request no more repairs now. The page is filled again after the pending ones. */
+        return 0;
     }
     const int status =
         damage_meet(query->tiers, query->space, row->key, row->key_len, &item, &copy);
@@ -238,7 +256,8 @@ int page_value_put(struct page *page, const struct page_query *query, const stru
     return 0;
 }
 
-/* As page_value_put, for an inline item of the snapshot. */
+/* Gives a row the value that `item` stores in the warm index, decompressed if needed. The value is
+ * checked as in page_value_put. */
 static int inline_put(struct page *page, const struct page_query *query,
                       const struct page_cold *cold, struct warm_read *snapshot,
                       const struct warm_item *item)
@@ -254,7 +273,8 @@ static int inline_put(struct page *page, const struct page_query *query,
                                   : page_value_put(page, query, cold, cold->value, item->value_len);
 }
 
-/* Copies a value from the hot tier. False: that version is not there. */
+/* Copies the row's value from the hot tier. Returns false if that tier does not have this version.
+ */
 static bool hot_copy(const struct page_query *query, struct tiers_row *row,
                      const struct page_cold *cold)
 {
@@ -272,7 +292,8 @@ static bool hot_copy(const struct page_query *query, struct tiers_row *row,
     return row->value != NULL;
 }
 
-/* The same from those that await their promotion. */
+/* Copies the row's value from the mover's queue of cold values that wait for promotion. Returns
+ * false if the value is not in that queue. */
 static bool offer_copy(const struct page_query *query, struct tiers_row *row,
                        const struct warm_item *item, void *room)
 {
@@ -286,7 +307,9 @@ static bool offer_copy(const struct page_query *query, struct tiers_row *row,
     return row->value != NULL;
 }
 
-/* Copies a value, or remembers where it lies. `room` is memory for it. */
+/* Copies the value of the page's last row into `room`. If only the cold tier has the value, adds
+ * its location to page->cold instead, or returns TIERS_PENDING if the query may not read that tier.
+ */
 static int value_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
                      const struct row *found, const void *value, unsigned char *room)
 {
@@ -346,7 +369,8 @@ static int row_add(struct page *page, const struct page_query *query, struct war
                : 0;
 }
 
-/* The page's last row, `found`, needs the cold disk. Adds up what it and the following rows would cost. */
+/* Estimates in page->seeks how many seeks of the cold disk a page of keys_max rows would need.
+ * Starts at `found`, the first row that needs this disk. Always returns TIERS_PENDING. */
 static int seeks_count(struct rows *rows, const struct row *found, const struct page_query *query,
                        unsigned char bound[TIERS_LONG_KEY_BYTES_MAX], struct page *page)
 {
@@ -366,6 +390,8 @@ static int seeks_count(struct rows *rows, const struct row *found, const struct 
     return TIERS_PENDING;
 }
 
+/* Copies the rows of the query's range into the page, until the range ends or the page is full. If
+ * the query has a separator, only the first key of each folder is copied, without its value. */
 static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
                      const struct page_query *query, const struct vacancy_start *start,
                      const atomic_bool *cancelled, struct page *page)
@@ -412,8 +438,9 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
 
 /* ---- The page ---- */
 
-/* Takes the dirty records and a snapshot of the index at the end of a group. The mover may flush
- * between the two. Then the snapshot has some records that the view has, too. */
+/* Opens a view of the dirty records and a snapshot of the warm index, while the applier is between
+ * two log entries. The mover may flush between these two steps. Then some records are in both,
+ * which is harmless. */
 static int state_begin(const struct page_query *query, struct warm_read *snapshot,
                        struct dirty_view **ret_view, struct vacancy_start *ret_start,
                        struct tiers_position *ret_position)

@@ -1,15 +1,15 @@
-/* Fills a page of a range: see struct tiers_range. Runs on a thread of the pool, which may wait for
- * the SSD.
+/* Fills one page of an ordered list of keys (struct tiers_range). Runs on a thread of the reader
+ * pool, which may wait for the SSD.
  *
- * The page copies all keys, and the values that lie in memory or in the warm index. For the others
- * it reserves memory; the reader reads them.
+ * The page gets copies of all its keys, and of the values that are in memory or in the warm index.
+ * For cold values it only reserves memory; the reader's thread reads them later.
  */
 #ifndef TIERS_READER_PAGE_H
 #define TIERS_READER_PAGE_H
 
 #include "engine.h"
 
-/* What is asked for, with keys of its own. */
+/* The request for a page. It has its own copies of the caller's keys and options. */
 struct page_query {
     struct tiers *tiers;
     enum tiers_space space;
@@ -17,25 +17,28 @@ struct page_query {
     size_t bytes_max;
     bool values;
     bool awaits_repairs;
-    bool
-        reads_cold; /* Otherwise a value that only the cold disk has ends the page: TIERS_PENDING */
-    struct tiers_range_options options; /* Its bytes lie below */
+    /* Values may be read from the cold disk. If false, a page that needs that disk ends with
+     * TIERS_PENDING. */
+    bool reads_cold;
+    /* Points into the arrays `separator` and `contains` below. */
+    struct tiers_range_options options;
     size_t from_len;
     size_t to_len;
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX];
     unsigned char to[TIERS_LONG_KEY_BYTES_MAX];
     unsigned char separator[TIERS_LONG_KEY_BYTES_MAX];
-    unsigned char contains[TIERS_CONTAINS_BYTES_MAX]; /* In lower case */
+    unsigned char contains[TIERS_CONTAINS_BYTES_MAX]; /* The text to search for, in lower case */
 };
 
-/* A value that is still to be read. */
+/* A value that must still be read from the cold tier. */
 struct page_cold {
     size_t row;
     uint64_t digest;
     struct cold_location location;
-    unsigned char *value; /* Memory for it; the row gets it later */
-    void *owner;          /* For the reader */
-    bool begins_run;      /* The same */
+    unsigned char *value; /* Buffer for the value. The row points to it once the value is read */
+    void *owner;          /* Context for the read's callback; set by reader/range.c */
+    /* First of several adjacent values that share one disk read; set by reader/range.c. */
+    bool begins_run;
 };
 
 struct page_memory;
@@ -50,36 +53,39 @@ struct page {
     struct page_cold *cold;
     size_t n_cold;
     size_t n_cold_max;
-    size_t seeks;               /* After TIERS_PENDING: see tiers_reader_range_seeks */
-    struct page_memory *memory; /* Keys and values */
-    size_t hot_misses;          /* In a row */
+    /* After TIERS_PENDING: the estimated seeks of the cold disk that the page would need. */
+    size_t seeks;
+    struct page_memory *memory; /* The arena that holds the rows' keys and values */
+    size_t hot_misses;          /* Consecutive look-ups in the hot tier that have missed */
     size_t n_damaged;           /* Values that failed their check */
-    size_t n_awaited;        /* Those of them that are being repaired. Their rows have no value */
-    uint64_t awaited_digest; /* Of the last one */
+    size_t n_awaited;        /* Damaged values that are being repaired. Their rows have no value */
+    uint64_t awaited_digest; /* Digest of the last value that is being repaired */
 };
 
 /* Copies the options into the query. */
 void page_options_set(struct page_query *query, const struct tiers_range_options *options);
 
 void page_free(struct page *page);
-/* Empties the page. Keeps some of its memory for the next content, and returns its bytes. */
+/* Empties the page, but keeps some of its memory for reuse. Returns the number of bytes kept. */
 size_t page_clear(struct page *page);
 
-/* Fills an empty page with the state after the last complete group. Ends early if *cancelled
- * becomes true. The snapshot has not begun. TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO,
- * TIERS_NO_MEMORY. */
+/* Fills an empty page from the state after the last completely applied log entry. Stops early if
+ * *cancelled becomes true. Begins and ends `snapshot` itself. Returns 0, TIERS_PENDING (see
+ * `reads_cold`), TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. */
 int page_fill(struct warm_read *snapshot, const struct page_query *query,
               const atomic_bool *cancelled, struct page *page);
 
-/* Looks up again where the page's cold values lie, since compaction has moved some. Takes those that
- * are warm again. TIERS_STALE: a key has changed since, and the page must be filled anew. */
+/* Looks up the locations of the page's cold values again, after compaction has moved some. A value
+ * that is now in the warm tier is copied at once. Returns TIERS_STALE if a key has changed, so that
+ * the page must be filled again. */
 int page_cold_find(struct warm_read *snapshot, const struct page_query *query, struct page *page);
 
-/* Lists the damaged value of a row for repair. 0: the row has a good copy, or the page awaits one. TIERS_CORRUPT,
- * TIERS_BUSY. Any thread. */
+/* Reports a row's damaged value for repair. Returns 0 if the row has received a good copy, or if
+ * the page now waits for the repair. Otherwise returns TIERS_CORRUPT or TIERS_BUSY. Any thread. */
 int page_value_repair(struct page *page, const struct page_query *query,
                       const struct page_cold *cold);
-/* Gives a row its value if that fits its digest, else calls page_value_repair. */
+/* Stores `value` in its row if it matches the expected digest. Otherwise calls page_value_repair.
+ */
 int page_value_put(struct page *page, const struct page_query *query, const struct page_cold *cold,
                    const void *value, size_t value_len);
 

@@ -1,17 +1,19 @@
-/* The pool of reader threads: see reader/pool.h.
+/* The pool of threads that run blocking look-ups for readers (reader/pool.h).
  *
  * A submit appends the job to a queue and wakes an idle thread. The thread takes the oldest job,
- * runs it and puts it into its inbox. It holds no lock while it waits for the disk. If all threads
- * are busy, the submit starts another one, up to the limit. This takes the caller some microseconds.
- * Long jobs have a queue of their own, and wait there while half of the threads have one. So do
- * jobs for the cold disk, with a quarter.
+ * runs it, and puts it into the submitter's inbox. It holds no lock while it waits for the disk. If
+ * all threads are busy, the submit starts another thread, up to the limit. This takes the caller
+ * some microseconds. Long jobs have their own queue, and may occupy at most half of the threads.
+ * Jobs for the cold disk also have their own queue, and may occupy a quarter.
  *
- * Switching threads costs more than a look-up. So a thread takes up to PAGES_AT_ONCE jobs that name
- * their page, if that many wait. It has the kernel read all pages at once, and returns the jobs together.
- * If the file exceeds memory, only the first of those pages enters the page cache. Popular pages still get there soon.
+ * Switching threads costs more than a look-up. So jobs that know which page of the LMDB file they
+ * need are taken in batches of up to PAGES_AT_ONCE. The thread has the kernel read all their pages
+ * at once, and returns the jobs together. If the file is larger than memory, only the first page of
+ * a batch enters the page cache. Popular pages still get there soon.
  *
- * Failures: if a thread cannot be started, the others do its work; without any thread the submit
- * fails. */
+ * Failures: if a thread cannot be started, the other threads do its work. If there is no thread at
+ * all, the submit fails.
+ */
 #include "reader/pool.h"
 
 #include "base/thread.h"
@@ -23,7 +25,8 @@
 
 #define PAGES_AT_ONCE 16
 _Static_assert(PAGES_AT_ONCE <= WARM_LEAVES_MAX, "they are read at once");
-/* One in so many jobs that may follow another wakes a thread all the same. */
+/* A job with `may_follow` normally waits for a busy thread. One in this many such jobs wakes
+ * another thread anyway. */
 #define FOLLOWERS_MAX 16
 
 struct worker {
@@ -46,7 +49,7 @@ struct reader_pool {
     struct job_queue page_jobs;
     struct job_queue long_jobs;
     struct job_queue cold_jobs;
-    size_t n_queued; /* Jobs. Those that a thread will take together count as one */
+    size_t n_queued; /* Jobs in all queues. A batch that one thread will take counts as one job */
     size_t n_page_jobs;
     size_t n_followers;
     size_t n_idle;
@@ -73,8 +76,8 @@ void reader_inbox_close(struct reader_inbox *inbox)
     pthread_mutex_destroy(&inbox->mutex);
 }
 
-/* Puts a list of jobs. Holds the mutex to the end: the owner may free the inbox as soon as it has
- * taken its last job. */
+/* Appends a list of finished jobs to the inbox, and wakes its owner. Holds the mutex to the end,
+ * because the owner may free the inbox as soon as it has taken its last job. */
 static void inbox_put(struct reader_inbox *inbox, struct reader_job *first, struct reader_job *last)
 {
     pthread_mutex_lock(&inbox->mutex);
@@ -144,8 +147,9 @@ static bool queue_is_due(const struct job_queue *queue, size_t n_running_max)
     return queue->first != NULL && (queue->n_running == 0 || queue->n_running < n_running_max);
 }
 
-/* The caller holds the mutex. Returns a list: one job, or several that name their page. NULL: there is
- * no job, or enough jobs of its kind run. */
+/* Takes the next work from the queues, as a list: a single job, or a batch from page_jobs. Returns
+ * NULL if no job waits, or if the waiting kinds already have their share of the threads. The caller
+ * holds the mutex. */
 static struct reader_job *job_take(struct reader_pool *pool)
 {
     struct job_queue *queue = pool->jobs.first != NULL ? &pool->jobs : &pool->page_jobs;
@@ -177,7 +181,8 @@ static struct reader_job *job_take(struct reader_pool *pool)
     return job;
 }
 
-/* If this fails, each job reads its page itself. */
+/* Reads the file pages of a batch of jobs at once. The pages that should enter the page cache are
+ * ordered first. A failure is ignored, because each job then reads its page itself. */
 static void pages_read(const struct reader_job *jobs, struct warm_read *snapshot)
 {
     void *pages[PAGES_AT_ONCE];
@@ -237,7 +242,7 @@ static void pool_worker_run(void *argument)
     warm_leaves_free(worker->snapshot);
 }
 
-/* The caller holds the mutex. */
+/* Tries to start one more thread. The caller holds the mutex. */
 static void pool_worker_add(struct reader_pool *pool)
 {
     struct worker *worker = &pool->workers[pool->n_workers];

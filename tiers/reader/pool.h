@@ -16,19 +16,26 @@ struct reader_pool;
 struct reader_inbox;
 
 struct reader_job {
-    struct reader_job *next;    /* For the pool and the inbox, until the job is taken */
-    struct reader_inbox *inbox; /* Where the job goes after it has run. NULL: nowhere */
-    /* Called on a thread of the pool, with a snapshot that it begins and ends itself. */
+    /* List link. Belongs to the pool until the job is taken from the inbox. */
+    struct reader_job *next;
+    /* Receives the job after it has run. If NULL, the job is not returned. */
+    struct reader_inbox *inbox;
+    /* Does the work, on a thread of the pool. It must begin and end the snapshot itself. */
     void (*run)(struct reader_job *job, struct warm_read *snapshot);
     /* Called on the reader's thread when it takes the job out of the inbox. */
     void (*returned)(struct reader_job *job);
-    /* Optional: the page of the map that it will wait for. A thread takes several such jobs together */
+    /* Optional: the page of LMDB's memory map that the job will wait for. A thread reads the pages
+     * of several such jobs together */
     void *page;
-    bool is_direct; /* The page is a block, and need not stay in memory */
-    bool
-        may_follow; /* It waits for a busy thread of its queue, which costs less than waking another */
-    bool is_long; /* Takes much longer than a look-up. Half of the threads stay free of such jobs */
-    bool is_cold; /* May wait for the cold disk. Such jobs get a quarter of the threads */
+    /* `page` holds a block of index entries, and may be read bypassing the page cache. */
+    bool is_direct;
+    /* The job may wait for a thread that is busy with the same queue, which costs less than waking
+     * another thread. */
+    bool may_follow;
+    /* The job takes much longer than a look-up. Such jobs get at most half of the threads. */
+    bool is_long;
+    /* The job may wait for the cold disk. Such jobs get at most a quarter of the threads. */
+    bool is_cold;
 };
 
 /* Jobs that have run, oldest first. One thread owns the inbox. */
@@ -38,26 +45,26 @@ struct reader_inbox {
     struct reader_job *first;
     struct reader_job **tail;
     int event_fd;   /* Made readable when a job arrives in the empty inbox */
-    size_t n_away;  /* Jobs submitted and not yet taken; only for the owner */
+    size_t n_away;  /* Jobs that were submitted and not yet taken back. Only the owner uses it */
     bool is_waited; /* The owner waits on `cond` */
 };
 
-/* The inbox borrows `event_fd`. */
+/* Initialises an empty inbox. The caller keeps ownership of `event_fd`. */
 void reader_inbox_open(struct reader_inbox *inbox, int event_fd);
-/* No job may be away. */
+/* Destroys the inbox. All submitted jobs must have been taken back. */
 void reader_inbox_close(struct reader_inbox *inbox);
 /* Takes all jobs that have run since the last call, linked by `next`. NULL: none. */
 struct reader_job *reader_inbox_take(struct reader_inbox *inbox);
-/* As reader_inbox_take, but waits for at least one job. One must be away. */
+/* Like reader_inbox_take, but waits for at least one job. A submitted job must be outstanding. */
 struct reader_job *reader_inbox_wait(struct reader_inbox *inbox);
 
 int reader_pool_open(struct warm *warm, unsigned threads_max, struct reader_pool **ret_pool);
-/* Close all inboxes first. Waits for the threads to end. */
+/* Stops the threads, waits for them to end, and frees the pool. Close all inboxes first. */
 void reader_pool_close(struct reader_pool *pool);
 
-/* Call it on the thread that owns the inbox. False: the pool has no thread and cannot start one,
- * and did not take the job. Otherwise the job runs in any case. A job without an inbox is its
- * owner's again as soon as `run` has begun. */
+/* Queues a job. Returns false, without taking the job, if the pool has no thread and cannot start
+ * one. Otherwise the job is certain to run. Call it on the thread that owns the job's inbox. The
+ * pool no longer touches a job without an inbox once `run` has begun. */
 bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job);
 
 #endif

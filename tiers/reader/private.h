@@ -1,7 +1,14 @@
-/* Shared by the files of the reader: reader.c has the public functions, lookup.c the look-ups on
- * the reader's own thread, operation.c the slower ones, range.c ordered listings, touch.c
- * peeks and touches. Everything here belongs to the reader's thread,
- * except what a running job uses. */
+/* The internal types and functions of the reader. Its files are:
+ *
+ *   reader.c      opening, closing and other public functions
+ *   lookup.c      look-ups on the reader's own thread
+ *   operation.c   reads that wait for a disk
+ *   range.c       ordered lists
+ *   touch.c       peeks (reads that count as no access) and touches (the reverse)
+ *
+ * Only the reader's thread may use this state, except for the parts that a job in the thread pool
+ * works on.
+ */
 #ifndef TIERS_READER_PRIVATE_H
 #define TIERS_READER_PRIVATE_H
 
@@ -15,10 +22,11 @@ struct query {
     const void *key;
     size_t key_len;
     uint64_t hash;
-    uint64_t ticket; /* From the miss in hot: see hot_admit */
-    bool skips_hot;  /* Only for a quiet reader */
+    uint64_t ticket; /* Set by the miss in the hot tier; lets hot_admit detect a write since then */
+    bool skips_hot;  /* Do not look in the hot tier. Allowed only while tiers_reader.quiet is set */
     bool awaits_repair;
-    /* Only within a touch, whose look-ups share a snapshot. Its value may be of another version */
+    /* The access that tiers_reader_touch is counting, else NULL. All look-ups of that call share
+     * one snapshot. access->value may belong to another version of the key */
     const struct tiers_access *access;
 };
 
@@ -32,20 +40,22 @@ struct operation {
     struct operation *next; /* In the list of free, completed or parked operations */
     struct tiers_reader *reader;
     struct tiers_read *read;
-    struct query query; /* Its key points to `key` below */
+    struct query query; /* query.key points to the array `key` below */
     struct warm_item item;
     enum stage stage;
-    size_t *n_taken; /* The reader's n_warm or n_cold, in which it counts; NULL: in neither */
-    bool may_wait;   /* The caller blocks anyway, so the look-up may wait for a disk */
-    bool quiet;      /* The reader was when it began */
+    /* The reader's counter that includes this operation (n_warm or n_cold), or NULL. */
+    size_t *n_taken;
+    bool may_wait; /* The caller blocks anyway, so the look-up may wait for a disk */
+    bool quiet;    /* The value of reader->quiet when the operation began */
     unsigned attempts;
     int status;
     struct tiers_record *record;
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
 };
 
-/* The reader counts the heat of this many hits together. By then the prefetched counters have
- * arrived from memory. The number is low because other threads do not see the heat before. */
+/* The reader buffers this many sampled hits before it adds them to the shared access statistics
+ * (the heat). By then the prefetched counters are in the processor's cache. The number is low
+ * because other threads do not see buffered hits. */
 #define READER_HEAT_HITS 4
 
 struct tiers_reader {
@@ -55,34 +65,40 @@ struct tiers_reader {
     struct warm_read *warm_read;
     struct cold_reader *cold_reader;
     int event_fd;
-    bool quiet;          /* Counts no accesses and moves no values: for tiers_each and peeks */
-    bool awaits_repairs; /* Others read it under registry_mutex */
-    bool unlisted;       /* See reader_open_unlisted */
-    uint64_t sample;     /* Pseudo-random number that selects the hits in hot that count as heat */
-    unsigned sample_in;  /* Hits until the next selected one; 1: the next hit */
+    bool quiet; /* Reads count as no accesses and move no values; for tiers_each and peeks */
+    /* A read of a damaged value waits for its repair. Other threads read this flag under
+     * registry_mutex. */
+    bool awaits_repairs;
+    /* The background fetcher's reader: its reads move values between tiers, but are left out of the
+     * hit statistics. */
+    bool unlisted;
+    /* State of the random number generator that selects which hits in the hot tier add heat. */
+    uint64_t sample;
+    unsigned sample_in; /* Countdown to the next selected hit; 1 selects the very next hit */
     unsigned n_heat_hits;
     uint64_t heat_hits[READER_HEAT_HITS]; /* Key hashes of selected hits that are not counted yet */
     unsigned residency_turn;
-    enum tiers_tier tier; /* The tier that answered last, or had no room */
+    enum tiers_tier tier; /* The tier that answered the last read, or refused it with TIERS_BUSY */
     struct {
-        tiers_observer *tell; /* NULL: there is none */
+        tiers_observer *tell; /* The callback for sampled reads, or NULL */
         void *context;
         uint64_t random;
     } observer;
     struct reader_inbox inbox;
     struct operation *operations;
     struct operation *free;
-    size_t n_used; /* Operations beyond this number were never touched */
-    /* Operations that wait for the SSD, and for the cold disk. Each has read_depth_max of them */
+    size_t n_used; /* Elements of `operations` from this index on have never been used */
+    /* Operations that wait for the SSD, and for the cold disk. Each number is at most
+     * read_depth_max */
     size_t n_warm, n_cold;
-    struct operation *completed; /* Oldest first */
+    struct operation *completed; /* Operations whose step has completed, oldest first */
     struct operation **completed_tail;
-    struct operation *parked; /* Those that wait for a repair. They count in n_cold */
+    struct operation *parked; /* Operations that wait for a repair. They count in n_cold */
     struct reader_ranges ranges;
-    struct tiers_read touch; /* Of all reads that tiers_reader_touch begins */
+    struct tiers_read touch; /* The handle that all reads started by tiers_reader_touch share */
     struct warm_residency residency;
-    /* On cache lines of their own: this thread writes them at each read, others seldom read
-     * them. */
+    /* The counters have their own cache lines, because this thread writes them at each read. Other
+     * threads seldom read them. */
     _Alignas(64) struct engine_counters counters;
 };
 
@@ -98,7 +114,7 @@ static inline bool reader_observer_draw(struct tiers_reader *reader, unsigned on
            reader_random_next(&reader->observer.random) % one_in == 0;
 }
 
-/* Shows one in `one_in` hits to the observer. */
+/* Reports a read of a user key to the observer callback, with a probability of 1/`one_in`. */
 static inline void reader_observe(struct tiers_reader *reader, unsigned one_in,
                                   enum tiers_space space, const void *key, size_t key_len,
                                   enum tiers_tier tier)
@@ -108,7 +124,8 @@ static inline void reader_observe(struct tiers_reader *reader, unsigned one_in,
     }
 }
 
-/* For those who await repairs, a sector that a working cold disk cannot read is damage, too. */
+/* Whether `status` means that a value is damaged. For a read that can wait for a repair, an I/O
+ * error counts too, unless the whole cold disk is suspended. */
 static inline bool reader_is_damage(const struct tiers_reader *reader, int status,
                                     bool awaits_repair)
 {
@@ -132,7 +149,7 @@ int reader_lookup(struct tiers_reader *reader, struct query *query, bool may_wai
                   const struct tiers_record **ret_record, struct warm_item *ret_item,
                   enum stage *ret_stage);
 
-/* Counts the heat of the hits in heat_hits. */
+/* Adds the hits that are buffered in reader->heat_hits to the access statistics. */
 void reader_heat_tell(struct tiers_reader *reader);
 
 /* As tiers_reader_get, but a look-up may wait for a disk. */
@@ -140,24 +157,31 @@ int reader_get_waiting(struct tiers_reader *reader, enum tiers_space space, cons
                        size_t key_len, struct tiers_read *read,
                        const struct tiers_record **ret_record);
 
-/* Looks the key up in a snapshot of the warm tier. Any thread; counts nothing. 0: *ret_record is
- * set. TIERS_PENDING: the value is cold, and *ret_item has its place. TIERS_CORRUPT: the value of *ret_item is
- * damaged, or the index is, and *ret_item has zeros. */
+/* Looks the key up in a snapshot of the warm tier, without counting an access. Any thread.
+ *
+ *   0               *ret_record is set
+ *   TIERS_PENDING   the value is cold, and *ret_item has its location
+ *   TIERS_CORRUPT   the value of *ret_item is damaged; if *ret_item is zeroed, the index is
+ */
 int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool prefetch,
                     struct tiers_record **ret_record, struct warm_item *ret_item);
 
-/* In the reader's snapshot. Whether the look-up can go ahead without waiting for a disk, most likely. */
+/* Whether a look-up of the key in the reader's open snapshot will most likely not wait for the SSD.
+ */
 bool reader_warm_at_hand(struct tiers_reader *reader, const struct query *query);
 
-/* Reports the damage that a look-up has met. 0: *ret_record is a good copy. TIERS_PENDING, only if the query awaits
- * repairs: see damage_await. TIERS_BUSY, TIERS_CORRUPT. */
+/* Reports the damage that a look-up has found. Returns 0 if a repaired copy is available in
+ * *ret_record. Returns TIERS_PENDING if the caller should wait with damage_await; this happens only
+ * with query->awaits_repair. Otherwise returns TIERS_BUSY or TIERS_CORRUPT. */
 int reader_damage_meet(struct tiers_reader *reader, const struct query *query,
                        const struct warm_item *item, const struct tiers_record **ret_record);
 
-/* Handles an answer of the warm tier: counts it, and offers the record to hot. */
+/* Does the bookkeeping after a look-up in the warm tier: counts the hit or miss, and offers the
+ * record to the hot tier. */
 void reader_warm_answered(struct tiers_reader *reader, const struct query *query, int status,
                           const struct tiers_record *record);
-/* The same for a value of the cold tier. Also offers it to the mover, if it is read often. */
+/* Does the bookkeeping after a read from the cold tier: counts the hit, and offers the record to
+ * the hot tier. If the placement policy agrees, also offers it to the mover for promotion. */
 void reader_cold_answered(struct tiers_reader *reader, const struct query *query,
                           const struct tiers_record *record, const struct cold_location *location);
 
@@ -180,7 +204,8 @@ int reader_operation_begin(struct tiers_reader *reader, const struct query *quer
 
 /* Answers completed operations. Starts the next step of those that need one. */
 void reader_operations_complete(struct tiers_reader *reader);
-/* The same, but first waits for the cold disk. For callers that block. */
+/* Waits for a cold read to complete, and then answers the completed operations. For callers that
+ * block. */
 void reader_operations_wait(struct tiers_reader *reader);
 
 #endif

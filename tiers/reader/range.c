@@ -1,14 +1,18 @@
-/* Ordered listings: see tiers_reader_range.
+/* Reads the pages of ordered lists of keys asynchronously (tiers_reader_range).
  *
- * The happy path: a thread of the pool fills the page (reader/page.c). It sorts the cold values by
- * place. The reader's thread reads them in that order, neighbours together. Then the page is answered.
+ * 1. A thread of the pool fills the page (reader/page.c), and sorts its cold values by their
+ *    location.
+ * 2. The reader's thread reads the cold values in that order. Values that lie close together form a
+ *    "run", which takes one disk read.
+ * 3. The reader's thread passes the page to the caller's callback.
  *
- * Compaction may move a cold record before it is read. A thread of the pool then looks for its new
- * place. If the key has changed meanwhile, that version is gone, and the whole page is filled anew,
- * at a later position.
+ * Compaction may move a cold record before it is read. A thread of the pool then looks up its new
+ * location. If the key has changed meanwhile, that version is gone, and the whole page is filled
+ * again from a newer state.
  *
  * Failures: TIERS_BUSY if too many pages are in progress, or if compaction interferes again and
- * again. Errors of the tiers are passed on. Damaged values are listed for repair. */
+ * again. Errors of the tiers are passed on. Damaged values are reported for repair.
+ */
 #include "reader/private.h"
 
 #include "cold/header.h"
@@ -22,17 +26,19 @@
 #include <string.h>
 
 #define KEYS_MAX 10000
-/* Pages in progress per reader: this many that may wait for the cold disk, and as many others. */
+/* Limit of a reader's pages in progress. Pages that may wait for the cold disk are counted
+ * separately from the others. */
 #define RANGES_MAX 16
-/* Further pages share threads, unless they may wait for a disk. */
+/* With this many pages in progress, a further page waits for a busy thread instead of waking
+ * another. This does not apply to pages that may wait for a disk. */
 #define RANGES_FEW 2
-/* Disk reads of all pages that are under way together. The read of a single key waits for them, so they are few for a
- * while after one. */
+/* Limit of the cold disk reads in flight, for all pages of a reader together. A read of a single
+ * key has to wait behind them. So for FEW_RUNS_MS after such a read, the limit is RUNS_MAX_FEW. */
 #define RUNS_MAX     32
 #define RUNS_MAX_FEW 2
 #define FEW_RUNS_MS  2000
-/* Limit for the cold records of all pages that are under way together. A single one may exceed
- * it. */
+/* Limit of the cold bytes in flight, for all pages of a reader together. The last run that is
+ * started may exceed it. */
 #define COLD_BYTES_MAX (16u << 20)
 #define ATTEMPTS_MAX   8
 /* Memory of finished pages that a reader keeps for the next ones. */
@@ -40,34 +46,38 @@
 
 /* What a page waits for. */
 enum range_stage {
-    RANGE_FILL,   /* The pool fills it */
+    RANGE_FILL,   /* The pool is filling the page */
     RANGE_FIND,   /* The pool looks for cold values that have moved */
-    RANGE_COLD,   /* The cold disk */
-    RANGE_REPAIR, /* Damaged values. Then the pool fills it anew */
+    RANGE_COLD,   /* The page's cold values are being read */
+    RANGE_REPAIR, /* Damaged values are being repaired. Then the pool fills the page again */
     RANGE_DONE
 };
 
-/* While a thread of the pool runs the job, only that thread uses `page` and `status`. */
+/* One page in progress. While a thread of the pool runs the job, only that thread uses `page` and
+ * `status`. */
 struct range_read {
     struct reader_job job; /* First, so that a pointer to it also points to the range */
     struct range_read *next;
     struct tiers_reader *reader;
-    struct tiers_range *range; /* NULL: cancelled */
-    atomic_bool cancelled;     /* The same for the pool */
+    struct tiers_range *range; /* The caller's request, or NULL after a cancel */
+    atomic_bool cancelled;     /* Tells the pool's thread of a cancel */
     enum range_stage stage;
     int status;
     unsigned attempts;
-    size_t n_submitted; /* Of the page's cold values */
-    size_t n_reading;   /* Of those, under way */
-    uint64_t last_run;  /* By the reader's runs_begun */
-    bool is_abandoned;  /* See tiers_reader_range_abandon */
+    size_t n_submitted; /* How many values of page.cold have been submitted */
+    size_t n_reading;   /* Submitted values whose read has not completed */
+    uint64_t last_run;  /* reader_ranges.runs_begun when this page last started a run */
+    /* The page was cancelled, but its cold values go into the hot tier for a retry
+     * (tiers_reader_range_abandon). */
+    bool is_abandoned;
     uint64_t evict_bytes;
-    size_t spare_bytes; /* Of a spare one and those behind it */
+    /* In the list of spare structs: the memory of this struct and all after it. */
+    size_t spare_bytes;
     struct page page;
-    struct page_query query; /* Last */
+    struct page_query query; /* Must be last, because range_new does not clear its key buffers */
 };
 
-/* ---- At the pool ---- */
+/* ---- Work in the thread pool ---- */
 
 static int places_compare(const void *left, const void *right)
 {
@@ -75,7 +85,8 @@ static int places_compare(const void *left, const void *right)
     return cold_location_compare(&a->location, &b->location);
 }
 
-/* On a thread of the pool. */
+/* Fills the page, or looks up its moved cold values again. Then sorts the cold values by location,
+ * and prepares their segments for reading. Runs on a thread of the pool. */
 static void range_run(struct reader_job *job, struct warm_read *snapshot)
 {
     struct range_read *read = (struct range_read *)job;
@@ -122,7 +133,7 @@ static int range_submit(struct range_read *read, enum range_stage stage)
     return reader_pool_submit(read->reader->tiers->reader_pool, &read->job) ? 0 : TIERS_BUSY;
 }
 
-/* ---- At the cold disk ---- */
+/* ---- Reading cold values ---- */
 
 static int cold_failed(struct range_read *read, const struct page_cold *cold, int status)
 {
@@ -148,7 +159,8 @@ static void cold_done(void *owner, int status, const struct cold_item *item)
     read->status = read->status != 0 ? read->status : status;
 }
 
-/* The end of the run that begins with this cold value: its neighbours, which one read covers. */
+/* Returns the index after the run that begins at page->cold[first]. The values of a run lie close
+ * enough together for one disk read. */
 static size_t run_end(const struct page *page, size_t first)
 {
     const struct cold_location *begin = &page->cold[first].location;
@@ -166,7 +178,8 @@ static size_t run_end(const struct page *page, size_t first)
     return end;
 }
 
-/* Submits the cold values before `end`. False: the cold reader has no room for all of them. */
+/* Submits the reads of the page's cold values up to, but not including, index `end`. Returns false
+ * if the cold reader has no room for all of them. */
 static bool run_submit(struct range_read *read, size_t end)
 {
     struct reader_ranges *ranges = &read->reader->ranges;
@@ -195,7 +208,8 @@ static bool run_submit(struct range_read *read, size_t end)
     return true;
 }
 
-/* The pages take turns, run by run, so that a short one does not wait for all of a long one. NULL: none has a run left. */
+/* Returns the page that may start the next run, or NULL if no page has a run left. The pages take
+ * turns, so that a short page does not wait for all of a long one. */
 static struct range_read *run_choose(const struct reader_ranges *ranges)
 {
     struct range_read *chosen = NULL;
@@ -209,7 +223,8 @@ static struct range_read *run_choose(const struct reader_ranges *ranges)
     return chosen;
 }
 
-/* Starts as many runs as the limits allow. Any run has room while half of the depth is free. */
+/* Starts as many runs as the limits allow. A run has at most READER_RANGE_DEPTH / 2 values, so it
+ * always fits while half of that depth is free. */
 static void cold_submit(struct reader_ranges *ranges)
 {
     struct range_read *read = run_choose(ranges);
@@ -228,7 +243,8 @@ static void cold_submit(struct reader_ranges *ranges)
     }
 }
 
-/* Keeps the cold values that have moved, and sends the page back to the pool for them. */
+/* Reduces page->cold to the values that are still missing because compaction has moved them, and
+ * has the pool look them up again. If no value is missing, the page is done. */
 static void stale_find(struct range_read *read)
 {
     struct page *page = &read->page;
@@ -239,7 +255,7 @@ static void stale_find(struct range_read *read)
         }
     }
     page->n_cold = n;
-    /* After a submit the pool owns the status. */
+    /* Write read->status only on failure: after a successful submit, the pool's thread owns it. */
     if (n > 0 && (++read->attempts == ATTEMPTS_MAX || range_submit(read, RANGE_FIND) != 0)) {
         read->status = TIERS_BUSY;
         read->stage = RANGE_DONE;
@@ -262,7 +278,7 @@ static void cold_advance(struct range_read *read)
     }
 }
 
-/* ---- At a repair ---- */
+/* ---- Waiting for a repair ---- */
 
 static void damage_count(struct range_read *read)
 {
@@ -302,7 +318,8 @@ static void range_return(struct reader_ranges *ranges, struct range_read *read)
     }
 }
 
-/* NULL: out of memory. */
+/* Creates the state for reading one page, with a copy of the request. Reuses a spare struct if
+ * there is one. Returns NULL if out of memory. */
 static struct range_read *range_new(struct tiers_reader *reader, struct tiers_range *range,
                                     bool reads_cold)
 {
@@ -314,7 +331,8 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
     } else if ((read = malloc(sizeof(*read))) == NULL) {
         return NULL;
     }
-    memset(read, 0, offsetof(struct range_read, query.from)); /* Not the kilobytes for keys */
+    /* Clear everything except the key buffers, which take kilobytes. */
+    memset(read, 0, offsetof(struct range_read, query.from));
     read->reader = reader;
     read->range = range;
     read->page = page;
@@ -371,8 +389,8 @@ static int range_begin(struct tiers_reader *reader, struct tiers_range *range, b
 
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
 {
-    range->options =
-        (struct tiers_range_options){0}; /* Programs for release 0.2 leave them unset */
+    /* Clear the options, because programs written for release 0.2 do not initialise them. */
+    range->options = (struct tiers_range_options){0};
     return tiers_reader_range_with_options(reader, range);
 }
 
@@ -420,7 +438,8 @@ static void values_stash(struct range_read *read)
     }
 }
 
-/* Goes on with all pages, and takes a complete one out of the list. NULL: there is none. */
+/* Advances the pages in progress, and removes and returns the first one that is done. Returns NULL
+ * if no page is done. */
 static struct range_read *range_take(struct reader_ranges *ranges)
 {
     cold_submit(ranges);

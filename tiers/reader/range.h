@@ -1,34 +1,36 @@
-/* Pages of ranges that a reader has in progress: see struct tiers_range. The reader's thread. */
+/* Tracks the pages of ordered lists (struct tiers_range) that a reader has in progress. Only the
+ * reader's thread may use this. */
 #ifndef TIERS_READER_RANGE_H
 #define TIERS_READER_RANGE_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* Cold values that a reader reads for its pages at a time. They do not count against
- * read_depth_max. */
+/* Limit of the cold values that a reader reads for its pages at a time. These reads do not count
+ * against read_depth_max. */
 #define READER_RANGE_DEPTH 512
 
 struct range_read;
 
 struct reader_ranges {
-    struct range_read *first; /* In progress, the oldest first; cancelled ones included */
-    struct range_read *spare; /* A list: the memory of earlier pages, for the next ones */
-    size_t n[2];              /* By page_query.reads_cold */
-    size_t n_cold;            /* Cold values under way */
-    size_t n_runs;            /* The same, with neighbours counted as one */
+    struct range_read *first; /* Pages in progress, oldest first, including cancelled ones */
+    struct range_read *spare; /* Finished pages whose memory is kept for reuse */
+    /* Pages in progress: n[1] counts the pages that may read the cold disk, n[0] the others. */
+    size_t n[2];
+    size_t n_cold; /* Cold values being read */
+    size_t n_runs; /* Disk reads for these values; adjacent values share one read */
     uint64_t cold_bytes;
     uint64_t runs_begun;
-    size_t seeks; /* Of the page that is being answered */
+    size_t seeks; /* Estimated seeks of the cold disk for the page whose callback is running */
 };
 
 struct tiers_reader;
 
-/* Goes on with all pages, and answers those that are complete. */
+/* Advances all pages in progress, and calls the callback of each page that is complete. */
 void reader_ranges_complete(struct tiers_reader *reader);
-/* Cancels all of them. Their memory stays until reader_ranges_free. */
+/* Cancels all pages in progress. Their memory stays until reader_ranges_free. */
 void reader_ranges_cancel(struct tiers_reader *reader);
-/* No job and no cold read may be under way. */
+/* Frees all pages. No job of the thread pool and no cold read may still be in progress. */
 void reader_ranges_free(struct tiers_reader *reader);
 
 #endif

@@ -1,15 +1,18 @@
-/* Reads a key from hot, else from warm, else from cold. One reader serves one thread.
+/* A reader reads a key from the hot tier, else from the warm tier, else from the cold tier. One
+ * reader serves one thread.
  *
- * A hit in hot takes a reference and is done. After a miss, the last change of the key is durable,
- * so a new snapshot of the warm tier has it. If the pages of the index are in memory, the reader
- * looks there at once (lookup.c). Otherwise a thread of the pool does. A cold value is read through
- * the reader's io_uring.
+ * A hit in the hot tier only takes a reference. After a miss, the last change of the key is
+ * durable, so a new snapshot of the warm tier has it. If the pages of the index are in memory, the
+ * reader looks there at once (lookup.c). Otherwise a thread of the pool does. A cold value is read
+ * through the reader's io_uring.
  *
- * Both slower ways use an operation (operation.c). Their number is limited. They copy what they
- * need, so that the caller may cancel at any time. One eventfd reports all completions.
+ * Reads through the pool and from the cold tier are asynchronous operations (operation.c), whose
+ * number is limited. An operation copies the key, so that the caller may cancel at any time. One
+ * eventfd reports all completions.
  *
  * This file opens and closes readers, has their public functions and adds up the counters. A record
- * that fails a check is never returned: the caller gets TIERS_CORRUPT, or waits for its repair. */
+ * that fails a check is never returned: the caller gets TIERS_CORRUPT, or waits for its repair.
+ */
 #include "reader/private.h"
 
 #include "tiers/repair.h"
@@ -63,7 +66,8 @@ static int reader_open(struct tiers *tiers, bool unlisted, struct tiers_reader *
     reader->next = tiers->readers;
     if (reader->next != NULL) {
         reader->next->previous = reader;
-        /* Another sequence for each further reader. That of a simulation's only one is fixed. */
+        /* Give each further reader its own random seed. The first reader keeps seed 0, so that a
+         * simulation with one reader is reproducible. */
         reader->sample = (uintptr_t)reader;
     }
     tiers->readers = reader;
@@ -169,7 +173,7 @@ enum tiers_tier tiers_reader_tier(const struct tiers_reader *reader)
 
 void tiers_reader_complete(struct tiers_reader *reader)
 {
-    /* Empty it first: a completion that arrives later makes it readable again. */
+    /* Drain the eventfd first, so that a completion that arrives later makes it readable again. */
     uint64_t events;
     while (read(reader->event_fd, &events, sizeof(events)) < 0 && errno == EINTR) {
     }

@@ -1,4 +1,5 @@
-/* See residency.h. Cannot fail. */
+/* Tracks whether the warm tier's file fits into memory, and whether one of its pages was recently
+ * missing there (residency.h). Cannot fail. */
 #include "reader/residency.h"
 
 /* A file that did not fit needs this part of its size as spare room before it counts as fitting.

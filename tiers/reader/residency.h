@@ -16,16 +16,18 @@
 #include <stdint.h>
 
 #define RESIDENCY_SAMPLE 16
-/* Steps without a missing page before readers may assume that all pages are in memory. */
+/* After this many calls of residency_step without a missing page, readers may assume that all pages
+ * are in memory. */
 #define RESIDENCY_CALM_STEPS 2
 
 struct residency {
     atomic_bool assumed;
     atomic_bool missed; /* A page was missing since the last step */
     _Atomic uint16_t epoch;
-    atomic_bool fits;         /* The file fits into memory */
-    unsigned calm_steps;      /* Only for the mover */
-    uint64_t available_bytes; /* The same. As of the last step */
+    atomic_bool fits; /* The file fits into memory */
+    /* Consecutive steps in which the file fitted and no page was missing. Mover thread only. */
+    unsigned calm_steps;
+    uint64_t available_bytes; /* The available memory at the last step. Mover thread only */
 };
 
 /* A struct of zeros is the initial state. */
@@ -48,7 +50,8 @@ static inline bool residency_fits(const struct residency *residency)
 /* Reports that a page was not in memory. */
 void residency_miss(struct residency *residency);
 
-/* Called once a second, with the size of the file and the memory that it may use. */
+/* Decides again whether readers may assume that the pages are in memory. Call it once a second,
+ * with the size of the warm tier's file and the memory available for caching it. */
 void residency_step(struct residency *residency, uint64_t file_bytes, uint64_t available_bytes);
 
 #endif

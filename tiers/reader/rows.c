@@ -1,5 +1,8 @@
-/* See rows.h. Errors of the index are passed on. The caller's thread reads the index, and may wait
- * for its disk. */
+/* Iterates over keys in order, by merging the dirty (unflushed) records with the warm index
+ * (rows.h). If both have a key, the dirty record wins, and a tombstone hides the key.
+ *
+ * Errors of the index are passed on. The caller's thread reads the index, and may wait for the SSD.
+ */
 #include "reader/rows.h"
 
 #include "base/key.h"
@@ -8,7 +11,8 @@
 
 #include <string.h>
 
-/* Reads the row behind `after`. */
+/* Reads the index's first row after the key `after` into rows->warm. At the end of the index,
+ * clears rows->is_warm and returns 0. */
 static int warm_advance(struct rows *rows, const void *after, size_t after_len)
 {
     int error = (rows->passes_damage ? warm_next_readable : warm_next)(
@@ -108,7 +112,8 @@ int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, st
 void rows_describe(const struct row *row, struct tiers_row *ret_row)
 {
     const struct tiers_record *record = row->record;
-    /* An initializer would become a slow `rep stos`. */
+    /* Set the fields one by one. A struct initializer would compile to a slow `rep stos`
+     * instruction. */
     ret_row->key = row->key;
     ret_row->key_len = row->key_len;
     ret_row->match_at = ret_row->tier = ret_row->heat = 0;

@@ -1,6 +1,5 @@
-/* The keys of a space in order, as they were at one position: the dirty records over the rows of
- * the warm index.
- */
+/* An iterator over the keys of a space in order, as they were at one log position. It merges a view
+ * of the dirty (unflushed) records with a snapshot of the warm index. */
 #ifndef TIERS_READER_ROWS_H
 #define TIERS_READER_ROWS_H
 
@@ -8,40 +7,51 @@
 
 struct dirty_view;
 
-/* One key. Valid until the next call, and so is its key. Its other pointers last as long as view and snapshot. */
+/* One result of the iterator. The struct and `key` are valid until the iterator's next call. The
+ * other pointers are valid as long as the view and the snapshot. */
 struct row {
     const void *key;
     size_t key_len;
-    const struct tiers_record *record; /* If it is dirty; else NULL, and only then `item` is set */
+    /* The key's dirty record, or NULL. `item` is set only if this is NULL. */
+    const struct tiers_record *record;
     struct warm_item item;
 };
 
 struct rows {
-    struct dirty_view *view; /* Both are borrowed */
+    struct dirty_view *view; /* The caller owns the view and the snapshot */
     struct warm_read *snapshot;
     enum tiers_space space;
-    struct tiers_key to;              /* Borrowed. Empty: no end */
-    bool passes_damage;               /* May be set. The snapshot must do so, too */
-    size_t passed;                    /* Deletes in the view */
-    const struct tiers_record *dirty; /* The next one; NULL: none */
-    bool is_warm;                     /* `warm` is the next row of the index, or was the last */
-    bool is_warm_used;                /* It was the last */
+    /* Exclusive end of the range, or empty for no end. The caller owns its bytes. */
+    struct tiers_key to;
+    /* Optional: skip unreadable keys instead of failing. Also call warm_read_pass_damage on the
+     * snapshot. */
+    bool passes_damage;
+    size_t passed;                    /* Tombstones of the view that were skipped so far */
+    const struct tiers_record *dirty; /* The next record of the view, or NULL at its end */
+    bool is_warm;                     /* `warm` holds a row of the index */
+    bool is_warm_used;                /* rows_next has already returned the row in `warm` */
     struct row warm;
     struct row dirty_row;
 };
 
-/* Set the first four fields, then call this. It goes to the first key that is not below `from` (empty: the first of all), which
- * it borrows. The snapshot must have every change that the view lacks, and none that is newer than the view. Errors as for
- * warm_next, without TIERS_NOT_FOUND. */
+/* Positions the iterator at the first key that is not below `from`, or at the very first key if
+ * `from` is empty. Set `view`, `snapshot`, `space` and `to` before. The bytes of `from` are not
+ * copied.
+ *
+ * The snapshot must have every change that the view lacks, and no change that is newer than the
+ * view. Returns the errors of warm_next, except TIERS_NOT_FOUND.
+ */
 int rows_begin(struct rows *rows, struct tiers_key from);
-/* TIERS_NOT_FOUND: there are no more keys below `to`. */
+/* Returns the next key in *ret_row, or TIERS_NOT_FOUND if there are no more keys below `to`. */
 int rows_next(struct rows *rows, const struct row **ret_row);
-/* Both calls, for a list from `from` that begins at `start`. It notes a vacancy before the first row. `is_applier`: the caller has
- * the applier's mutex. */
+/* Calls rows_begin and rows_next, to get the first row of a list that begins at `from`. `start`
+ * comes from vacancies_pass, and may skip a range that is known to be empty. If many deleted keys
+ * precede the first row, notes that range for later lists (reader/vacancies.h). Set `is_applier` if
+ * the caller already holds tiers->apply_mutex. */
 int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, struct tiers_key from,
                      const struct vacancy_start *start, const struct row **ret_row);
-/* Fills in the row as callers of the engine see it. Its pointers are those of `row`. A value that
- * is cold or compressed is NULL. */
+/* Converts a row to the public struct tiers_row, without copying key or value. ret_row->value is
+ * NULL if the value is cold or compressed. */
 void rows_describe(const struct row *row, struct tiers_row *ret_row);
 
 #endif

@@ -1,14 +1,17 @@
-/* Reads that are no access, and accesses that are no read: tiers_reader_peek and tiers_reader_touch.
- * Both take the usual way through the tiers (lookup.c), on the reader's thread.
+/* Peeks and touches. A peek (tiers_reader_peek) reads a key without counting an access, so it does
+ * not affect placement. A touch (tiers_reader_touch) counts an access to a key that the caller has
+ * read in another way, such as in a list. Both use the normal look-up (lookup.c), on the reader's
+ * thread.
  *
- * A touch reports no failure. A key that it cannot look up now only misses one access. */
+ * A touch reports no failure. If it cannot look a key up now, placement only misses one access.
+ */
 #include "reader/private.h"
 
 #include "profiler/profiler.h"
 #include "tiers/lists.h"
 #include "tiers/repair.h"
 
-/* The counters of so many keys are on their way from memory. */
+/* tiers_reader_heat_add prefetches the access counters this many keys ahead. */
 #define HEAT_AHEAD 8
 
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
@@ -18,7 +21,7 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
     if (key == NULL || key_len < 1 || !engine_key_fits(reader->tiers, key_len)) {
         return TIERS_INVALID;
     }
-    /* The usual look-up would tell the eviction policy of a hit. */
+    /* Try hot_peek first, because the normal look-up would tell the eviction policy of a hit. */
     const struct tiers_record *record = NULL;
     const enum hot_found found = hot_peek(reader->tiers->hot, record_key_hash(space, key, key_len),
                                           space, key, key_len, &record);
@@ -93,6 +96,8 @@ int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, 
     return status;
 }
 
+/* Gets a key's metadata from the hot tier or the warm index. Without `may_wait`, returns TIERS_BUSY
+ * if that would probably wait for the SSD. */
 static int meta_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                      size_t key_len, bool may_wait, struct tiers_meta *ret_meta)
 {
@@ -140,7 +145,8 @@ static void touch_done(struct tiers_read *read, int status, const struct tiers_r
     }
 }
 
-/* The caller has read the value from the cold disk already. It may be of an earlier version. */
+/* Counts an access to a cold value that the caller has already read, without reading the disk
+ * again. Does nothing if the caller's value belongs to an earlier version. */
 static void cold_touch(struct tiers_reader *reader, const struct query *query,
                        const struct warm_item *item, const struct tiers_access *access)
 {
@@ -151,6 +157,8 @@ static void cold_touch(struct tiers_reader *reader, const struct query *query,
     }
 }
 
+/* Counts one access by looking the key up, which may also move its value to a faster tier. If that
+ * needs a disk that is busy, only the hit is counted. */
 static void key_touch(struct tiers_reader *reader, enum tiers_space space,
                       const struct tiers_access *access)
 {
@@ -170,7 +178,8 @@ static void key_touch(struct tiers_reader *reader, enum tiers_space space,
     } else if (status == TIERS_PENDING) {
         query.access = NULL;
         warm_read_rest(reader->warm_read);
-        /* Half of the places stay free for reads that somebody waits for. */
+        /* Use at most half of the disk's read limit. The rest stays free for reads that a caller
+         * waits for. */
         const bool has_room = (is_cold ? reader->n_cold : reader->n_warm) <
                               (reader->tiers->options.read_depth_max + 1) / 2;
         status = has_room ? reader_operation_begin(reader, &query, stage, &item, false,

@@ -1,4 +1,5 @@
-/* See vacancies.h. */
+/* A small table of vacancies: key ranges that are known to have only deleted keys, so that lists
+ * can skip them. vacancies.h explains how the table stays correct while keys are created. */
 #include "reader/vacancies.h"
 
 #include "base/key.h"
@@ -21,7 +22,8 @@ static bool is_watched(const struct vacancy *vacancy, struct tiers_key key)
     return vacancy->limit.len == 0 || bound_compare(&vacancy->limit, key) > 0;
 }
 
-/* The place of the vacancy that has the key, or ends at it. `n`: none. */
+/* Returns the index of the vacancy that contains the key or ends at it, or vacancies->n if there is
+ * none. */
 static size_t vacancy_find(const struct vacancies *vacancies, enum tiers_space space,
                            struct tiers_key key)
 {
@@ -47,7 +49,8 @@ void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space,
     }
 }
 
-/* A free place, or that of the oldest note. */
+/* Returns an unused element of the table. If the table is full, returns the least recently noted
+ * vacancy for reuse. */
 static struct vacancy *vacancy_take(struct vacancies *vacancies)
 {
     struct vacancy *oldest = vacancies->all;
@@ -71,7 +74,9 @@ void vacancies_note(struct vacancies *vacancies, enum tiers_space space, struct 
         bound_set(&vacancy->from, from);
         bound_set(&vacancy->until, from);
     } else if (vacancy->noted > start->serial) {
-        return; /* The list's view is older than the watch */
+        /* The list's snapshot is older than the last note, so it may lack a key that `limit` does
+         * not account for. */
+        return;
     } else if (!is_watched(vacancy, first)) {
         vacancy->until = vacancy->limit;
     } else if (bound_compare(&vacancy->until, first) < 0) {

@@ -1,11 +1,14 @@
-/* Remembers ranges that have no key, so that a list need not pass their deletes again.
+/* Remembers key ranges that have only deleted keys, so that a list need not step over their
+ * tombstones again. Such a range is called a vacancy.
  *
- * A consumer reads the head of a queue, and deletes it. Until a flush and a merge have removed them, each read of the
- * head would pass all those deletes. A list that has passed many before its first key therefore notes the *vacancy*, and
- * the next one begins at its end. The applier shortens a vacancy when it creates a key there.
+ * For example, a consumer reads the first key of a queue, and deletes it. Until a flush and a merge
+ * have removed the tombstones, each such read would step over all of them. So a list that has
+ * skipped many tombstones before its first key notes a vacancy, and later lists begin at its end.
+ * The applier shortens a vacancy when it creates a key there.
  *
- * A list works on a view while the applier goes on. So its first note only begins to watch the range for new keys.
- * What a later list finds is then true up to the lowest of those.
+ * A list reads a snapshot while the applier goes on writing, so its result may be outdated. The
+ * first note therefore only starts to watch the range for new keys. A later list then extends the
+ * vacancy, but not beyond the lowest key that was created meanwhile.
  *
  * All functions need the applier's mutex, and none fails.
  */
@@ -14,7 +17,7 @@
 
 #include "tiers/tiers.h"
 
-/* A list notes a vacancy of at least this many deleted keys. */
+/* A list notes a vacancy only if it has skipped at least this many deleted keys. */
 #define VACANCY_DELETES_MIN 32
 #define VACANCIES_MAX       16
 
@@ -25,30 +28,33 @@ struct vacancy_bound {
 
 struct vacancy {
     enum tiers_space space;
-    uint64_t noted;                   /* The serial of its last note */
-    struct vacancy_bound from, until; /* No key lies from the first up to the second */
-    struct vacancy_bound
-        limit; /* Nor has one been created up to this since the note. Empty: no end */
+    uint64_t noted;                   /* vacancies.serial when this vacancy was last noted */
+    struct vacancy_bound from, until; /* No key exists in the range [from, until) */
+    /* No key was created in [from, limit) since the last note. An empty limit means no end. */
+    struct vacancy_bound limit;
 };
 
-/* Begins as zeros. */
+/* The table of vacancies. A zeroed struct is an empty table. */
 struct vacancies {
-    uint64_t serial; /* Counts the notes */
+    uint64_t serial; /* Incremented each time a vacancy is noted */
     size_t n;
     struct vacancy all[VACANCIES_MAX];
 };
 
-/* Where a list begins. */
+/* Where a list begins after it has skipped a vacancy. */
 struct vacancy_start {
     uint64_t serial;
-    struct tiers_key key; /* The list's own first key, or `room` */
+    /* The list's own start key, or the end of a vacancy, which is copied into `room`. */
+    struct tiers_key key;
     unsigned char room[TIERS_LONG_KEY_BYTES_MAX];
 };
 
-/* Call it when the list takes its view. */
+/* Finds where a list that starts at `from` can really begin: at the end of the vacancy that
+ * contains `from`, if any. Call it when the list takes its snapshot. */
 void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space,
                     struct tiers_key from, struct vacancy_start *ret_start);
-/* That list, which ends at `to`, has found no key below `first`. */
+/* Notes that a list of the range [from, to) has found no key below `first`. `start` is that list's
+ * result from vacancies_pass. */
 void vacancies_note(struct vacancies *vacancies, enum tiers_space space, struct tiers_key from,
                     struct tiers_key to, const struct vacancy_start *start, struct tiers_key first);
 void vacancies_fill(struct vacancies *vacancies, enum tiers_space space, struct tiers_key created);

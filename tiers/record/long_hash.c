@@ -1,4 +1,5 @@
-/* See record/long_hash.h. On x86-64 the build compiles this file with AVX2, so nothing else may stand here. */
+/* The AVX2 variant of XXH3-64 (record/long_hash.h). On x86-64 the build compiles this file with
+ * AVX2, which not every processor has. So put no other code here. */
 #define XXH_INLINE_ALL
 #include "record/long_hash.h"
 

@@ -1,6 +1,9 @@
-/* XXH3-64 for values, records and frames. Any thread.
+/* XXH3-64 for long inputs such as values and records, with AVX2 if the processor has it. Any
+ * thread.
  *
- * The library is built for every x86-64. Its own dispatcher would take AVX-512, which lowers the clock of some processors. */
+ * The xxHash library is built for baseline x86-64. Its own run-time dispatcher would choose
+ * AVX-512, which lowers the clock rate of some processors.
+ */
 #ifndef TIERS_RECORD_LONG_HASH_H
 #define TIERS_RECORD_LONG_HASH_H
 
@@ -8,7 +11,7 @@
 #include <stdint.h>
 #include <xxhash.h>
 
-/* XXH3 uses no vectors for fewer bytes. */
+/* XXH3 uses vector instructions only for inputs of at least this many bytes. */
 #define LONG_HASH_BYTES_MIN 241
 
 uint64_t record_long_hash_avx2(const void *bytes, size_t n, uint64_t seed);

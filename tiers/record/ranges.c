@@ -1,4 +1,6 @@
-/* See record/ranges.h. */
+/* A set of key ranges, stored in an array (record/ranges.h). key_ranges_take sorts the array and
+ * merges overlapping ranges, so that key_ranges_have can use binary search. Nothing fails: without
+ * memory, the set covers all keys instead. */
 #include "record/ranges.h"
 
 #include "base/array.h"
@@ -8,7 +10,8 @@
 
 #include <stdlib.h>
 
-/* More bytes of a bound make no difference to any key. */
+/* Bounds are truncated to this length. Further bytes cannot change a comparison with a valid key.
+ */
 #define BOUND_BYTES_MAX (TIERS_LONG_KEY_BYTES_MAX + 1)
 
 static void range_free(struct key_range *range)
@@ -34,7 +37,8 @@ void key_ranges_add_all(struct key_ranges *set)
     set->is_all = true;
 }
 
-/* The set owns the bounds from now on. */
+/* Appends a range, and takes ownership of its bounds. If the set is full or memory has run out, the
+ * set covers all keys instead. */
 static void range_add(struct key_ranges *set, struct key_range *range)
 {
     if (set->is_all || set->n == KEY_RANGES_MAX || range->from.bytes == NULL ||

@@ -1,11 +1,12 @@
-/* A set of ranges of keys. Pure; one thread at a time. Zeroed means empty. */
+/* A set of key ranges. A zeroed struct key_ranges is an empty set. Not thread-safe. */
 #ifndef TIERS_RECORD_RANGES_H
 #define TIERS_RECORD_RANGES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A set that would have more, or that lacks memory, covers all keys instead. */
+/* Limit of the ranges in a set. A set that would exceed it, or that runs out of memory, covers all
+ * keys instead. */
 #define KEY_RANGES_MAX 4096
 
 struct key_bound {
@@ -13,13 +14,13 @@ struct key_bound {
     size_t len;
 };
 
-/* From `from` up to, but without, `to`. An empty `to`: no end. */
+/* The keys in [from, to). An empty `to` means that the range has no end. */
 struct key_range {
     struct key_bound from, to;
 };
 
 struct key_ranges {
-    bool is_all; /* Then it has no items */
+    bool is_all; /* The set covers all keys; `items` is then empty */
     struct key_range *items;
     size_t n, capacity;
 };
@@ -27,13 +28,14 @@ struct key_ranges {
 /* Empties the set, and frees its memory. */
 void key_ranges_clear(struct key_ranges *set);
 void key_ranges_add_all(struct key_ranges *set);
-/* Copies the bounds. */
+/* Adds the range [from, to) to the set, with copies of both bounds. */
 void key_ranges_add(struct key_ranges *set, const void *from, size_t from_len, const void *to,
                     size_t to_len);
 /* Moves all ranges of `other` into the set. Afterwards they are in order, and do not overlap. */
 void key_ranges_take(struct key_ranges *set, struct key_ranges *other);
 
-/* Call it after key_ranges_take. Whether the set has the key; with `is_prefix`, any key that begins so. */
+/* Whether the set contains the key or, with `is_prefix`, any key that begins with it. The set must
+ * have been sorted by key_ranges_take. */
 bool key_ranges_have(const struct key_ranges *set, const void *key, size_t key_len, bool is_prefix);
 
 #endif

@@ -1,8 +1,8 @@
-/* Records in memory. One allocation holds the part for the hot tier, the key, the value and the
- * metadata.
+/* Creates, hashes and frees records in memory. One allocation holds the hot tier's entry, the key,
+ * the value and the metadata.
  *
- * A record is complete before another thread sees it, and its content never changes. So readers need
- * a reference, but no lock. The last release frees the record, on the thread that makes it.
+ * A record is complete before another thread sees it, and its content never changes. So readers
+ * need a reference, but no lock. The thread that releases the last reference frees the record.
  *
  * Fails only if out of memory. Any thread.
  */
@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "hot/entry.h"
-#include "record/record_hash.h" /* First: it makes xxHash inline */
+#include "record/record_hash.h" /* Must precede long_hash.h, to make xxHash inline */
 
 #include "record/long_hash.h"
 
@@ -20,11 +20,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Space, key length, value length and five words of metadata, before the key. */
+/* The bytes that record_digest hashes before the key: space, key length, value length and five
+ * words of metadata. */
 #define DIGEST_HEADER_BYTES (1 + 2 + 4 + 5 * 8)
-#define DIGEST_CLAIMS_BYTES (4 * 8) /* Behind the key, if it has claims */
+/* The bytes hashed after the key, if the key has a lease or lock (its "claims"). */
+#define DIGEST_CLAIMS_BYTES (4 * 8)
 
-/* Counting references does not change the content of a record. So the interface has `const`. */
+/* Casts const away. The interface uses const records, because counting references does not change
+ * their content. */
 static struct tiers_record *mutable_record(const struct tiers_record *record)
 {
     return (struct tiers_record *)(uintptr_t)record;
@@ -56,8 +59,8 @@ static inline unsigned char *append_little_endian(unsigned char *to, uint64_t va
     return to + n_bytes;
 }
 
-/* Hashes the value, with the hash of everything else as seed. Each length comes before its bytes.
- * The byte order is fixed, because different machines compare their sums. */
+/* Hashes the value, with the hash of key and metadata as the seed. Each length comes before its
+ * bytes. The byte order is fixed, because different machines compare the sums of their digests. */
 uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, const void *value,
                        size_t value_len, const struct tiers_meta *meta,
                        const struct tiers_claims *claims)
@@ -87,14 +90,15 @@ uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, 
     return record_long_hash(value_len > 0 ? value : "", value_len, seed);
 }
 
-/* The tail, writable while the record is being made. */
+/* Returns a writable pointer to the record's digest and metadata. Use it only while the record is
+ * being created. */
 static struct tiers_record_tail *mutable_tail(struct tiers_record *record)
 {
     return (struct tiers_record_tail *)(uintptr_t)tiers_record_tail(record);
 }
 
-/* Makes a record with one reference and its key. The caller fills in the value and the claims; the
- * rest is zero. */
+/* Allocates a record with one reference, and copies its key. The caller fills in the value and the
+ * claims (lease and lock); the rest is zero. Returns NULL if out of memory. */
 static struct tiers_record *record_allocate(enum tiers_space space, const void *key, size_t key_len,
                                             size_t value_len, bool has_claims)
 {
@@ -104,7 +108,8 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
     const size_t size = sizeof(struct hot_entry) + sizeof(struct tiers_record) + key_len +
                         value_len + align - 1 + sizeof(struct tiers_record_tail) +
                         (has_claims ? sizeof(struct tiers_claims) : 0);
-    /* Allocators round up at least this far. For seven lengths of eight, that alone makes room for the note. */
+    /* Rounding the size up costs nothing, since allocators do so anyway. For seven of eight
+     * lengths, it leaves room for a struct record_note at the end. */
     struct hot_entry *entry = malloc((size + align - 1) / align * align);
     if (entry == NULL) {
         return NULL;

@@ -11,10 +11,11 @@
 /* The header of the allocator, which comes on top of the usable size of an allocation. */
 #define RECORD_ALLOCATION_OVERHEAD_BYTES sizeof(size_t)
 
-/* The hash of a key for hot shards, heat and policies. Any thread. */
+/* Returns the hash of a key that the hot tier, the access statistics and the eviction policies use.
+ * Any thread. */
 uint64_t record_key_hash(enum tiers_space space, const void *key, size_t key_len);
 
-/* Whether there is any claim. `claims` may be NULL. */
+/* Whether any field of a key's claims (its lease and lock) is set. `claims` may be NULL. */
 static inline bool record_claimed(const struct tiers_claims *claims)
 {
     return claims != NULL &&
@@ -22,8 +23,11 @@ static inline bool record_claimed(const struct tiers_claims *claims)
 }
 
 /* Makes a record with one reference. Copies the bytes and computes the digest. Returns NULL if out
- * of memory. `value` may be NULL if value_len is 0, and `claims` if there are none. Here and below the caller has checked the
- * sizes: key_len is 1 to TIERS_LONG_KEY_BYTES_MAX, value_len at most TIERS_VALUE_BYTES_MAX. */
+ * of memory. `value` may be NULL if value_len is 0, and `claims` if the key has no lease or lock.
+ *
+ * For this and the following functions, key_len must be 1 to TIERS_LONG_KEY_BYTES_MAX, and
+ * value_len at most TIERS_VALUE_BYTES_MAX.
+ */
 struct tiers_record *record_new(enum tiers_space space, const void *key, size_t key_len,
                                 const void *value, size_t value_len, const struct tiers_meta *meta,
                                 const struct tiers_claims *claims);
@@ -38,12 +42,14 @@ struct tiers_record *record_blank_new(enum tiers_space space, const void *key, s
 /* Makes a record that stands for a deleted key. Its digest is 0. */
 struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
                                           uint64_t revision);
-/* The same for tiers_hide (tiers/repair.h). */
+/* Makes the special tombstone with which tiers_hide (tiers/repair.h) marks a user key as
+ * unreadable. */
 struct tiers_record *record_hidden_new(const void *key, size_t key_len, uint64_t revision);
 
-/* What a flush must know of the item that a record replaces in the warm tier. It spares the flush a look-up. */
+/* Describes the item (entry of the warm index) that a dirty record replaces. This saves the flush a
+ * look-up. */
 struct record_former {
-    uint32_t transaction; /* The low bits of one that had the item */
+    uint32_t transaction; /* Low bits of the ID of an LMDB transaction in which the item existed */
     enum {
         RECORD_FORMER_UNKNOWN,
         RECORD_FORMER_NONE,
@@ -54,22 +60,26 @@ struct record_former {
     uint32_t segment : 29;
     uint64_t item_len : 14;
     uint64_t value_len : 25;
-    uint64_t stored_len : 25; /* Of the value, or of the cold record */
+    /* Bytes on disk: of the value if it is inline, else of the cold record. */
+    uint64_t stored_len : 25;
 };
 
-/* It lies in the links of the eviction policy, so it takes no memory, and lasts only until the record turns clean.
- * The applier sets it before the generation closes. */
+/* Get and set the description of the item that a dirty record replaces. It is stored in the
+ * record's list links for the eviction policy, which are unused while the record is dirty. So it
+ * takes no memory, and is lost when the record turns clean. The applier sets it before the record
+ * is queued for flushing. */
 struct record_former record_former_get(const struct tiers_record *record);
 void record_former_set(const struct tiers_record *record, struct record_former former);
 
-/* The inline item that a flush has made of the record itself. Zeros: unknown. */
+/* Describes the item that a flush has written for this record, if the value is inline in the warm
+ * index. All zero if unknown. */
 struct record_note {
     uint32_t transaction;
     uint16_t item_len, stored_len;
 };
 
-/* The mover writes it while the record is dirty. Others read it once the record is clean. NULL: the allocation has no
- * room for it. */
+/* Returns the record's note, or NULL if the allocation has no room for one. The mover writes the
+ * note while the record is dirty. Other threads read it only once the record is clean. */
 static inline struct record_note *record_note(const struct tiers_record *record)
 {
     const uintptr_t end = (uintptr_t)(tiers_record_tail(record) + 1) +
@@ -77,11 +87,12 @@ static inline struct record_note *record_note(const struct tiers_record *record)
     return record->has_note_ ? (struct record_note *)end : NULL;
 }
 
-/* `record` replaces a clean one. The note of that one, if any, describes the former item. */
+/* Sets the record_former of `record` from the note of `clean`, the record that it replaces. Does
+ * nothing if that note is missing or empty. */
 void record_former_inherit(const struct tiers_record *record, const struct tiers_record *clean);
 
-/* The part that a key with this value has in the state hash. It does not depend on the tier of the
- * value. `claims` may be NULL. */
+/* Returns the digest: a hash of key, value and metadata. The state hash is the sum of all digests.
+ * A digest does not depend on the tier of the value. `claims` may be NULL. */
 uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, const void *value,
                        size_t value_len, const struct tiers_meta *meta,
                        const struct tiers_claims *claims);
@@ -93,10 +104,11 @@ static inline bool record_key_equals(const struct tiers_record *record, enum tie
            memcmp(record->bytes, key, key_len) == 0;
 }
 
-/* tiers_record_retain, inlined: a call would take longer than the work. */
+/* Takes a reference. This is the inline version of tiers_record_retain, whose call would take
+ * longer than its work. */
 static inline void record_retain(const struct tiers_record *record)
 {
-    /* Counting references does not change the content of a record. So the interface has `const`. */
+    /* Cast const away: counting references does not change the content of a record. */
     _Atomic uint32_t *references = &((struct tiers_record *)(uintptr_t)record)->references;
     uint32_t before = atomic_fetch_add_explicit(references, 1, memory_order_relaxed);
     assert(before > 0 && before < UINT32_MAX);

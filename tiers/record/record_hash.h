@@ -1,4 +1,5 @@
-/* record_key_hash as inline code. */
+/* The inline version of record_key_hash (record/record.h), which hashes a key for look-ups in
+ * memory. */
 #ifndef TIERS_RECORD_RECORD_HASH_H
 #define TIERS_RECORD_RECORD_HASH_H
 
@@ -10,7 +11,8 @@
 
 _Static_assert(TIERS_SPACE_USER == 0, "what is hashed without a seed has seed 0");
 
-/* For user keys the compiler knows the seed, 0, and drops the work for it. */
+/* Hashes a key, with its space as the seed. User keys have their own branch, so that the compiler
+ * can drop the work for their seed, which is 0. */
 static inline uint64_t record_key_hash_inline(enum tiers_space space, const void *key,
                                               size_t key_len)
 {

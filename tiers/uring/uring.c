@@ -1,11 +1,11 @@
-/* The part that all rings share: see uring.h.
+/* The code that both kinds of I/O rings share: io_uring, and its replacement by threads (uring.h).
  *
- * Opening tries io_uring (uring_kernel.c), and takes threads (uring_threads.c) if the system
- * refuses it. The limits, the test hooks, the disk model and the order of completions are here, so
- * that both kinds of rings behave the same.
+ * Opening tries io_uring (uring_kernel.c), and falls back to threads (uring_threads.c) if the
+ * system refuses it. The limits, the test hooks, the simulated disk delays and the order of
+ * completions are here, so that both kinds of rings behave the same.
  *
  * If the kernel lacks memory to begin an operation, the event_fd is made readable. So an owner that
- * sleeps on it comes back and tries again.
+ * sleeps on it wakes up and tries again.
  */
 #include "uring/uring.h"
 
@@ -130,7 +130,8 @@ void uring_flush(struct uring *ring)
     }
 }
 
-/* Asks the test hook and then the disk model what happens to the operation. */
+/* Applies the test hooks and the simulated disk to an operation. They may replace its result,
+ * shorten it or delay it. */
 static void fate_decide(const struct uring *ring, struct uring_op *op)
 {
     const struct uring_faults *faults = atomic_load(&faults_installed);
@@ -185,7 +186,8 @@ unsigned uring_reap(struct uring *ring)
 {
     uring_flush(ring);
 
-    /* Operations that the callbacks submit may complete at once. They wait for the next call. */
+    /* Handle only the completions that are ready now. Operations that the callbacks submit may
+     * complete at once, but are left for the next call. */
     unsigned done = 0;
     unsigned ready = ring->backend->ready(ring);
     unsigned n = ready < URING_REAP_MAX ? ready : URING_REAP_MAX;

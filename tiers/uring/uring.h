@@ -42,28 +42,32 @@ struct uring_op {
     void *owner;
     int result; /* Once done: bytes transferred, maybe less than `length`, or -errno */
 
-    /* Only for the ring */
+    /* The fields below are private to the ring. */
     bool under_way;
     bool replaced; /* A test has set the result; nothing is carried out */
-    bool timed;    /* It completes at `completes_at` or later, because of a disk model */
+    bool timed;    /* A simulated disk delays the completion until `completes_at` */
     struct __kernel_timespec completes_at; /* On CLOCK_MONOTONIC */
-    int gate;                 /* Descriptor of a test that delays the operation, or -1 */
-    bool late;                /* The test delays the beginning of the operation, not its end */
-    uint8_t completions_left; /* io_uring: two if a timer or a test delays it */
-    uint32_t n_bytes;         /* Bytes to transfer, at most `length` */
+    /* For tests: the operation is delayed until this descriptor is readable; -1 for no delay. */
+    int gate;
+    bool late; /* The test delays the beginning of the operation, not its end */
+    /* io_uring completions still expected; starts at two if a timer or a test delays the operation.
+     */
+    uint8_t completions_left;
+    uint32_t n_bytes; /* Bytes to transfer, at most `length` */
     struct uring *ring;
-    struct uring_op *next; /* Threads: next in the list that has the operation */
+    struct uring_op *next; /* List link, used when threads replace io_uring */
 };
 
-/* Prepares threads for the rings of one engine. None starts before the system has refused a ring
- * that needs one. A thread ends after `idle_ms` without work. Returns NULL if out of memory. */
+/* Creates the pool of fallback threads for the rings of one engine. Threads start only on demand,
+ * after the system has refused io_uring. A thread ends after `idle_ms` without work. Returns NULL
+ * if out of memory. */
 struct uring_threads *uring_threads_new(uint32_t idle_ms);
-/* Close all rings first. Waits for the threads to end. NULL is ignored. */
+/* Waits for the threads to end, and frees the pool, which may be NULL. Close all rings first. */
 void uring_threads_free(struct uring_threads *threads);
-/* Why threads replace io_uring: one sentence, valid until uring_threads_free. NULL: io_uring was
- * not refused. Any thread. */
+/* Returns a sentence that tells why threads replace io_uring, or NULL if io_uring was not refused.
+ * The string is valid until uring_threads_free. Any thread. */
 const char *uring_threads_reason(const struct uring_threads *threads);
-/* The number of threads now. Any thread. */
+/* Returns the current number of threads in the pool. Any thread. */
 unsigned uring_threads_count(struct uring_threads *threads);
 
 /* Opens a ring for up to `depth` operations at a time, 1 to URING_DEPTH_MAX. `event_fd` becomes
@@ -77,12 +81,14 @@ int uring_open(struct uring_threads *threads, unsigned depth, int event_fd, stru
  * uring_wait has failed. The kernel may then still use their buffers: do not free them. */
 bool uring_close(struct uring *ring);
 
-/* Starts `op`. The caller sets its fields up to `owner`. Fewer than `depth` operations may be in
- * progress. Cannot fail: errors show in the result of the operation, or in uring_wait. */
+/* Starts `op`. The caller sets its fields from `kind` to `owner`. The ring must have fewer than
+ * `depth` operations in progress. Cannot fail: errors show in the result of the operation, or in
+ * uring_wait. */
 void uring_submit(struct uring *ring, struct uring_op *op);
 
-/* The same in two steps. uring_queue only notes the operation; uring_flush hands all noted ones to
- * the kernel together. uring_submit, uring_reap and uring_wait flush too. */
+/* uring_submit in two steps, for batches. uring_queue only queues the operation; uring_flush hands
+ * all queued operations to the kernel together. uring_submit, uring_reap and uring_wait flush too.
+ */
 void uring_queue(struct uring *ring, struct uring_op *op);
 void uring_flush(struct uring *ring);
 
@@ -94,8 +100,8 @@ void uring_wake_owner(const struct uring *ring);
  * because of its limit on locked memory. Everything then works the same, only a little slower. */
 bool uring_memory_register(struct uring *ring, void *memory, size_t n_bytes);
 
-/* Calls `done` for operations that have completed, at most URING_REAP_MAX of them. Never blocks.
- * The event_fd stays readable while there are more. Returns their number. */
+/* Calls `done` for at most URING_REAP_MAX completed operations, and returns their number. Never
+ * blocks. The event_fd stays readable while there are more. */
 unsigned uring_reap(struct uring *ring);
 
 /* Waits until an operation has completed, then does the same as uring_reap. Returns 0 if none is in
@@ -124,12 +130,13 @@ struct uring_faults {
      * stay open until `after`. Called after `before`, and only for rings that were opened while
      * this hook was set. */
     int (*gate)(void *context, const struct uring_op *op, bool *ret_late);
-    /* Optional. The operation has completed, and `done` comes next. Called on the thread that
-     * reaps, for the same rings. */
+    /* Optional. Called when the operation has completed, just before `done`, on the thread that
+     * reaps. Like `gate`, it applies only to rings that were opened while `gate` was set. */
     void (*after)(void *context, const struct uring_op *op);
 };
 
-/* NULL removes the hook; there is none at the start. `faults` is borrowed. */
+/* Installs the test hook for all rings, or removes it if `faults` is NULL. There is no hook at the
+ * start. The struct is not copied. */
 void uring_faults_set(const struct uring_faults *faults);
 
 #endif

@@ -1,18 +1,18 @@
-/* Rings of io_uring: see uring.h.
+/* The ring backend that uses the kernel's io_uring (uring.h).
  *
- * A start enters the kernel once for all noted operations. If the kernel lacks memory for a moment,
- * they stay in the submission queue until the next start or wait. The completion queue is twice as
- * long as the number of operations allowed, so it never overflows.
+ * kernel_start submits all queued operations in one system call. If the kernel lacks memory for a
+ * moment, they stay in the submission queue until the next start or wait. The completion queue is
+ * twice as long as the number of operations allowed, so it never overflows.
  *
  * Memory is registered with the kernel, but files are not. A ring would keep the file of a deleted
  * segment, and its disk space, until it is told to release it.
  *
- * A disk model (uring_model.h) adds a timer of the kernel to each operation. A test that delays an
- * operation adds a poll of its descriptor. The operation completes with the later of the two, and
- * no thread sleeps.
+ * A simulated disk (uring_model.h) adds a kernel timer to each operation. A test that delays an
+ * operation adds a poll of its descriptor. The operation counts as complete only after that timer
+ * or poll has completed too, and no thread sleeps.
  *
  * The system may refuse io_uring in several ways: when a ring is set up, by lacking an operation,
- * or only when operations are started. uring_kernel_open tries all three.
+ * or only when operations are started. uring_kernel_open checks for all three.
  */
 #include "uring/uring_private.h"
 
@@ -58,7 +58,7 @@ static const char *open_hint(int error)
     }
 }
 
-/* Starts an operation that does nothing. Returns 0 or -errno. */
+/* Runs a no-op through the ring, to check that operations are allowed. Returns 0 or -errno. */
 static int operation_try(struct io_uring *ring)
 {
     struct io_uring_sqe *sqe = io_uring_get_sqe(ring);
@@ -80,6 +80,8 @@ static int operation_try(struct io_uring *ring)
     return result;
 }
 
+/* Creates the io_uring, checks that it works, and registers the eventfd. Returns 0, or -errno with
+ * the cause in `error_text`. */
 static int ring_set_up(struct kernel_ring *kernel, char *error_text, size_t error_text_size)
 {
     const struct uring *common = &kernel->common;
@@ -156,7 +158,8 @@ static void prepare_timer(struct kernel_ring *kernel, struct uring_op *op)
     io_uring_sqe_set_data64(sqe, (uintptr_t)op | COMPANION_TAG);
 }
 
-/* With IOSQE_IO_LINK, the operation begins after the poll. */
+/* Queues a poll of the descriptor with which a test delays the operation. With op->late the two are
+ * linked, so that the operation begins only after the poll. */
 static void prepare_gate(struct kernel_ring *kernel, struct uring_op *op)
 {
     struct io_uring_sqe *sqe = entry_next(kernel);

@@ -1,4 +1,5 @@
-/* See uring_model.h. The shared disk has a lock, which is held for a few additions. */
+/* Simulates the seek and transfer times of a hard disk (uring_model.h). All rings share one
+ * simulated disk. Its lock is held only for a few additions. */
 #include "uring/uring_model.h"
 
 #include "base/clock.h"

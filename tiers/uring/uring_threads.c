@@ -19,8 +19,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Reads and writes need little stack. It is smaller than a huge page, because each stack would
- * otherwise take a whole one. */
+/* The stack size of a thread. Reads and writes need little stack. The size is below that of a huge
+ * page, because each stack would otherwise take a whole huge page. */
 #define STACK_BYTES ((size_t)256 << 10)
 
 struct worker {
@@ -38,7 +38,7 @@ struct uring_threads {
     struct uring_op **tail;
     unsigned n_queued;
     unsigned n_coming;   /* Threads woken or started that have not looked for an operation yet */
-    struct worker *idle; /* The thread that became idle last comes first */
+    struct worker *idle; /* List of idle threads; the most recently idle one comes first */
     unsigned n_workers;
     bool stop;
     uint32_t idle_ms;
@@ -110,7 +110,8 @@ static void uring_worker_run(void *argument)
     pthread_mutex_unlock(&threads->mutex);
 }
 
-/* The caller holds the lock. */
+/* Starts one more thread, in a free element of `workers`. Returns false on failure. The caller
+ * holds the lock. */
 static bool uring_worker_add(struct uring_threads *threads)
 {
     struct worker *worker = threads->workers;
@@ -130,9 +131,9 @@ static bool uring_worker_add(struct uring_threads *threads)
 
 /* ---- The queue ---- */
 
-/* Takes idle threads off their list until each waiting operation has a thread on its way. Returns
- * their number. The caller holds the lock, and wakes them after releasing it: else they would wait
- * for it. */
+/* Moves idle threads into `called` until there is a thread for each queued operation, and returns
+ * their number. The caller holds the lock. It must wake the threads after unlocking, so that they
+ * do not block on the lock at once. */
 static unsigned workers_call(struct uring_threads *threads, struct worker *called[])
 {
     unsigned n = 0;

@@ -1,16 +1,17 @@
-/* Rings whose operations are carried out by threads: see uring.h.
+/* The ring backend that uses threads where io_uring is refused (uring.h). The "owner" is the one
+ * thread that uses the ring.
  *
- * The next start hands all noted operations to the threads (uring_threads.c). A thread that has
- * carried one out puts it on the ring's list of done operations. If the list was empty, it wakes
- * the owner, who takes the whole list at once.
+ * threads_start hands all queued operations to the worker threads (uring_threads.c). A worker puts
+ * each finished operation on the ring's list `done`. If that list was empty, it wakes the owner,
+ * which takes the whole list at once.
  *
- * An owner that has to wait anyway carries out an operation itself, if no thread has begun it. So a
- * single read or fsync needs no thread, and no owner ever waits for a thread that cannot be
- * started. Reads that the page cache can answer are done at once too. If the owner has an event_fd,
- * the kernel carries out direct reads by itself, without a thread (uring_aio.c).
+ * An owner that has to wait anyway runs an operation itself, if no worker has begun it. So a single
+ * read or fsync needs no worker, and no owner ever waits for a thread that cannot be started. Reads
+ * that the page cache can answer are done at once too. If the owner has an event_fd, direct reads
+ * use the kernel's AIO instead of a worker (uring_aio.c).
  *
  * The results are those of pread, pwrite and fsync, which are the same as those of io_uring. A disk
- * model or a test that delays an operation keeps its thread busy, as a real disk would.
+ * model or a test that delays an operation keeps its worker busy, as a real disk would.
  */
 #include "uring/uring_private.h"
 
@@ -29,17 +30,18 @@
 struct threads_ring {
     struct uring common;
     struct uring_threads *threads;
-    struct uring_op *noted; /* Noted, but not begun */
+    struct uring_op *noted; /* Operations that are queued, but not started */
     struct uring_op **noted_tail;
-    struct uring_op *taken; /* Done, but not reported yet; oldest first */
+    struct uring_op *taken; /* Finished operations whose callback has not run yet, oldest first */
     struct uring_op **taken_tail;
     unsigned n_taken;
-    bool cache_refused; /* The system cannot read from the page cache only */
+    /* The system refuses RWF_NOWAIT, so reads from the page cache alone are not tried. */
+    bool cache_refused;
     struct uring_aio *aio;
-    bool aio_tried; /* `aio` is set, or refused */
+    bool aio_tried; /* aio_open has run. If `aio` is still NULL, AIO is unavailable */
 
-    /* For any thread: */
-    _Atomic(struct uring_op *) done; /* The latest one first */
+    /* The fields below are shared with the worker threads. */
+    _Atomic(struct uring_op *) done; /* Finished operations, newest first */
     atomic_uint visitors;  /* Threads that still use the ring although their operation is done */
     atomic_bool is_waited; /* The owner waits on `cond` */
     pthread_mutex_t mutex;
@@ -53,7 +55,7 @@ static struct threads_ring *threads_ring(struct uring *ring)
 
 /* ---- Operations, on any thread ---- */
 
-/* Whether only the disk decides when the operation is done. */
+/* Whether the operation has no artificial delay from a test or a disk model. */
 static bool is_prompt(const struct uring_op *op)
 {
     return op->gate == -1 && !op->timed;
@@ -101,8 +103,8 @@ static void owner_wake(struct threads_ring *ring)
     pthread_mutex_unlock(&ring->mutex);
 }
 
-/* Puts the operation on the list of done ones. From then on the owner may free it, and may free the
- * ring once it has no visitors. */
+/* Puts a finished operation on the list `done`. From then on the owner may free the operation, and
+ * may free the ring once `visitors` is 0. */
 static void give_back(struct uring_op *op, bool wake)
 {
     struct threads_ring *ring = threads_ring(op->ring);
@@ -142,7 +144,8 @@ static void threads_prepare(struct uring *common, struct uring_op *op)
     ring->noted_tail = &op->next;
 }
 
-/* Reads from the page cache, if it has all the bytes. Any other read would have to wait. */
+/* Tries to complete a read from the page cache, without blocking. Returns false unless it got all
+ * the bytes. */
 static bool read_cached(struct threads_ring *ring, struct uring_op *op)
 {
     if (ring->cache_refused) {
@@ -174,7 +177,7 @@ static bool aio_open(struct threads_ring *ring)
     return ring->aio != NULL;
 }
 
-/* Operations on their way to whoever carries them out. */
+/* A list of operations that go to the worker threads, or to AIO, together. */
 struct batch {
     struct uring_op *first;
     struct uring_op **tail;
@@ -189,7 +192,8 @@ static void batch_add(struct batch *batch, struct uring_op *op)
     batch->n++;
 }
 
-/* Without any thread, the owner carries the operations out. */
+/* Hands a batch to the worker threads. If there is no worker and none can be started, runs the
+ * operations on this thread. */
 static void threads_submit(struct threads_ring *ring, const struct batch *batch)
 {
     if (batch->n > 0 && !uring_threads_submit(ring->threads, batch->first, batch->n)) {
@@ -259,6 +263,8 @@ static void aio_take(struct threads_ring *ring)
     threads_submit(ring, &for_threads);
 }
 
+/* Moves finished operations from `done` and from AIO to the list `taken`, and returns the length of
+ * that list. */
 static unsigned threads_ready(struct uring *common)
 {
     struct threads_ring *ring = threads_ring(common);
@@ -293,7 +299,8 @@ static struct uring_op *threads_take(struct uring *common)
     return op;
 }
 
-/* Takes the first noted operation, if the owner may carry it out itself. */
+/* Takes the first queued operation for the owner to run itself. Returns NULL if there is none, or
+ * if it has an artificial delay. */
 static struct uring_op *noted_take(struct threads_ring *ring)
 {
     struct uring_op *op = ring->noted;
@@ -307,7 +314,7 @@ static struct uring_op *noted_take(struct threads_ring *ring)
     return op;
 }
 
-/* Waits while both threads and the kernel may complete something. Both tell the event_fd. */
+/* Waits for a completion from a worker thread or from AIO. Both signal the event_fd. */
 static void event_await(struct uring *common)
 {
     struct pollfd waiting = {.fd = common->event_fd, .events = POLLIN};
@@ -317,9 +324,12 @@ static void event_await(struct uring *common)
             (void)eventfd_read(common->event_fd, &count);
         }
     }
-    uring_wake_owner(common); /* Others may have told it something, too */
+    /* Signal the event_fd again: the reads above may have consumed signals from its other users. */
+    uring_wake_owner(common);
 }
 
+/* Waits until an operation has finished. If an operation has not begun yet, runs it on this thread
+ * instead of sleeping. */
 static int threads_wait(struct uring *common)
 {
     struct threads_ring *ring = threads_ring(common);
@@ -354,7 +364,8 @@ static void threads_close(struct uring *common)
 {
     struct threads_ring *ring = threads_ring(common);
     assert(common->under_way == 0);
-    /* The last visitors are about to leave. */
+    /* Wait for workers that have returned their operation but still use the ring. They finish in a
+     * moment. */
     while (atomic_load(&ring->visitors) > 0) {
         sched_yield();
     }
