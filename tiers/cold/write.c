@@ -339,7 +339,10 @@ int cold_write_take(struct cold *cold, size_t n_bytes)
     struct cold_buffer *buffer = &cold->buffers[cold->filling];
     assert(n_bytes <= COLD_BUFFER_BYTES - buffer->length);
     buffer->length += (uint32_t)n_bytes;
-    return buffer->length == COLD_BUFFER_BYTES ? cold_write_flush(cold) : 0;
+    if (buffer->length == COLD_BUFFER_BYTES) {
+        return cold_write_flush(cold);
+    }
+    return 0;
 }
 
 int cold_write_put(struct cold *cold, const unsigned char *bytes, size_t n_bytes)

@@ -157,7 +157,10 @@ static bool segment_add(struct hot_table *table)
     unsigned segment = table->n_segments;
 
     if (segment == table->n_segments_made) {
-        uintptr_t origin = segment < HOT_TABLE_SEGMENTS_MAX ? origin_make(table, segment) : 0;
+        if (segment >= HOT_TABLE_SEGMENTS_MAX) {
+            return false;
+        }
+        uintptr_t origin = origin_make(table, segment);
         if (origin == 0) {
             return false;
         }

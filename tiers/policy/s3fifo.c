@@ -150,9 +150,13 @@ static struct policy_node *s3fifo_victim(struct policy *s3fifo)
     if (s3fifo->main.size <= s3fifo->main_capacity) {
         node = small_victim(s3fifo);
     }
-    return node != NULL                ? node
-           : s3fifo->main.tail != NULL ? main_victim(s3fifo)
-                                       : s3fifo->small.tail;
+    if (node != NULL) {
+        return node;
+    }
+    if (s3fifo->main.tail != NULL) {
+        return main_victim(s3fifo);
+    }
+    return s3fifo->small.tail;
 }
 
 static size_t s3fifo_bytes(const struct policy *s3fifo)

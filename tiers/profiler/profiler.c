@@ -128,9 +128,10 @@ static void simulation_follow(struct profiler *profiler, uint64_t now_ms)
 {
     const struct cache_model_options options = {.hot_bytes = profiler->tiers->budgets.hot_bytes,
                                                 .now_ms = now_ms};
-    struct cache_model *model =
-        options.hot_bytes != profiler->model_hot_bytes ? cache_model_new(&options) : NULL;
-
+    if (options.hot_bytes == profiler->model_hot_bytes) {
+        return;
+    }
+    struct cache_model *model = cache_model_new(&options);
     if (model != NULL) {
         cache_model_free(profiler->model);
         profiler->model = model;
@@ -260,9 +261,10 @@ static void profiler_run(void *argument)
 
 int profiler_start(struct profiler *profiler)
 {
-    return thread_start(&profiler->thread, "tiers profiler", profiler_run, profiler) == 0
-               ? 0
-               : TIERS_NO_MEMORY;
+    if (thread_start(&profiler->thread, "tiers profiler", profiler_run, profiler) != 0) {
+        return TIERS_NO_MEMORY;
+    }
+    return 0;
 }
 
 /* ---- For other threads ---- */

@@ -58,28 +58,36 @@ int tiers_kept_find(struct tiers *tiers, const void *key, size_t key_len, uint64
     if (error) {
         return error;
     }
-    if ((error = warm_read_begin(read)) == 0) {
-        error = is_pending ? item_find(read, key, key_len, revision, &item)
-                           : warm_get(read, WARM_SPACE_KEPT, key, key_len, &item);
+    error = warm_read_begin(read);
+    if (error == 0) {
+        if (is_pending) {
+            error = item_find(read, key, key_len, revision, &item);
+        } else {
+            error = warm_get(read, WARM_SPACE_KEPT, key, key_len, &item);
+        }
     }
     warm_read_close(read);
-    item.until = is_pending ? until : item.until;
-    if (error == 0 && (item.meta.mod_revision >= before ||
-                       kept_is_erased(tiers->kept, key, key_len, item.until))) {
+    if (error) {
+        return error;
+    }
+    if (is_pending) {
+        item.until = until;
+    }
+    if (item.meta.mod_revision >= before || kept_is_erased(tiers->kept, key, key_len, item.until)) {
         return TIERS_NOT_FOUND;
     }
-    if (error == 0) {
-        *ret_kept = kept_of(key, key_len, &item);
-    }
-    return error;
+    *ret_kept = kept_of(key, key_len, &item);
+    return 0;
 }
 
 int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
                     bool (*visit)(void *context, const struct tiers_kept *kept), void *context)
 {
     struct warm_read *read = NULL;
-    int error =
-        atomic_load(&tiers->kept->has_begun) ? warm_read_open(tiers->warm, &read) : TIERS_BUSY;
+    if (!atomic_load(&tiers->kept->has_begun)) {
+        return TIERS_BUSY;
+    }
+    int error = warm_read_open(tiers->warm, &read);
     if (error) {
         return error;
     }
@@ -139,15 +147,19 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
         return TIERS_NOT_FOUND;
     }
     int error = warm_read_refresh(reading->read);
-    error = error ? error
-                  : item_find(reading->read, version->key, version->key_len, version->revision,
-                              ret_item);
+    if (error) {
+        return error;
+    }
+    error = item_find(reading->read, version->key, version->key_len, version->revision, ret_item);
     if (error || ret_item->cold) {
         return error;
     }
     warm_value_prefetch(ret_item);
     error = warm_value(reading->read, ret_item, &value);
-    return error ? error : record_make(version, ret_item, value, ret_record);
+    if (error) {
+        return error;
+    }
+    return record_make(version, ret_item, value, ret_record);
 }
 
 /* Reads the cold record at `place` into reading->piece. The same disk read covers the following
@@ -177,10 +189,13 @@ static int cold_take(struct reading *reading, const struct tiers_kept *version,
 {
     struct cold_item record;
     const int error = cold_piece_next(reading->piece, &record);
-    return error ? error
-           : record.value_len != item->value_len
-               ? TIERS_CORRUPT
-               : record_make(version, item, record.value, ret_record);
+    if (error) {
+        return error;
+    }
+    if (record.value_len != item->value_len) {
+        return TIERS_CORRUPT;
+    }
+    return record_make(version, item, record.value, ret_record);
 }
 
 /* Reads versions[0] into *ret_record. Returns TIERS_PENDING if that would need a second seek in
@@ -211,7 +226,9 @@ static int version_read(struct reading *reading, const struct tiers_kept *versio
             }
             error = piece_open(reading, place, versions, n);
         }
-        error = error ? error : cold_take(reading, versions, &item, ret_record);
+        if (error == 0) {
+            error = cold_take(reading, versions, &item, ret_record);
+        }
         if (error != TIERS_CORRUPT && error != TIERS_STALE && error != TIERS_NOT_FOUND) {
             return error;
         }
@@ -226,17 +243,21 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
 {
     struct reading reading = {.tiers = tiers};
     const int error = warm_read_open(tiers->warm, &reading.read);
+    if (error) {
+        for (size_t i = 0; i < n; i++) {
+            take(context, i, error, NULL);
+        }
+        return n;
+    }
     size_t i = 0;
     for (uint64_t bytes = 0; i < n && bytes < READ_BYTES_MAX; i++) {
         const struct tiers_record *record = NULL;
-        const int status = error ? error : version_read(&reading, versions + i, n - i, &record);
+        const int status = version_read(&reading, versions + i, n - i, &record);
         if (status == TIERS_PENDING) {
             break;
         }
-        if (error == 0) {
-            /* End the snapshot first, because the callback may wait for a disk. */
-            warm_read_rest(reading.read);
-        }
+        /* End the snapshot first, because the callback may wait for a disk. */
+        warm_read_rest(reading.read);
         take(context, i, status, record);
         if (record != NULL) {
             bytes += reading.has_sought ? 0 : record->charge;
@@ -246,8 +267,6 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
     if (reading.piece != NULL) {
         cold_piece_close(reading.piece);
     }
-    if (error == 0) {
-        warm_read_close(reading.read);
-    }
+    warm_read_close(reading.read);
     return i;
 }

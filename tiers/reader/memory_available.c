@@ -49,9 +49,11 @@ static uint64_t group_available(const char *folder)
     if (limit == UINT64_MAX) {
         return UINT64_MAX;
     }
-    const uint64_t current = control_group_number(folder, "memory.current");
-    const bool is_v1 = current == UINT64_MAX;
-    const uint64_t usage = is_v1 ? control_group_number(folder, "memory.usage_in_bytes") : current;
+    uint64_t usage = control_group_number(folder, "memory.current");
+    const bool is_v1 = usage == UINT64_MAX;
+    if (is_v1) {
+        usage = control_group_number(folder, "memory.usage_in_bytes");
+    }
     if (usage == UINT64_MAX) {
         return UINT64_MAX;
     }

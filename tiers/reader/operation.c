@@ -220,9 +220,10 @@ static int damage_handle(struct operation *operation, int status,
     if (status == 0) {
         reader_warm_answered(reader, &operation->query, 0, *ret_record);
     }
-    return status == TIERS_PENDING   ? stage_submit(operation, STAGE_REPAIR)
-           : status == TIERS_CORRUPT ? failure
-                                     : status;
+    if (status == TIERS_PENDING) {
+        return stage_submit(operation, STAGE_REPAIR);
+    }
+    return status == TIERS_CORRUPT ? failure : status;
 }
 
 /* Looks the key up again and starts the next step, until compaction no longer interferes. */
@@ -286,15 +287,20 @@ static int operation_advance(struct operation *operation, const struct tiers_rec
         status = stage_submit(operation, STAGE_COLD);
     } else if (operation->stage == STAGE_PREPARE) {
         reader->tier = TIERS_TIER_COLD;
-        status = status == 0 ? cold_submit(operation) : status;
-        status = status == 0 ? TIERS_PENDING : status;
+        if (status == 0) {
+            const int error = cold_submit(operation);
+            status = error == 0 ? TIERS_PENDING : error;
+        }
     } else if (operation->stage != STAGE_COLD) {
         reader_warm_answered(reader, &operation->query, status, *ret_record);
     } else if (status == 0) {
         reader_cold_answered(reader, &operation->query, *ret_record, &operation->item.location);
     }
     status = damage_handle(operation, status, ret_record);
-    return status == TIERS_STALE ? operation_retry(operation, ret_record) : status;
+    if (status == TIERS_STALE) {
+        return operation_retry(operation, ret_record);
+    }
+    return status;
 }
 
 /* Handles an operation whose step has completed: frees it if it was cancelled, or starts its next

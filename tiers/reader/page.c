@@ -174,10 +174,11 @@ static size_t folder_len(const struct page_query *query, const struct tiers_row 
 {
     const size_t skipped = query->options.prefix_len, len = query->options.separator.len;
     const unsigned char *key = row->key;
+    if (len == 0 || row->key_len <= skipped) {
+        return 0;
+    }
     const unsigned char *separator =
-        len > 0 && row->key_len > skipped
-            ? memmem(key + skipped, row->key_len - skipped, query->separator, len)
-            : NULL;
+        memmem(key + skipped, row->key_len - skipped, query->separator, len);
     return separator != NULL ? (size_t)(separator - key) + len : 0;
 }
 
@@ -265,12 +266,17 @@ static int inline_put(struct page *page, const struct page_query *query,
     if (item->frame == NULL) {
         return page_value_put(page, query, cold, item->value, item->value_len);
     }
-    int error = item->value_len == page->rows[cold->row].value_len
-                    ? warm_value_copy(snapshot, item, cold->value)
-                    : TIERS_CORRUPT;
-    return error == TIERS_CORRUPT ? page_value_repair(page, query, cold)
-           : error                ? error
-                                  : page_value_put(page, query, cold, cold->value, item->value_len);
+    if (item->value_len != page->rows[cold->row].value_len) {
+        return page_value_repair(page, query, cold);
+    }
+    const int error = warm_value_copy(snapshot, item, cold->value);
+    if (error == TIERS_CORRUPT) {
+        return page_value_repair(page, query, cold);
+    }
+    if (error) {
+        return error;
+    }
+    return page_value_put(page, query, cold, cold->value, item->value_len);
 }
 
 /* Copies the row's value from the hot tier. Returns false if that tier does not have this version.
@@ -364,9 +370,10 @@ static int row_add(struct page *page, const struct page_query *query, struct war
     if (!query->values) {
         match_find(query, key, row->key_len, row);
     }
-    return with_value
-               ? value_add(page, query, snapshot, found, described->value, key + row->key_len)
-               : 0;
+    if (!with_value) {
+        return 0;
+    }
+    return value_add(page, query, snapshot, found, described->value, key + row->key_len);
 }
 
 /* Estimates in page->seeks how many seeks of the cold disk a page of keys_max rows would need.
@@ -381,10 +388,13 @@ static int seeks_count(struct rows *rows, const struct row *found, const struct 
         const size_t name_len = folder_len(query, &row);
         if (name_len > 0) {
             error = folder_leave(rows, row.key, name_len, bound);
+            if (error) {
+                break;
+            }
         } else if (found->record == NULL && found->item.cold) {
             page->seeks += 1 + row.value_len / SEEK_BYTES;
         }
-        error = error ? error : rows_next(rows, &found);
+        error = rows_next(rows, &found);
     }
     page->more = error == 0;
     return TIERS_PENDING;
@@ -431,7 +441,10 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
         if (atomic_load_explicit(cancelled, memory_order_relaxed)) {
             return TIERS_STOPPED;
         }
-        error = error ? error : rows_next(&rows, &found);
+        if (error) {
+            break;
+        }
+        error = rows_next(&rows, &found);
     }
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -449,13 +462,20 @@ static int state_begin(const struct page_query *query, struct warm_read *snapsho
     pthread_mutex_lock(&tiers->apply_mutex);
     vacancies_pass(&tiers->vacancies, query->space,
                    (struct tiers_key){query->from, query->from_len}, ret_start);
-    int error = tiers->apply_error != 0 ? TIERS_STOPPED : dirty_view_open(tiers->dirty, ret_view);
-    if (error == 0) {
-        error = warm_read_begin(snapshot);
-        if (error) {
-            dirty_view_close(*ret_view);
-        }
+    int error = 0;
+    if (tiers->apply_error != 0) {
+        error = TIERS_STOPPED;
+        goto done;
     }
+    error = dirty_view_open(tiers->dirty, ret_view);
+    if (error) {
+        goto done;
+    }
+    error = warm_read_begin(snapshot);
+    if (error) {
+        dirty_view_close(*ret_view);
+    }
+done:
     *ret_position = tiers->applying;
     pthread_mutex_unlock(&tiers->apply_mutex);
     return error;

@@ -136,10 +136,13 @@ struct reader_job *reader_inbox_wait(struct reader_inbox *inbox)
 
 static struct job_queue *queue_of(struct reader_pool *pool, const struct reader_job *job)
 {
-    return job->is_cold        ? &pool->cold_jobs
-           : job->is_long      ? &pool->long_jobs
-           : job->page != NULL ? &pool->page_jobs
-                               : &pool->jobs;
+    if (job->is_cold) {
+        return &pool->cold_jobs;
+    }
+    if (job->is_long) {
+        return &pool->long_jobs;
+    }
+    return job->page != NULL ? &pool->page_jobs : &pool->jobs;
 }
 
 static bool queue_is_due(const struct job_queue *queue, size_t n_running_max)

@@ -153,10 +153,14 @@ static void cold_done(void *owner, int status, const struct cold_item *item)
     reader->ranges.n_cold--;
     reader->ranges.n_runs -= cold->begins_run;
     reader->ranges.cold_bytes -= cold->location.bytes;
-    status = status == 0
-                 ? page_value_put(&read->page, &read->query, cold, item->value, item->value_len)
-                 : cold_failed(read, cold, status);
-    read->status = read->status != 0 ? read->status : status;
+    if (status == 0) {
+        status = page_value_put(&read->page, &read->query, cold, item->value, item->value_len);
+    } else {
+        status = cold_failed(read, cold, status);
+    }
+    if (read->status == 0) {
+        read->status = status;
+    }
 }
 
 /* Returns the index after the run that begins at page->cold[first]. The values of a run lie close

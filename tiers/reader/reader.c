@@ -39,6 +39,26 @@ static void reader_free(struct tiers_reader *reader)
     free(reader);
 }
 
+/* Opens the reader's eventfd, inbox, operations and access to both disks. After a failure, the
+ * caller cleans up with reader_free. */
+static int reader_parts_open(struct tiers_reader *reader)
+{
+    reader->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    reader_inbox_open(&reader->inbox, reader->event_fd);
+    if (reader->event_fd < 0) {
+        return TIERS_IO;
+    }
+    int error = reader_operations_make(reader);
+    if (error) {
+        return error;
+    }
+    error = warm_read_open(reader->tiers->warm, &reader->warm_read);
+    if (error) {
+        return error;
+    }
+    return cold_reader_open(reader->tiers->cold, reader->event_fd, &reader->cold_reader);
+}
+
 static int reader_open(struct tiers *tiers, bool unlisted, struct tiers_reader **ret_reader)
 {
     struct tiers_reader *reader = aligned_alloc(64, sizeof(*reader));
@@ -49,15 +69,7 @@ static int reader_open(struct tiers *tiers, bool unlisted, struct tiers_reader *
     reader->tiers = tiers;
     reader->unlisted = unlisted;
     reader->sample_in = 1;
-    reader->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    reader_inbox_open(&reader->inbox, reader->event_fd);
-    int error = reader->event_fd < 0 ? TIERS_IO : reader_operations_make(reader);
-    if (error == 0) {
-        error = warm_read_open(tiers->warm, &reader->warm_read);
-    }
-    if (error == 0) {
-        error = cold_reader_open(tiers->cold, reader->event_fd, &reader->cold_reader);
-    }
+    const int error = reader_parts_open(reader);
     if (error) {
         reader_free(reader);
         return error;

@@ -76,24 +76,30 @@ int rows_next(struct rows *rows, const struct row **ret_row)
             *ret_row = &rows->dirty_row;
             return 0;
         }
-        error = tiers_record_is_hidden(record) && !rows->passes_damage ? TIERS_CORRUPT : error;
         rows->passed++;
+        if (tiers_record_is_hidden(record) && !rows->passes_damage) {
+            return TIERS_CORRUPT;
+        }
     }
-    if (error == 0 && (!rows->is_warm || is_past(rows, &rows->warm))) {
-        error = TIERS_NOT_FOUND;
+    if (error) {
+        return error;
     }
-    if (error == 0) {
-        rows->is_warm_used = true;
-        *ret_row = &rows->warm;
+    if (!rows->is_warm || is_past(rows, &rows->warm)) {
+        return TIERS_NOT_FOUND;
     }
-    return error;
+    rows->is_warm_used = true;
+    *ret_row = &rows->warm;
+    return 0;
 }
 
 int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, struct tiers_key from,
                      const struct vacancy_start *start, const struct row **ret_row)
 {
     int error = rows_begin(rows, start->key);
-    error = error ? error : rows_next(rows, ret_row);
+    if (error) {
+        return error;
+    }
+    error = rows_next(rows, ret_row);
     const struct tiers_key first =
         error == 0 ? (struct tiers_key){(*ret_row)->key, (*ret_row)->key_len} : rows->to;
     if ((error == 0 || error == TIERS_NOT_FOUND) && first.len > 0 && !rows->passes_damage &&

@@ -116,9 +116,11 @@ static int meta_peek(struct tiers_reader *reader, enum tiers_space space, const 
     int error = warm_read_begin(reader->warm_read);
     if (error == 0) {
         const struct query query = {.space = space, .key = key, .key_len = key_len};
-        error = may_wait || reader_warm_at_hand(reader, &query)
-                    ? warm_get(reader->warm_read, space, key, key_len, &item)
-                    : TIERS_BUSY;
+        if (may_wait || reader_warm_at_hand(reader, &query)) {
+            error = warm_get(reader->warm_read, space, key, key_len, &item);
+        } else {
+            error = TIERS_BUSY;
+        }
         warm_read_end(reader->warm_read);
     }
     *ret_meta = item.meta;
@@ -182,9 +184,12 @@ static void key_touch(struct tiers_reader *reader, enum tiers_space space,
          * waits for. */
         const bool has_room = (is_cold ? reader->n_cold : reader->n_warm) <
                               (reader->tiers->options.read_depth_max + 1) / 2;
-        status = has_room ? reader_operation_begin(reader, &query, stage, &item, false,
-                                                   &reader->touch, &record)
-                          : TIERS_BUSY;
+        if (has_room) {
+            status = reader_operation_begin(reader, &query, stage, &item, false, &reader->touch,
+                                            &record);
+        } else {
+            status = TIERS_BUSY;
+        }
     }
     if (status == 0) {
         tiers_record_release(record);

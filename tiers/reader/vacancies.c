@@ -67,9 +67,9 @@ void vacancies_note(struct vacancies *vacancies, enum tiers_space space, struct 
                     struct tiers_key to, const struct vacancy_start *start, struct tiers_key first)
 {
     const size_t i = vacancy_find(vacancies, space, from);
-    const bool is_new = i == vacancies->n;
-    struct vacancy *vacancy = is_new ? vacancy_take(vacancies) : &vacancies->all[i];
-    if (is_new) {
+    struct vacancy *vacancy = i < vacancies->n ? &vacancies->all[i] : NULL;
+    if (vacancy == NULL) {
+        vacancy = vacancy_take(vacancies);
         vacancy->space = space;
         bound_set(&vacancy->from, from);
         bound_set(&vacancy->until, from);

@@ -220,8 +220,8 @@ const struct tiers_record *tiers_record_make(const void *key, size_t key_len, co
                                              size_t value_len, const struct tiers_meta *meta,
                                              const struct tiers_claims *claims)
 {
-    bool valid =
-        key_len >= 1 && key_len <= TIERS_LONG_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX;
-    return valid ? record_new(TIERS_SPACE_USER, key, key_len, value, value_len, meta, claims)
-                 : NULL;
+    if (key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX || value_len > TIERS_VALUE_BYTES_MAX) {
+        return NULL;
+    }
+    return record_new(TIERS_SPACE_USER, key, key_len, value, value_len, meta, claims);
 }
