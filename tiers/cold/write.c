@@ -230,7 +230,7 @@ int cold_write_drain(struct cold *cold)
 
 /* Returns the index of the first buffer that is neither held nor being written, or COLD_BUFFERS if
  * there is none. */
-static unsigned buffer_free(const struct cold *cold)
+static unsigned find_free_buffer(const struct cold *cold)
 {
     unsigned i = 0;
     while (i < COLD_BUFFERS && (cold->buffers[i].op.under_way || cold->buffers[i].is_held)) {
@@ -308,14 +308,14 @@ int cold_write_flush(struct cold *cold)
     if (!cold->holds) {
         buffer_submit(buffer);
     }
-    if (buffer_free(cold) == COLD_BUFFERS) {
+    if (find_free_buffer(cold) == COLD_BUFFERS) {
         held_submit(cold);
     }
 
     uring_reap(cold->ring);
-    unsigned filling = buffer_free(cold);
+    unsigned filling = find_free_buffer(cold);
     while (filling == COLD_BUFFERS && ring_wait(cold)) {
-        filling = buffer_free(cold);
+        filling = find_free_buffer(cold);
     }
     if (cold->failure != 0) {
         return cold->failure;

@@ -20,7 +20,7 @@ static void pause_briefly(void)
 }
 
 /* Spins until the latch is free, but not for longer than going to sleep would take. */
-static void latch_watch(const struct latch *latch)
+static void latch_spin(const struct latch *latch)
 {
     for (unsigned i = 0; i < LOOKS_MAX; i++) {
         if (atomic_load_explicit(&latch->state, memory_order_relaxed) == LATCH_FREE) {
@@ -39,7 +39,7 @@ static void latch_watch(const struct latch *latch)
 void latch_wait(struct latch *latch)
 {
     uint32_t expected = LATCH_FREE;
-    latch_watch(latch);
+    latch_spin(latch);
     if (atomic_compare_exchange_strong_explicit(&latch->state, &expected, LATCH_TAKEN,
                                                 memory_order_acquire, memory_order_relaxed)) {
         return;

@@ -229,7 +229,8 @@ static void heavy_count(struct cache_model *model, uint64_t key_hash)
 
 /* Whether the hot tier would refuse to admit the sample's key, given that the key is seldom read.
  */
-static bool leaves_out(struct shadow *shadow, const struct sample *sample, uint64_t capacity)
+static bool refuses_seldom_key(struct shadow *shadow, const struct sample *sample,
+                               uint64_t capacity)
 {
     return shadow_used(shadow) + sample->size > SELDOM_ROOM(capacity) &&
            !shadow_holds(shadow, sample->key_hash);
@@ -243,7 +244,7 @@ static bool shadow_feed(struct shadow *shadow, const struct sample *sample, uint
         shadow_remove(shadow, sample->key_hash);
         return false;
     case SAMPLE_WRITE_SELDOM:
-        if (leaves_out(shadow, sample, capacity)) {
+        if (refuses_seldom_key(shadow, sample, capacity)) {
             return false;
         }
         (void)shadow_access(shadow, sample->key_hash, sample->size);
@@ -252,7 +253,7 @@ static bool shadow_feed(struct shadow *shadow, const struct sample *sample, uint
         (void)shadow_access(shadow, sample->key_hash, sample->size);
         return false;
     case SAMPLE_READ_SELDOM:
-        if (leaves_out(shadow, sample, capacity)) {
+        if (refuses_seldom_key(shadow, sample, capacity)) {
             return true;
         }
         break;

@@ -124,7 +124,7 @@ void profiler_close(struct profiler *profiler)
 
 /* Replaces the cache model if the hot tier's size has changed, because the simulated sizes are
  * multiples of that size. Keeps the old model if out of memory. */
-static void simulation_follow(struct profiler *profiler, uint64_t now_ms)
+static void simulation_resize(struct profiler *profiler, uint64_t now_ms)
 {
     const struct cache_model_options options = {.hot_bytes = profiler->tiers->budgets.hot_bytes,
                                                 .now_ms = now_ms};
@@ -203,7 +203,7 @@ static bool profiler_update(struct profiler *profiler)
     uint64_t now_ms = engine_now_ms(profiler->tiers);
 
     if (profiler->model != NULL) {
-        simulation_follow(profiler, now_ms);
+        simulation_resize(profiler, now_ms);
         n = samples_take(profiler);
     }
     struct tiers_stats stats = {0};

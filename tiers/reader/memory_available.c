@@ -68,7 +68,7 @@ static uint64_t group_available(const char *folder)
     return limit > others ? limit - others : 0;
 }
 
-static uint64_t machine_figure(const char *root, const char *name)
+static uint64_t meminfo_bytes(const char *root, const char *name)
 {
     char text[TEXT_BYTES];
     uint64_t kib;
@@ -78,7 +78,7 @@ static uint64_t machine_figure(const char *root, const char *name)
 
 uint64_t memory_available_below(const char *root)
 {
-    return number_least(machine_figure(root, "MemAvailable"),
+    return number_least(meminfo_bytes(root, "MemAvailable"),
                         control_groups_least(root, "memory", group_available));
 }
 
@@ -90,7 +90,7 @@ uint64_t memory_available_bytes(void)
 void memory_limits_below(const char *root, uint64_t *ret_groups_bytes, uint64_t *ret_machine_bytes)
 {
     *ret_groups_bytes = control_groups_least(root, "memory", group_limit);
-    *ret_machine_bytes = machine_figure(root, "MemTotal");
+    *ret_machine_bytes = meminfo_bytes(root, "MemTotal");
 }
 
 void tiers_memory_limits(uint64_t *ret_container_bytes, uint64_t *ret_machine_bytes)

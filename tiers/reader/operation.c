@@ -51,7 +51,7 @@ static struct operation *operation_take(struct tiers_reader *reader)
     return operation;
 }
 
-static void place_leave(struct operation *operation)
+static void disk_slot_release(struct operation *operation)
 {
     if (operation->n_taken != NULL) {
         --*operation->n_taken;
@@ -61,11 +61,11 @@ static void place_leave(struct operation *operation)
 
 /* Counts the operation against the limit of the disk that `stage` uses. Returns false if that limit
  * is reached. */
-static bool place_take(struct operation *operation, enum stage stage)
+static bool disk_slot_take(struct operation *operation, enum stage stage)
 {
     struct tiers_reader *reader = operation->reader;
     size_t *n_taken = stage == STAGE_WARM ? &reader->n_warm : &reader->n_cold;
-    place_leave(operation);
+    disk_slot_release(operation);
     reader->tier = stage == STAGE_WARM ? TIERS_TIER_WARM : TIERS_TIER_COLD;
     if (*n_taken == reader->tiers->options.read_depth_max) {
         return false;
@@ -79,7 +79,7 @@ static void operation_free(struct operation *operation)
 {
     struct tiers_reader *reader = operation->reader;
     assert(operation->record == NULL);
-    place_leave(operation);
+    disk_slot_release(operation);
     operation->read = NULL;
     operation->next = reader->free;
     reader->free = operation;
@@ -190,7 +190,7 @@ static void operation_park(struct operation *operation)
 static int stage_submit(struct operation *operation, enum stage stage)
 {
     int error = 0;
-    if (!place_take(operation, stage)) {
+    if (!disk_slot_take(operation, stage)) {
         error = TIERS_BUSY;
     } else if (stage == STAGE_REPAIR) {
         operation_park(operation);

@@ -310,7 +310,7 @@ static void range_free(struct range_read *read)
     free(read);
 }
 
-static void range_return(struct reader_ranges *ranges, struct range_read *read)
+static void range_recycle(struct reader_ranges *ranges, struct range_read *read)
 {
     read->next = ranges->spare;
     read->spare_bytes = sizeof(*read) + page_clear(&read->page) +
@@ -378,7 +378,7 @@ static int range_begin(struct tiers_reader *reader, struct tiers_range *range, b
     }
     int error = range_submit(read, RANGE_FILL);
     if (error) {
-        range_return(&reader->ranges, read);
+        range_recycle(&reader->ranges, read);
         return error;
     }
     struct range_read **last = &reader->ranges.first;
@@ -481,7 +481,7 @@ void reader_ranges_complete(struct tiers_reader *reader)
         } else if (read->is_abandoned) {
             values_stash(read);
         }
-        range_return(&reader->ranges, read);
+        range_recycle(&reader->ranges, read);
     }
 }
 

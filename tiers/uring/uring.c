@@ -132,7 +132,7 @@ void uring_flush(struct uring *ring)
 
 /* Applies the test hooks and the simulated disk to an operation. They may replace its result,
  * shorten it or delay it. */
-static void fate_decide(const struct uring *ring, struct uring_op *op)
+static void apply_faults_and_delays(const struct uring *ring, struct uring_op *op)
 {
     const struct uring_faults *faults = atomic_load(&faults_installed);
     op->n_bytes = op->length;
@@ -155,7 +155,7 @@ void uring_queue(struct uring *ring, struct uring_op *op)
 {
     assert(!op->under_way);
     assert(ring->under_way < ring->depth);
-    fate_decide(ring, op);
+    apply_faults_and_delays(ring, op);
     op->under_way = true;
     op->ring = ring;
     ring->under_way++;

@@ -56,7 +56,7 @@ static struct threads_ring *threads_ring(struct uring *ring)
 /* ---- Operations, on any thread ---- */
 
 /* Whether the operation has no artificial delay from a test or a disk model. */
-static bool is_prompt(const struct uring_op *op)
+static bool has_no_delay(const struct uring_op *op)
 {
     return op->gate == -1 && !op->timed;
 }
@@ -205,11 +205,11 @@ static void threads_submit(struct threads_ring *ring, const struct batch *batch)
 }
 
 /* Carries the operation out if that takes no time. Otherwise adds it to one of the batches. */
-static void sort_out(struct threads_ring *ring, struct uring_op *op, struct batch *for_threads,
-                     struct batch *for_aio)
+static void complete_or_batch(struct threads_ring *ring, struct uring_op *op,
+                              struct batch *for_threads, struct batch *for_aio)
 {
     bool done = false, for_kernel = false;
-    if (is_prompt(op)) {
+    if (has_no_delay(op)) {
         if (op->replaced) {
             done = true;
         } else if (op->kind == URING_READ && is_direct(op)) {
@@ -231,7 +231,7 @@ static bool threads_start(struct uring *common)
     struct batch for_threads = {.tail = &for_threads.first}, for_aio = {.tail = &for_aio.first};
     for (struct uring_op *op = ring->noted, *next; op != NULL; op = next) {
         next = op->next;
-        sort_out(ring, op, &for_threads, &for_aio);
+        complete_or_batch(ring, op, &for_threads, &for_aio);
     }
     ring->noted = NULL;
     ring->noted_tail = &ring->noted;
@@ -304,7 +304,7 @@ static struct uring_op *threads_take(struct uring *common)
 static struct uring_op *noted_take(struct threads_ring *ring)
 {
     struct uring_op *op = ring->noted;
-    if (op == NULL || !is_prompt(op)) {
+    if (op == NULL || !has_no_delay(op)) {
         return NULL;
     }
     ring->noted = op->next;
