@@ -99,7 +99,7 @@ static int row_store(struct checkpoint_receiver *receiver, enum warm_copy_table 
 
 /* Checks the warm values of one key space that are compressed with a dictionary. Needed if the
  * dictionaries arrived after the values. */
-static int open_inline_check(struct install *install, enum tiers_space space)
+static int check_deferred_values(struct install *install, enum tiers_space space)
 {
     struct checkpoint_receiver *receiver = &install->receiver;
     struct warm_copy_row row = {0};
@@ -121,11 +121,11 @@ static int rows_end(struct checkpoint_receiver *receiver)
     if (error != 0 || receiver->n_open_inline == 0) {
         return error;
     }
-    error = open_inline_check(install, TIERS_SPACE_USER);
+    error = check_deferred_values(install, TIERS_SPACE_USER);
     if (error != 0) {
         return error;
     }
-    return open_inline_check(install, TIERS_SPACE_SYSTEM);
+    return check_deferred_values(install, TIERS_SPACE_SYSTEM);
 }
 
 static int item_find(void *context, const struct cold_item *record, struct warm_item *ret_item)
@@ -322,7 +322,7 @@ static int markers_report(struct install *install)
 }
 
 /* Returns the total size of the segment files before the current segment. */
-static uint64_t earlier_bytes(const struct install *install)
+static uint64_t earlier_segments_size(const struct install *install)
 {
     uint64_t bytes = 0, id;
     struct stat status;
@@ -349,7 +349,7 @@ static int segment_resume(struct install *install)
     cold_name_print(install->segment, name);
     install->segment_fd = file_open(install->cold_fd, name, O_RDWR, 0);
     if (install->segment_fd < 0 ||
-        earlier_bytes(install) + install->segment_end != receiver->sums.arrived_bytes) {
+        earlier_segments_size(install) + install->segment_end != receiver->sums.arrived_bytes) {
         return TIERS_CORRUPT;
     }
     unsigned char *bytes = malloc(CHECKPOINT_FRAME_BYTES);

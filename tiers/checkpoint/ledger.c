@@ -170,7 +170,7 @@ static const struct ledger_entry *run_first(const struct run *run)
 
 /* Refills the run's buffer, unless it holds `bytes` unread bytes. The run must have that many left.
  */
-static int run_hold(const struct ledger *ledger, struct run *run, size_t bytes)
+static int refill_run(const struct ledger *ledger, struct run *run, size_t bytes)
 {
     if (run->n - run->at >= bytes) {
         return 0;
@@ -193,11 +193,11 @@ static int run_hold(const struct ledger *ledger, struct run *run, size_t bytes)
 
 static int run_load(const struct ledger *ledger, struct run *run)
 {
-    const int error = run_hold(ledger, run, sizeof(struct ledger_entry));
+    const int error = refill_run(ledger, run, sizeof(struct ledger_entry));
     if (error != 0) {
         return error;
     }
-    return run_hold(ledger, run, entry_bytes(run_first(run)));
+    return refill_run(ledger, run, entry_bytes(run_first(run)));
 }
 
 static void heap_sink(struct ledger *ledger, size_t i)

@@ -202,7 +202,7 @@ static int rows_end(struct checkpoint_receiver *receiver)
 
 /* Checks the complete records among the buffered bytes of a segment. Keeps the remaining bytes for
  * the next frame, unless the segment ends. */
-static int rest_audit(struct checkpoint_receiver *receiver, bool is_end)
+static int check_buffered_records(struct checkpoint_receiver *receiver, bool is_end)
 {
     struct cold_stream *stream = &receiver->audit.stream;
     const uint64_t before = stream->offset;
@@ -223,7 +223,7 @@ int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id, 
 {
     const struct cold_stream *stream = &receiver->audit.stream;
     int error = rows_end(receiver);
-    if (error == 0 && id > stream->id && (error = rest_audit(receiver, true)) == 0) {
+    if (error == 0 && id > stream->id && (error = check_buffered_records(receiver, true)) == 0) {
         receiver->sums.earlier_live_bytes = receiver->audit.live_bytes;
         checkpoint_audit_begin(&receiver->audit, id);
     }
@@ -238,7 +238,7 @@ int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id, 
     }
     memcpy(receiver->rest + receiver->n_rest, bytes, n);
     receiver->n_rest += n;
-    return rest_audit(receiver, false);
+    return check_buffered_records(receiver, false);
 }
 
 static int segment_read(struct checkpoint_receiver *receiver)
@@ -261,7 +261,7 @@ static int end_read(struct checkpoint_receiver *receiver)
     if (reader->n != 8 || little_endian_get(reader->payload, 8) != receiver->sums.rows) {
         return checkpoint_fail(receiver, TIERS_CORRUPT, "the checkpoint lacks some of its rows");
     }
-    int error = rest_audit(receiver, true);
+    int error = check_buffered_records(receiver, true);
     if (error == 0 && receiver->keeper->records_end != NULL) {
         error = receiver->keeper->records_end(receiver);
     }

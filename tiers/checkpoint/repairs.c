@@ -160,8 +160,9 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
 
 /* Reads the current version of the row's key from the engine, and polls until the read ends.
  * Returns TIERS_BUSY after the timeout, or if the open checkpoint is about to fill the disk. */
-static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space space,
-                        const struct warm_copy_row *row, const struct tiers_record **ret_record)
+static int read_current_version(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                                const struct warm_copy_row *row,
+                                const struct tiers_record **ret_record)
 {
     struct tiers_reader *reader = checkpoint->repairs.reader;
     struct awaited awaited = {.read = {.done = read_done, .owner = &awaited}, .status = TIERS_BUSY};
@@ -205,7 +206,7 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
     if (!row->item.cold || !checkpoint_leaves_out(checkpoint, row->item.location.segment)) {
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
     }
-    const int error = present_read(checkpoint, space, row, &record);
+    const int error = read_current_version(checkpoint, space, row, &record);
     if (error == 0 && tiers_record_digest(record) != row->item.digest) {
         tiers_record_release(record);
         return TIERS_BUSY;

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define FOLDER "salvage"
-#define OLD    "data.mdb.damaged"
+#define FOLDER       "salvage"
+#define DAMAGED_FILE "data.mdb.damaged"
 
 static void folder_remove(const struct warm_draft *draft)
 {
@@ -31,16 +31,17 @@ int warm_draft_begin(struct warm_draft *draft, const char *directory)
     return file_folder_make(draft->fd, FOLDER, 0700) != 0 ? warm_error(errno) : 0;
 }
 
-void warm_draft_forget(const struct warm_draft *draft)
+void warm_draft_remove_damaged(const struct warm_draft *draft)
 {
-    (void)file_unlink(draft->fd, OLD);
+    (void)file_unlink(draft->fd, DAMAGED_FILE);
 }
 
 /* Durably renames the new index over the old one. */
 static int install_index(const struct warm_draft *draft, bool keeps_old)
 {
     /* An existing data.mdb.damaged is not replaced: the oldest such file has the most data. */
-    if (keeps_old && linkat(draft->fd, "data.mdb", draft->fd, OLD, 0) != 0 && errno != EEXIST) {
+    if (keeps_old && linkat(draft->fd, "data.mdb", draft->fd, DAMAGED_FILE, 0) != 0 &&
+        errno != EEXIST) {
         return warm_error(errno);
     }
     if (file_unlink(draft->fd, WARM_VITAL_FILE) != 0 && errno != ENOENT) {

@@ -18,6 +18,6 @@ int warm_draft_begin(struct warm_draft *draft, const char *directory);
  * data.mdb.damaged. Returns `error` if that is set, or else the result of the replacement. */
 int warm_draft_end(struct warm_draft *draft, int error, bool keeps_old);
 /* Removes data.mdb.damaged, the old index that an earlier draft has kept. */
-void warm_draft_forget(const struct warm_draft *draft);
+void warm_draft_remove_damaged(const struct warm_draft *draft);
 
 #endif

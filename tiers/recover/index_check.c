@@ -28,7 +28,7 @@
 #define CHUNK_BYTES (1u << 20)
 #define SAMPLES     16
 
-struct reading {
+struct check {
     const char *directory;
     char path[WARM_PATH_BYTES];
     int fd;
@@ -40,10 +40,10 @@ struct reading {
 
 /* Whether the 4 KiB at `offset` can be read and are not all zeros. Zeros prove nothing: the kernel
  * returns a hole of a sparse file without asking the disk. */
-static bool has_content(const struct reading *reading, int fd, uint64_t offset)
+static bool has_content(const struct check *check, int fd, uint64_t offset)
 {
-    ssize_t n = file_read(fd, reading->chunk, UNIT_BYTES, offset);
-    while (n > 0 && reading->chunk[n - 1] == 0) {
+    ssize_t n = file_read(fd, check->chunk, UNIT_BYTES, offset);
+    while (n > 0 && check->chunk[n - 1] == 0) {
         n--;
     }
     return n > 0;
@@ -51,50 +51,50 @@ static bool has_content(const struct reading *reading, int fd, uint64_t offset)
 
 /* Whether the disk still returns any data. Tries evenly spaced places of the index, and then the
  * file OWNER_MARK_NAME beside it. */
-static bool disk_reads_elsewhere(const struct reading *reading)
+static bool disk_reads_elsewhere(const struct check *check)
 {
     for (uint64_t i = 0; i < SAMPLES; i++) {
-        if (has_content(reading, reading->fd,
-                        reading->file_bytes / UNIT_BYTES * i / SAMPLES * UNIT_BYTES)) {
+        if (has_content(check, check->fd,
+                        check->file_bytes / UNIT_BYTES * i / SAMPLES * UNIT_BYTES)) {
             return true;
         }
     }
     char path[WARM_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" OWNER_MARK_NAME, reading->directory);
-    const int fd = warm_uncached_open(path, reading->chunk, UNIT_BYTES);
+    snprintf(path, sizeof(path), "%s/" OWNER_MARK_NAME, check->directory);
+    const int fd = warm_uncached_open(path, check->chunk, UNIT_BYTES);
     if (fd < 0) {
         return false;
     }
-    const bool reads = has_content(reading, fd, 0);
+    const bool reads = has_content(check, fd, 0);
     (void)close(fd);
     return reads;
 }
 
 /* Whether the 4 KiB at `offset` can be read. Sets the error text if not. */
-static bool unit_reads(const struct reading *reading, uint64_t offset)
+static bool can_read_unit(const struct check *check, uint64_t offset)
 {
-    if (file_read(reading->fd, reading->chunk, UNIT_BYTES, offset) >= 0) {
+    if (file_read(check->fd, check->chunk, UNIT_BYTES, offset) >= 0) {
         return true;
     }
-    error_text_print(reading->error_text, reading->error_text_size,
-                     "cannot read %s at byte %" PRIu64 ": %s", reading->path, offset,
+    error_text_print(check->error_text, check->error_text_size,
+                     "cannot read %s at byte %" PRIu64 ": %s", check->path, offset,
                      strerror(errno));
     return false;
 }
 
 /* Whether the whole file can be read. Tries `*offset` first, where an earlier check has failed.
  * After a failure, `*offset` is the unreadable place. */
-static bool file_reads(const struct reading *reading, uint64_t *offset)
+static bool can_read_file(const struct check *check, uint64_t *offset)
 {
-    if (!unit_reads(reading, *offset)) {
+    if (!can_read_unit(check, *offset)) {
         return false;
     }
-    for (uint64_t start = 0; start < reading->file_bytes; start += CHUNK_BYTES) {
-        if (file_read(reading->fd, reading->chunk, CHUNK_BYTES, start) >= 0) {
+    for (uint64_t start = 0; start < check->file_bytes; start += CHUNK_BYTES) {
+        if (file_read(check->fd, check->chunk, CHUNK_BYTES, start) >= 0) {
             continue;
         }
         for (uint64_t at = start; at < start + CHUNK_BYTES; at += UNIT_BYTES) {
-            if (!unit_reads(reading, at)) {
+            if (!can_read_unit(check, at)) {
                 *offset = at;
                 return false;
             }
@@ -104,68 +104,68 @@ static bool file_reads(const struct reading *reading, uint64_t *offset)
 }
 
 /* Runs the three steps that the head of this file lists. */
-static enum tiers_finding content_check(const struct reading *reading, uint64_t *offset)
+static enum tiers_finding check_content(const struct check *check, uint64_t *offset)
 {
-    if (file_reads(reading, offset)) {
+    if (can_read_file(check, offset)) {
         bool has_damaged_blocks = false;
-        const int error = warm_index_check(reading->directory, &has_damaged_blocks,
-                                           reading->error_text, reading->error_text_size);
+        const int error = warm_index_check(check->directory, &has_damaged_blocks, check->error_text,
+                                           check->error_text_size);
         if (error == 0) {
             return has_damaged_blocks ? TIERS_FOUND_DAMAGED_BLOCKS : TIERS_FOUND_NOTHING;
         }
         if (error == TIERS_CORRUPT) {
             return TIERS_FOUND_DAMAGED_INDEX;
         }
-        if (error != TIERS_IO || file_reads(reading, offset)) {
+        if (error != TIERS_IO || can_read_file(check, offset)) {
             return TIERS_FOUND_OTHER;
         }
     }
-    return disk_reads_elsewhere(reading) ? TIERS_FOUND_UNREADABLE_PAGE : TIERS_FOUND_READ_ERROR;
+    return disk_reads_elsewhere(check) ? TIERS_FOUND_UNREADABLE_PAGE : TIERS_FOUND_READ_ERROR;
 }
 
 /* Opens the index file, and checks its content if it is a regular file and not empty. The caller
  * closes `reading->fd`. */
-static enum tiers_finding file_check(struct reading *reading, uint64_t *offset)
+static enum tiers_finding check_file(struct check *check, uint64_t *offset)
 {
     struct stat status = {0};
-    reading->fd = warm_uncached_open(reading->path, reading->chunk, UNIT_BYTES);
-    const int cause = reading->fd < 0 || fstat(reading->fd, &status) != 0 ? errno : 0;
+    check->fd = warm_uncached_open(check->path, check->chunk, UNIT_BYTES);
+    const int cause = check->fd < 0 || fstat(check->fd, &status) != 0 ? errno : 0;
     if (cause != 0 && cause != ENOENT) {
-        error_text_print(reading->error_text, reading->error_text_size, "cannot open %s: %s",
-                         reading->path, strerror(cause));
+        error_text_print(check->error_text, check->error_text_size, "cannot open %s: %s",
+                         check->path, strerror(cause));
         return cause == EIO ? TIERS_FOUND_READ_ERROR : TIERS_FOUND_OTHER;
     }
     if (status.st_size == 0) {
-        error_text_print(reading->error_text, reading->error_text_size, "%s is missing or empty",
-                         reading->path);
+        error_text_print(check->error_text, check->error_text_size, "%s is missing or empty",
+                         check->path);
         return TIERS_FOUND_NO_INDEX;
     }
     if (!S_ISREG(status.st_mode)) {
-        error_text_print(reading->error_text, reading->error_text_size, "%s is not a file",
-                         reading->path);
+        error_text_print(check->error_text, check->error_text_size, "%s is not a file",
+                         check->path);
         return TIERS_FOUND_OTHER;
     }
-    reading->file_bytes = (uint64_t)status.st_size;
-    return content_check(reading, offset);
+    check->file_bytes = (uint64_t)status.st_size;
+    return check_content(check, offset);
 }
 
 enum tiers_finding tiers_index_check(const char *warm_dir, uint64_t *offset, char *error_text,
                                      size_t error_text_size)
 {
     assert(*offset % UNIT_BYTES == 0);
-    struct reading reading = {.directory = warm_dir,
-                              .chunk = aligned_alloc(UNIT_BYTES, CHUNK_BYTES),
-                              .error_text = error_text,
-                              .error_text_size = error_text_size};
-    if (reading.chunk == NULL) {
+    struct check check = {.directory = warm_dir,
+                          .chunk = aligned_alloc(UNIT_BYTES, CHUNK_BYTES),
+                          .error_text = error_text,
+                          .error_text_size = error_text_size};
+    if (check.chunk == NULL) {
         error_text_print(error_text, error_text_size, "out of memory");
         return TIERS_FOUND_OTHER;
     }
-    snprintf(reading.path, sizeof(reading.path), "%s/data.mdb", warm_dir);
-    const enum tiers_finding finding = file_check(&reading, offset);
-    if (reading.fd >= 0) {
-        (void)close(reading.fd);
+    snprintf(check.path, sizeof(check.path), "%s/data.mdb", warm_dir);
+    const enum tiers_finding finding = check_file(&check, offset);
+    if (check.fd >= 0) {
+        (void)close(check.fd);
     }
-    free(reading.chunk);
+    free(check.chunk);
     return finding;
 }

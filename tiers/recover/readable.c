@@ -47,13 +47,13 @@ struct warm_readable {
     struct hole *holes;
     size_t n_holes, holes_capacity;
     bool is_damaged, holes_hide_keys, lacks_kept, lacks_vital;
-    bool is_inexact, reports;
+    bool is_inexact, is_reporting;
     warm_readable_keep keep; /* Receives the items. NULL in the passes that only look for losses */
     void *context;
     /* The key `options->mark`, while the pass has yet to emit it. Otherwise empty. */
     struct warm_name mark;
-    uint64_t state_hash; /* The sum of the digests in the current pass */
-    uint64_t n_unknown;  /* The number of keys in the current pass whose digest is unknown */
+    uint64_t state_hash;        /* The sum of the digests in the current pass */
+    uint64_t n_unknown_digests; /* The number of keys in the current pass whose digest is unknown */
 };
 
 /* Moves the source to its next entry, or with `begins` to its first. Afterwards `has_passed` tells
@@ -73,7 +73,7 @@ static int source_step(struct warm_source *source, struct warm_view *view, bool 
 
 /* Shortens the hole, so that it ends right after the name (the last key) of its last damaged block.
  * Leaves the hole unchanged if a name in it cannot be trusted. */
-static void hole_narrow(struct warm_view *view, uint8_t run, struct hole *hole)
+static void narrow_hole(struct warm_view *view, uint8_t run, struct hole *hole)
 {
     const MDB_val before = warm_name_key(&hole->before);
     struct warm_name last = hole->after;
@@ -101,7 +101,7 @@ static void hole_narrow(struct warm_view *view, uint8_t run, struct hole *hole)
 
 /* Records a hole that begins at `hole->after`. It ends at the source's current key at the latest.
  */
-static int hole_add(struct warm_readable *readable, struct hole *hole,
+static int add_hole(struct warm_readable *readable, struct hole *hole,
                     const struct warm_source *source)
 {
     if (readable->n_holes == HOLES_MAX) {
@@ -114,20 +114,20 @@ static int hole_add(struct warm_readable *readable, struct hole *hole,
     if (source->is_done) {
         warm_name_set(&hole->before, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
     }
-    hole_narrow(readable->view, readable->view->runs->runs[hole->run].id, hole);
+    narrow_hole(readable->view, readable->view->runs->runs[hole->run].id, hole);
     readable->holes[readable->n_holes++] = *hole;
     readable->is_damaged = true;
     readable->lacks_kept |= hole->before.bytes[1] >= WARM_SPACE_KEPT;
     return 0;
 }
 
-/* Reads the run with the index `place`, and records its holes. Returns TIERS_CORRUPT if the run has
+/* Reads the run with the index `run_index`, and records its holes. Returns TIERS_CORRUPT if the run has
  * no hole, but a wrong number of entries. */
-static int holes_find(struct warm_readable *readable, size_t place)
+static int find_holes(struct warm_readable *readable, size_t run_index)
 {
-    const struct warm_run *run = &readable->view->runs->runs[place];
+    const struct warm_run *run = &readable->view->runs->runs[run_index];
     struct warm_source *source = &readable->sources[0];
-    struct hole hole = {.run = place};
+    struct hole hole = {.run = run_index};
     const size_t n_holes = readable->n_holes;
     warm_name_set(&hole.after, TIERS_SPACE_USER, NULL, 0);
     warm_source_begin(source, run->id);
@@ -138,7 +138,7 @@ static int holes_find(struct warm_readable *readable, size_t place)
             return error;
         }
         if (source->has_passed) {
-            error = hole_add(readable, &hole, source);
+            error = add_hole(readable, &hole, source);
             if (error != 0) {
                 return error;
             }
@@ -160,13 +160,14 @@ static int holes_find(struct warm_readable *readable, size_t place)
 
 /* Whether the run may contain the key. Its Bloom filter predates the damage. A merge's target
  * always counts, because its filter may change between passes. */
-static bool run_may_have(const struct warm_runs *runs, size_t place, const MDB_val *key)
+static bool run_may_have(const struct warm_runs *runs, size_t run_index, const MDB_val *key)
 {
-    return warm_runs_is_target(runs, place) || (warm_runs_select(runs, key) >> place & 1) != 0;
+    return warm_runs_is_target(runs, run_index) ||
+           (warm_runs_select(runs, key) >> run_index & 1) != 0;
 }
 
 /* Whether a hole in a run that is newer than `source` may hide a later version of the key. */
-static bool is_doubtful(const struct warm_readable *readable, size_t source, const MDB_val *key)
+static bool may_be_outdated(const struct warm_readable *readable, size_t source, const MDB_val *key)
 {
     for (size_t i = 0; i < readable->n_holes; i++) {
         const struct hole *hole = &readable->holes[i];
@@ -180,9 +181,9 @@ static bool is_doubtful(const struct warm_readable *readable, size_t source, con
     return false;
 }
 
-static void loss_report(struct warm_readable *readable, const struct tiers_loss *loss)
+static void report_loss(struct warm_readable *readable, const struct tiers_loss *loss)
 {
-    if (readable->reports) {
+    if (readable->is_reporting) {
         readable->lacks_vital |= loss->is_vital;
         readable->options->on_loss(readable->options->context, loss);
     }
@@ -196,7 +197,7 @@ static struct tiers_key bound_in(const struct warm_name *name, enum tiers_space 
 }
 
 /* Reports the part of the hole that lies in `space` as a lost range, if there is such a part. */
-static void hole_report(struct warm_readable *readable, const struct hole *hole,
+static void report_hole(struct warm_readable *readable, const struct hole *hole,
                         enum tiers_space space)
 {
     struct tiers_loss loss = {.space = space,
@@ -211,14 +212,14 @@ static void hole_report(struct warm_readable *readable, const struct hole *hole,
     const struct tiers_salvage_options *options = readable->options;
     loss.is_vital = space == TIERS_SPACE_SYSTEM &&
                     (options->range_is_spare == NULL || !options->range_is_spare(&loss));
-    loss_report(readable, &loss);
+    report_loss(readable, &loss);
 }
 
 /* ---- Keys ---- */
 
 /* Adds the item's digest to the hash of the pass, and gives the item to the callback, if there is
  * one. */
-static int item_keep(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
+static int emit_item(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
                      const struct warm_item *item)
 {
     readable->state_hash += space != WARM_SPACE_KEPT ? item->digest : 0;
@@ -230,8 +231,9 @@ static int item_keep(struct warm_readable *readable, enum tiers_space space, con
 
 /* Makes an item with new metadata. A user key gets a lost value with the length 1 and the digest of
  * an empty value, so that no repair ever finds a matching copy. */
-static struct warm_item item_new(const struct warm_readable *readable, enum tiers_space space,
-                                 const MDB_val *key, const void *value, size_t value_len)
+static struct warm_item make_substitute(const struct warm_readable *readable,
+                                        enum tiers_space space, const MDB_val *key,
+                                        const void *value, size_t value_len)
 {
     const uint64_t revision = readable->position.revision;
     struct warm_item item = {
@@ -248,7 +250,7 @@ static struct warm_item item_new(const struct warm_readable *readable, enum tier
 
 /* Reports a key as lost. Emits a substitute item for a user key, and for a system key that must
  * exist. The loss of a kept version is only noted. */
-static int key_give_up(struct warm_readable *readable, enum tiers_space space, const MDB_val *key)
+static int give_up_key(struct warm_readable *readable, enum tiers_space space, const MDB_val *key)
 {
     const struct tiers_salvage_options *options = readable->options;
     unsigned char value[TIERS_STAND_IN_BYTES_MAX] = {0};
@@ -260,7 +262,7 @@ static int key_give_up(struct warm_readable *readable, enum tiers_space space, c
     const enum tiers_salvage_role role = space == TIERS_SPACE_USER
                                              ? TIERS_SALVAGE_REPLACED
                                              : options->role(key->mv_data, key->mv_size);
-    loss_report(readable, &(struct tiers_loss){.space = space,
+    report_loss(readable, &(struct tiers_loss){.space = space,
                                                .is_vital = role == TIERS_SALVAGE_VITAL,
                                                .key = {key->mv_data, key->mv_size}});
     if (role != TIERS_SALVAGE_REPLACED || readable->keep == NULL) {
@@ -270,8 +272,8 @@ static int key_give_up(struct warm_readable *readable, enum tiers_space space, c
     if (space != TIERS_SPACE_USER) {
         n = options->stand_in(key->mv_data, key->mv_size, readable->position.revision, value);
     }
-    const struct warm_item item = item_new(readable, space, key, value, n);
-    return item_keep(readable, space, key, &item);
+    const struct warm_item item = make_substitute(readable, space, key, value, n);
+    return emit_item(readable, space, key, &item);
 }
 
 int warm_readable_get(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
@@ -289,11 +291,12 @@ int warm_readable_get(struct warm_readable *readable, enum tiers_space space, co
     while (source > 0 && runs->runs[source - 1].id != name.bytes[0]) {
         source--;
     }
-    const MDB_val spaced = warm_name_key(&name);
+    const MDB_val key_with_space = warm_name_key(&name);
     if (error == 0) {
         error = warm_find_item(readable->view, &entry, ret_item);
     }
-    if (error == TIERS_CORRUPT || (error == 0 && is_doubtful(readable, source, &spaced))) {
+    if (error == TIERS_CORRUPT ||
+        (error == 0 && may_be_outdated(readable, source, &key_with_space))) {
         return TIERS_NOT_FOUND;
     }
     return error;
@@ -301,8 +304,8 @@ int warm_readable_get(struct warm_readable *readable, enum tiers_space space, co
 
 /* Emits a system key after checking its value. Gives the key up if the value is damaged, and omits
  * it if it refers to a user key that is absent or lost. */
-static int system_take(struct warm_readable *readable, const MDB_val *key,
-                       const struct warm_item *item)
+static int visit_system_key(struct warm_readable *readable, const MDB_val *key,
+                            const struct warm_item *item)
 {
     const void *value = NULL;
     int error = 0;
@@ -312,7 +315,7 @@ static int system_take(struct warm_readable *readable, const MDB_val *key,
     }
     if (error == TIERS_CORRUPT) {
         readable->state_hash += readable->keep == NULL ? item->digest : 0;
-        return key_give_up(readable, TIERS_SPACE_SYSTEM, key);
+        return give_up_key(readable, TIERS_SPACE_SYSTEM, key);
     }
     if (error == 0 && value != NULL && readable->keep != NULL &&
         readable->options->role(key->mv_data, key->mv_size) == TIERS_SALVAGE_REFERS) {
@@ -323,12 +326,12 @@ static int system_take(struct warm_readable *readable, const MDB_val *key,
     if (error != 0) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
-    return item_keep(readable, TIERS_SPACE_SYSTEM, key, item);
+    return emit_item(readable, TIERS_SPACE_SYSTEM, key, item);
 }
 
 /* Handles the current entry of a source, which is the newest of its key. Emits the key, gives it
  * up, or skips it if it is deleted. */
-static int entry_take(struct warm_readable *readable, size_t source)
+static int visit_entry(struct warm_readable *readable, size_t source)
 {
     const struct warm_entry *entry = &readable->sources[source].entry;
     const enum tiers_space space = warm_key_space(&entry->key);
@@ -338,22 +341,22 @@ static int entry_take(struct warm_readable *readable, size_t source)
     /* A damaged row of an earlier format fails the pass: only the item's checksum covers its key,
      * so the lost key is unknown. */
     if ((error == TIERS_CORRUPT && !entry->is_row) ||
-        (error == 0 && is_doubtful(readable, source, &entry->key))) {
-        readable->n_unknown += space != WARM_SPACE_KEPT;
-        return key_give_up(readable, space, &key);
+        (error == 0 && may_be_outdated(readable, source, &entry->key))) {
+        readable->n_unknown_digests += space != WARM_SPACE_KEPT;
+        return give_up_key(readable, space, &key);
     }
     if (error) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
     if (space == TIERS_SPACE_SYSTEM) {
-        return system_take(readable, &key, &item);
+        return visit_system_key(readable, &key, &item);
     }
-    return item_keep(readable, space, &key, &item);
+    return emit_item(readable, space, &key, &item);
 }
 
 /* Emits the key `options->mark` once the pass reaches its place in key order. `next` is the next
  * key of the pass, or NULL at the end. Sets `*ret_replaces` if `next` is that same key. */
-static int mark_keep(struct warm_readable *readable, const MDB_val *next, bool *ret_replaces)
+static int emit_mark(struct warm_readable *readable, const MDB_val *next, bool *ret_replaces)
 {
     if (readable->mark.len == 0) {
         return 0;
@@ -363,18 +366,18 @@ static int mark_keep(struct warm_readable *readable, const MDB_val *next, bool *
     if (order > 0) {
         return 0;
     }
-    const struct warm_item item = item_new(readable, TIERS_SPACE_SYSTEM, &key, "", 0);
+    const struct warm_item item = make_substitute(readable, TIERS_SPACE_SYSTEM, &key, "", 0);
     readable->mark.len = 0;
     *ret_replaces = order == 0;
-    return item_keep(readable, TIERS_SPACE_SYSTEM, &key, &item);
+    return emit_item(readable, TIERS_SPACE_SYSTEM, &key, &item);
 }
 
 /* Makes one pass: merges all sources in key order, and handles the newest entry of each key. */
-static int keys_pass(struct warm_readable *readable)
+static int visit_all_keys(struct warm_readable *readable)
 {
     const struct warm_runs *runs = readable->view->runs;
     struct warm_source *sources = readable->sources;
-    readable->state_hash = readable->n_unknown = 0;
+    readable->state_hash = readable->n_unknown_digests = 0;
     for (size_t i = 0; i <= runs->n; i++) {
         warm_source_begin(&sources[i], i == 0 ? WARM_SOURCE_ROWS : runs->runs[i - 1].id);
         if (i > 0 || runs->totals.rows > 0) {
@@ -388,12 +391,12 @@ static int keys_pass(struct warm_readable *readable)
     for (uint64_t least; (least = warm_sources_least(sources, 1 + runs->n)) != 0;) {
         const size_t newest = (size_t)(63 - __builtin_clzll(least));
         bool is_replaced = false;
-        int error = mark_keep(readable, &sources[newest].entry.key, &is_replaced);
+        int error = emit_mark(readable, &sources[newest].entry.key, &is_replaced);
         if (error != 0) {
             return error;
         }
         if (!is_replaced) {
-            error = entry_take(readable, newest);
+            error = visit_entry(readable, newest);
             if (error != 0) {
                 return error;
             }
@@ -405,23 +408,24 @@ static int keys_pass(struct warm_readable *readable)
             }
         }
     }
-    return mark_keep(readable, NULL, &(bool){false});
+    return emit_mark(readable, NULL, &(bool){false});
 }
 
 /* Whether the digests of the last pass are all known, and add up to the stored state hash. */
-static bool adds_up(const struct warm_readable *readable)
+static bool matches_state_hash(const struct warm_readable *readable)
 {
-    return readable->n_unknown == 0 && readable->state_hash == readable->position.state_hash;
+    return readable->n_unknown_digests == 0 &&
+           readable->state_hash == readable->position.state_hash;
 }
 
 /* Makes a pass that ignores the holes. If the digests still add up, the holes held only replaced
  * entries or kept versions. Then only their parts among the kept versions remain holes. */
-static int holes_weigh(struct warm_readable *readable)
+static int drop_harmless_holes(struct warm_readable *readable)
 {
     const size_t n_holes = readable->n_holes;
     readable->n_holes = 0;
-    const int error = keys_pass(readable);
-    const bool are_harmless = adds_up(readable);
+    const int error = visit_all_keys(readable);
+    const bool are_harmless = matches_state_hash(readable);
     for (size_t i = 0; i < n_holes; i++) {
         struct hole *hole = &readable->holes[i];
         if (are_harmless && hole->after.bytes[1] < WARM_SPACE_KEPT) {
@@ -436,34 +440,34 @@ static int holes_weigh(struct warm_readable *readable)
 }
 
 /* Finds the holes, and reports all lost ranges and keys: steps 1 to 3 in the head of this file. */
-static int losses_report(struct warm_readable *readable)
+static int report_losses(struct warm_readable *readable)
 {
     for (size_t i = 0; i < readable->view->runs->n; i++) {
-        const int error = holes_find(readable, i);
+        const int error = find_holes(readable, i);
         if (error != 0) {
             return error;
         }
     }
     if (readable->n_holes > 0) {
-        const int error = holes_weigh(readable);
+        const int error = drop_harmless_holes(readable);
         if (error != 0) {
             return error;
         }
     }
-    readable->reports = true;
+    readable->is_reporting = true;
     for (size_t i = 0; i < readable->n_holes; i++) {
-        hole_report(readable, &readable->holes[i], TIERS_SPACE_USER);
-        hole_report(readable, &readable->holes[i], TIERS_SPACE_SYSTEM);
+        report_hole(readable, &readable->holes[i], TIERS_SPACE_USER);
+        report_hole(readable, &readable->holes[i], TIERS_SPACE_SYSTEM);
     }
-    const int error = keys_pass(readable);
-    readable->reports = false;
+    const int error = visit_all_keys(readable);
+    readable->is_reporting = false;
     if (error != 0) {
         return error;
     }
     /* If no known loss explains a wrong hash, then keys are wrong or missing, and nothing tells
      * which. */
-    if (!readable->holes_hide_keys && readable->n_unknown == 0 && !readable->is_inexact &&
-        !adds_up(readable)) {
+    if (!readable->holes_hide_keys && readable->n_unknown_digests == 0 && !readable->is_inexact &&
+        !matches_state_hash(readable)) {
         return TIERS_CORRUPT;
     }
     return 0;
@@ -483,7 +487,7 @@ int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_option
     readable->is_inexact = warm_is_inexact(readable->view->warm);
     readable->is_damaged = readable->view->warm->has_damaged_pages || readable->is_inexact;
     warm_copy_position(copy, &readable->position);
-    int error = losses_report(readable);
+    int error = report_losses(readable);
     readable->is_damaged |= readable->view->twins_differ;
     if (error == 0 && readable->lacks_vital) {
         error = TIERS_CORRUPT;
@@ -517,7 +521,7 @@ int warm_readable_pass(struct warm_readable *readable, warm_readable_keep keep, 
         warm_name_set(&readable->mark, TIERS_SPACE_SYSTEM, readable->options->mark,
                       strlen(readable->options->mark));
     }
-    const int error = keys_pass(readable);
+    const int error = visit_all_keys(readable);
     *ret_state_hash = readable->state_hash;
     return error;
 }

@@ -54,12 +54,12 @@ struct segment {
 struct attempt {
     struct warm_reindex reindex;
     const char *warm_dir, *cold_dir, *new_dir;
-    struct warm_unread *unread; /* The failed reads of all attempts so far */
-    bool gives_up_unread;
+    struct warm_failed_reads *failed_reads; /* The failed reads of all attempts so far */
+    bool may_lose_unreadable;
     bool is_whole;
     struct segment *segments; /* The cold segments, sorted by id */
     size_t n_segments, segments_capacity;
-    bool lacks_segments;
+    bool lacks_segment_rows;
 };
 
 /* ---- Transactions ---- */
@@ -113,7 +113,7 @@ struct meta_copy {
 
 /* Copies one row of "meta" unchecked; opening the new index checks it later. Skips the rows of long
  * keys, which reindex_long.c copies. */
-static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int copy_meta_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     const struct meta_copy *copy = context;
     MDB_val name = *key, row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
@@ -125,7 +125,7 @@ static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *byt
 
 /* Handles a damaged page of "meta". The attempt fails, unless the page held only rows of long keys.
  */
-static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_meta_page(void *context, const MDB_val *low, const MDB_val *high)
 {
     (void)context, (void)high;
     if (!warm_long_is_row(low)) {
@@ -140,7 +140,7 @@ static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
 static int meta_copy(struct warm_reindex *reindex)
 {
     struct meta_copy copy = {.tree = reindex->warm->meta};
-    const struct warm_remains_visitor visitor = {meta_take, meta_span, &copy};
+    const struct warm_raw_visitor visitor = {copy_meta_row, on_damaged_meta_page, &copy};
     warm_runs_begin(reindex->warm);
     int error = warm_reindex_begin(reindex);
     if (error != 0) {
@@ -156,7 +156,7 @@ static int meta_copy(struct warm_reindex *reindex)
     }
     error = warm_error(mdb_drop(copy.txn, copy.tree, 0));
     if (error == 0) {
-        error = warm_remains_walk(reindex->remains, WARM_META_TREE, &visitor);
+        error = warm_raw_walk(reindex->reader, WARM_META_TREE, &visitor);
     }
     if (error != 0) {
         mdb_txn_abort(copy.txn);
@@ -165,7 +165,7 @@ static int meta_copy(struct warm_reindex *reindex)
     return warm_error(mdb_txn_commit(copy.txn));
 }
 
-static void index_close(struct warm_reindex *reindex)
+static void close_new_index(struct warm_reindex *reindex)
 {
     if (reindex->write != NULL) {
         warm_write_abort(reindex->write);
@@ -180,12 +180,12 @@ static void index_close(struct warm_reindex *reindex)
 /* Prepares the totals of the new index for the copying, and computes how many long keys of an
  * earlier format to expect. A format without runs stores no totals, and the opening has counted
  * empty trees. So its counts come from the old file's trees. */
-static void totals_begin(struct warm_reindex *reindex)
+static void prepare_totals(struct warm_reindex *reindex)
 {
     struct warm *warm = reindex->warm;
     struct warm_totals *totals = &warm->runs->totals;
-    const uint64_t n_system = warm_remains_entries(reindex->remains, WARM_SYSTEM_TREE),
-                   n_short = warm_remains_entries(reindex->remains, WARM_USER_TREE) + n_system;
+    const uint64_t n_system = warm_raw_row_count(reindex->reader, WARM_SYSTEM_TREE),
+                   n_short = warm_raw_row_count(reindex->reader, WARM_USER_TREE) + n_system;
     if (warm->format < WARM_FORMAT_RUNS) {
         totals->system_keys = n_system;
         totals->rows = totals->keys += n_short;
@@ -198,14 +198,14 @@ static void totals_begin(struct warm_reindex *reindex)
 
 /* Creates the new index, copies "meta" into it, and reopens it so that it loads those rows. Then
  * loads the old index's Bloom filters, and begins a transaction. */
-static int index_open(struct attempt *attempt)
+static int open_new_index(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
     int error = warm_open(attempt->new_dir, 0, 0, &reindex->warm, NULL, 0);
     if (error == 0) {
         error = meta_copy(reindex);
     }
-    index_close(reindex);
+    close_new_index(reindex);
     if (error == 0) {
         error = warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
     }
@@ -218,12 +218,12 @@ static int index_open(struct attempt *attempt)
     MDB_txn *txn = NULL;
     if (mdb_txn_begin(reindex->warm->env, NULL, MDB_RDONLY, &txn) == 0) {
         warm_filter_files_load(reindex->warm, txn, attempt->warm_dir,
-                               warm_remains_transaction(reindex->remains));
+                               warm_raw_transaction(reindex->reader));
         mdb_txn_abort(txn);
     }
     warm_sync_skip(reindex->warm);
     warm_runs_begin(reindex->warm);
-    totals_begin(reindex);
+    prepare_totals(reindex);
     return warm_reindex_begin(reindex);
 }
 
@@ -244,7 +244,7 @@ static uint64_t value_revision(const MDB_val *row)
 /* Stores a large value under the number `id`. A key may have two rows: if damage kept a write from
  * finding the key, the newer row wins. With `may_have_twin`, a row of the same revision is stored
  * as the second copy (warm/twins.h). */
-static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
+static int put_value(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
                      const MDB_val *row)
 {
     unsigned char bytes[WARM_VALUE_KEY_BYTES];
@@ -267,7 +267,7 @@ static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_tw
 
 /* Copies a row of "values" if it is intact, and if the newest entry of its key refers to that tree.
  * The row's number comes from that entry, because the LMDB key may be damaged. */
-static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int copy_value(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct warm_reindex *reindex = context;
     struct warm_entry entry;
@@ -290,20 +290,20 @@ static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *by
     if (error || !entry.is_elsewhere) {
         return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
     }
-    return value_put(reindex, warm_segment_id(&entry.item), name.bytes[1] == TIERS_SPACE_SYSTEM,
+    return put_value(reindex, warm_segment_id(&entry.item), name.bytes[1] == TIERS_SPACE_SYSTEM,
                      &row);
 }
 
 /* Copies the large values, from their tree and from pages that no tree reaches, and commits. A lost
  * row needs no placeholder: a read of its key fails just as with a damaged row. */
-static int values_copy(struct warm_reindex *reindex)
+static int copy_values(struct warm_reindex *reindex)
 {
-    const struct warm_remains_visitor visitor = {value_take, warm_remains_pass, reindex};
-    int error = warm_remains_walk(reindex->remains, WARM_VALUES_TREE, &visitor);
+    const struct warm_raw_visitor visitor = {copy_value, warm_raw_ignore_span, reindex};
+    int error = warm_raw_walk(reindex->reader, WARM_VALUES_TREE, &visitor);
     if (error != 0) {
         return error;
     }
-    error = warm_remains_strays(reindex->remains, &visitor);
+    error = warm_raw_visit_strays(reindex->reader, &visitor);
     if (error != 0) {
         return error;
     }
@@ -313,7 +313,7 @@ static int values_copy(struct warm_reindex *reindex)
 /* ---- Segments ---- */
 
 /* Returns the segment with this id, and adds it if it is new. Returns NULL if out of memory. */
-static struct segment *segment_find(struct attempt *attempt, uint64_t id)
+static struct segment *find_or_add_segment(struct attempt *attempt, uint64_t id)
 {
     size_t low = 0;
     for (size_t high = attempt->n_segments; low < high;) {
@@ -337,16 +337,16 @@ static struct segment *segment_find(struct attempt *attempt, uint64_t id)
 }
 
 /* Remembers a row of the old tree "segments", or notes that a row is lost. */
-static int segment_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int note_segment_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct attempt *attempt = context;
     const MDB_val data = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
     struct warm_segment_row row;
     if (warm_segment_row_decode(key, &data, &row) != 0) {
-        attempt->lacks_segments = true;
+        attempt->lacks_segment_rows = true;
         return TIERS_NOT_FOUND;
     }
-    struct segment *segment = segment_find(attempt, warm_segment_id(key));
+    struct segment *segment = find_or_add_segment(attempt, warm_segment_id(key));
     if (segment == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -354,17 +354,17 @@ static int segment_take(void *context, const MDB_val *key, size_t len, MDB_val *
     return 0;
 }
 
-static int segment_span(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_segment_page(void *context, const MDB_val *low, const MDB_val *high)
 {
     (void)low, (void)high;
-    ((struct attempt *)context)->lacks_segments = true;
+    ((struct attempt *)context)->lacks_segment_rows = true;
     return 0;
 }
 
 /* Adds a live cold record to the counts of its segment. */
-static int record_count(struct attempt *attempt, const struct cold_location *place)
+static int count_record(struct attempt *attempt, const struct cold_location *place)
 {
-    struct segment *segment = segment_find(attempt, place->segment);
+    struct segment *segment = find_or_add_segment(attempt, place->segment);
     if (segment == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -376,7 +376,7 @@ static int record_count(struct attempt *attempt, const struct cold_location *pla
 
 /* Sets the size for the segment's new row. Uses the size of the file if the old row is lost or too
  * small, because the engine's opening truncates each file to the size in its row. */
-static int segment_size_find(const struct attempt *attempt, struct segment *segment)
+static int find_segment_size(const struct attempt *attempt, struct segment *segment)
 {
     char name[COLD_NAME_BYTES], path[WARM_PATH_BYTES];
     struct stat status = {.st_size = (off_t)segment->stored.bytes};
@@ -397,7 +397,7 @@ static int put_segment(struct attempt *attempt, struct segment *segment)
     unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
     MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
     if (attempt->is_whole) {
-        const int error = segment_size_find(attempt, segment);
+        const int error = find_segment_size(attempt, segment);
         if (error != 0) {
             return error;
         }
@@ -413,15 +413,15 @@ static int put_segment(struct attempt *attempt, struct segment *segment)
 /* Writes the rows of the cold segments. If all keys are readable, the rows are recomputed from the
  * items. Otherwise the records of unreadable keys cannot be counted, so all old rows must be
  * intact: the engine's opening deletes a segment that has no row. */
-static int segments_put(struct attempt *attempt)
+static int put_segments(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
-    const struct warm_remains_visitor visitor = {segment_take, segment_span, attempt};
-    int error = warm_remains_walk(reindex->remains, WARM_SEGMENTS_TREE, &visitor);
+    const struct warm_raw_visitor visitor = {note_segment_row, on_damaged_segment_page, attempt};
+    int error = warm_raw_walk(reindex->reader, WARM_SEGMENTS_TREE, &visitor);
     if (error != 0) {
         return error;
     }
-    if (attempt->lacks_segments && !attempt->is_whole) {
+    if (attempt->lacks_segment_rows && !attempt->is_whole) {
         return TIERS_CORRUPT;
     }
     error = warm_reindex_begin(reindex);
@@ -439,8 +439,8 @@ struct sums {
 
 /* Sums up the keys of one space of the new index, and counts their cold records. At the first
  * unreadable key it clears `is_whole`, and returns 0. */
-static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers_space space,
-                     struct sums *sums)
+static int sum_key_space(struct attempt *attempt, struct warm_read *read, enum tiers_space space,
+                         struct sums *sums)
 {
     const void *key = NULL;
     size_t key_len = 0;
@@ -451,7 +451,7 @@ static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers
         sums->digests += item.digest;
         sums->short_keys += !warm_key_is_long(key_len);
         if (item.cold) {
-            error = record_count(attempt, &item.location);
+            error = count_record(attempt, &item.location);
         }
     }
     attempt->is_whole &= error == TIERS_NOT_FOUND;
@@ -460,7 +460,7 @@ static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers
 
 /* Reads the keys of the new index, and sets `is_whole`. Returns TIERS_CORRUPT if all keys are
  * readable but do not add up to the state hash, or if system keys are missing. */
-static int keys_check(struct attempt *attempt)
+static int check_keys(struct attempt *attempt)
 {
     struct warm *warm = attempt->reindex.warm;
     struct warm_read *read = NULL;
@@ -471,7 +471,7 @@ static int keys_check(struct attempt *attempt)
     }
     attempt->is_whole = !attempt->reindex.lacks_blocks;
     for (enum tiers_space space = 0; space <= WARM_SPACE_KEPT && error == 0; space++) {
-        error = space_sum(attempt, read, space, &sums[space]);
+        error = sum_key_space(attempt, read, space, &sums[space]);
     }
     if (read != NULL) {
         warm_read_close(read);
@@ -491,33 +491,34 @@ static int keys_check(struct attempt *attempt)
     return 0;
 }
 
-/* The assumptions of one attempt. The first two are arguments of warm_remains_open. */
-struct way {
+/* The assumptions of one attempt. The first two are arguments of warm_raw_open. */
+struct strategy {
     unsigned age;
-    bool heeds_free_list;
-    bool is_last; /* Accept a loss even if the opposite `heeds_free_list` might have avoided it */
+    bool trusts_free_list;
+    bool
+        accepts_loss; /* Accept a loss even if the opposite `trusts_free_list` might have avoided it */
 };
 
 /* Opens the old file and the new index, and copies the rows: steps 1 to 3 in the head of this file.
  * The caller closes both, also after a failure. */
-static int copy_index(struct attempt *attempt, int fd, const struct way *way)
+static int copy_index(struct attempt *attempt, int fd, const struct strategy *strategy)
 {
     struct warm_reindex *reindex = &attempt->reindex;
-    int error =
-        warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
+    int error = warm_raw_open(fd, strategy->age, strategy->trusts_free_list, attempt->failed_reads,
+                              &reindex->reader);
     if (error != 0) {
         return error;
     }
-    error = index_open(attempt);
+    error = open_new_index(attempt);
     if (error != 0) {
         return error;
     }
     /* Reopen the old file: the long keys need a second walk through "meta", and a tree can be
      * walked only once. */
-    warm_remains_close(reindex->remains);
-    reindex->remains = NULL;
-    error =
-        warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
+    warm_raw_close(reindex->reader);
+    reindex->reader = NULL;
+    error = warm_raw_open(fd, strategy->age, strategy->trusts_free_list, attempt->failed_reads,
+                          &reindex->reader);
     if (error != 0) {
         return error;
     }
@@ -529,30 +530,30 @@ static int copy_index(struct attempt *attempt, int fd, const struct way *way)
     if (error != 0) {
         return error;
     }
-    return values_copy(reindex);
+    return copy_values(reindex);
 }
 
 /* Makes one attempt, with the steps in the head of this file. Leaves the new index closed in
  * `new_dir`. */
-static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
-                        struct tiers_reindexed *ret_result)
+static int run_attempt(struct attempt *attempt, int fd, const struct strategy *strategy,
+                       struct tiers_reindexed *ret_result)
 {
     struct warm_reindex *reindex = &attempt->reindex;
-    int error = copy_index(attempt, fd, way);
+    int error = copy_index(attempt, fd, strategy);
     if (error != 0) {
         goto done;
     }
-    error = keys_check(attempt);
+    error = check_keys(attempt);
     if (error != 0) {
         goto done;
     }
     /* Refuse a loss for now if an attempt that treats the free list differently may do better. */
-    if (!attempt->is_whole && !way->is_last &&
-        (!way->heeds_free_list || warm_remains_conflict(reindex->remains))) {
+    if (!attempt->is_whole && !strategy->accepts_loss &&
+        (!strategy->trusts_free_list || warm_raw_has_conflict(reindex->reader))) {
         error = TIERS_CORRUPT;
         goto done;
     }
-    error = segments_put(attempt);
+    error = put_segments(attempt);
     if (error != 0) {
         goto done;
     }
@@ -564,8 +565,8 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     error = warm_error(mdb_env_sync(reindex->warm->env, 1));
 
 done:
-    index_close(reindex);
-    warm_remains_close(reindex->remains);
+    close_new_index(reindex);
+    warm_raw_close(reindex->reader);
     free(attempt->segments);
     if (error != 0) {
         return error;
@@ -575,43 +576,47 @@ done:
 
 /* Decides whether a loss may be accepted despite read errors. Returns 0 if no read has failed, or
  * if unreadable pages may be given up and all still fail. Otherwise returns TIERS_IO. */
-static int unread_check(const struct attempt *attempt, int fd)
+static int recheck_failed_reads(const struct attempt *attempt, int fd)
 {
-    const struct warm_unread *unread = attempt->unread;
-    if (unread->is_incomplete || (unread->n > 0 && !attempt->gives_up_unread)) {
+    const struct warm_failed_reads *failed_reads = attempt->failed_reads;
+    if (failed_reads->is_incomplete || (failed_reads->n > 0 && !attempt->may_lose_unreadable)) {
         return TIERS_IO;
     }
     unsigned char *page = malloc(PAGE_MAX);
     int error = page != NULL ? 0 : TIERS_NO_MEMORY;
-    for (size_t i = 0; i < unread->n && error == 0; i++) {
-        error = file_read(fd, page, unread->page_bytes, unread->offsets[i]) < 0 ? 0 : TIERS_IO;
+    for (size_t i = 0; i < failed_reads->n && error == 0; i++) {
+        error = file_read(fd, page, failed_reads->page_bytes, failed_reads->offsets[i]) < 0
+                    ? 0
+                    : TIERS_IO;
     }
     free(page);
     return error;
 }
 
 /* Makes attempts until one ends with another result than TIERS_CORRUPT. A successful attempt
- * replaces the old index. Each attempt starts as a copy of `blank`. */
-static int index_replace(const struct attempt *blank, int fd, struct tiers_reindexed *ret_result)
+ * replaces the old index. Each attempt starts as a copy of `initial`. */
+static int replace_index(const struct attempt *initial, int fd, struct tiers_reindexed *ret_result)
 {
-    static const struct way ways[] = {{0, true, false}, {0, false, false}, {0, true, true},
-                                      {0, false, true}, {1, true, false},  {1, false, false},
-                                      {1, true, true},  {1, false, true}};
+    static const struct strategy strategies[] = {
+        {0, true, false}, {0, false, false}, {0, true, true}, {0, false, true},
+        {1, true, false}, {1, false, false}, {1, true, true}, {1, false, true}};
     int error = TIERS_CORRUPT;
-    for (size_t i = 0; i < sizeof(ways) / sizeof(*ways) && error == TIERS_CORRUPT; i++) {
+    for (size_t i = 0; i < sizeof(strategies) / sizeof(*strategies) && error == TIERS_CORRUPT;
+         i++) {
         struct warm_draft draft = {0};
-        struct attempt attempt = *blank;
+        struct attempt attempt = *initial;
         attempt.new_dir = draft.path;
         error = warm_draft_begin(&draft, attempt.warm_dir);
         if (error == 0) {
-            error = attempt_make(&attempt, fd, &ways[i], ret_result);
+            error = run_attempt(&attempt, fd, &strategies[i], ret_result);
         }
-        if (error == 0 && (!attempt.is_whole || ways[i].age > 0 || blank->unread->has_meta_page)) {
-            error = unread_check(blank, fd);
+        if (error == 0 &&
+            (!attempt.is_whole || strategies[i].age > 0 || initial->failed_reads->has_meta_page)) {
+            error = recheck_failed_reads(initial, fd);
         }
         error = warm_draft_end(&draft, error, error == 0 && !attempt.is_whole);
     }
-    if (error == TIERS_CORRUPT && unread_check(blank, fd) == TIERS_IO) {
+    if (error == TIERS_CORRUPT && recheck_failed_reads(initial, fd) == TIERS_IO) {
         return TIERS_IO;
     }
     return error;
@@ -631,18 +636,18 @@ static int check_old_index(const char *warm_dir, int fd, struct stat *ret_status
 }
 
 /* Reindexes if the structure of the index is damaged or unreadable, and sets the error text. With
- * `gives_up_unread`, keys on unreadable pages may be lost. */
+ * `may_lose_unreadable`, keys on unreadable pages may be lost. */
 static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
-                       bool gives_up_unread, struct tiers_reindexed *ret_result, char *error_text,
-                       size_t error_text_size)
+                       bool may_lose_unreadable, struct tiers_reindexed *ret_result,
+                       char *error_text, size_t error_text_size)
 {
-    struct warm_unread unread = {0};
-    const struct attempt blank = {.reindex.may_have_long_system_keys =
-                                      warm_key_is_long(system_key_bytes_max),
-                                  .warm_dir = warm_dir,
-                                  .cold_dir = cold_dir,
-                                  .unread = &unread,
-                                  .gives_up_unread = gives_up_unread};
+    struct warm_failed_reads failed_reads = {0};
+    const struct attempt initial = {.reindex.may_have_long_system_keys =
+                                        warm_key_is_long(system_key_bytes_max),
+                                    .warm_dir = warm_dir,
+                                    .cold_dir = cold_dir,
+                                    .failed_reads = &failed_reads,
+                                    .may_lose_unreadable = may_lose_unreadable};
     char path[WARM_PATH_BYTES];
     struct stat status = {0};
     int lock_fd = -1;
@@ -652,7 +657,7 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
         error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
         if (error == 0) {
-            error = index_replace(&blank, fd, ret_result);
+            error = replace_index(&initial, fd, ret_result);
         }
     } else if (error == 0) {
         error = TIERS_NOT_FOUND;
@@ -673,7 +678,7 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     if (fd >= 0) {
         (void)close(fd);
     }
-    free(unread.offsets);
+    free(failed_reads.offsets);
     return error;
 }
 

@@ -14,7 +14,7 @@
 #ifndef TIERS_RECOVER_REINDEX_H
 #define TIERS_RECOVER_REINDEX_H
 
-#include "recover/remains.h"
+#include "recover/raw_reader.h"
 #include "warm/block.h"
 #include "warm/private.h"
 
@@ -22,7 +22,7 @@
 #define WARM_REINDEX_PLACES_MAX 1024
 
 struct warm_reindex {
-    struct warm_remains *remains;
+    struct warm_raw_reader *reader;
     struct warm *warm;        /* The new index. Its rows of "meta" are those of the old one */
     struct warm_write *write; /* NULL between transactions */
     /* The number of long keys in an earlier format: first the expected number, later the number
@@ -40,7 +40,7 @@ struct warm_reindex {
  */
 struct warm_spans {
     struct warm_reindex *reindex;
-    struct warm_names {
+    struct warm_name_span {
         struct warm_name low, high;
     } * all;
     size_t n, capacity;
@@ -69,14 +69,14 @@ int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MD
                      const MDB_val *row, uint64_t part);
 /* Adds a stopgap for the keys between two names of a run, within the key space of `after`. No block
  * of the run may contain any of these keys. */
-int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
-                          const struct warm_name *before);
+int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name *after,
+                           const struct warm_name *before);
 /* Changes `name` to the highest possible name below it. */
-void warm_reindex_name_lower(struct warm_name *name);
+void warm_reindex_previous_name(struct warm_name *name);
 
-/* Initializes an empty list, and notes the roots of the trie. With `of_rows`, the trie has the long
+/* Initializes an empty list, and notes the roots of the trie. With `is_old_format`, the trie has the long
  * keys of an earlier format, which get the names that they would have in the base. */
-int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool of_rows);
+int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool is_old_format);
 int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high);
 /* Remembers a link of the old trie. Returns TIERS_NOT_FOUND if the link fails its check. */
 int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB_val *row);
@@ -86,7 +86,7 @@ bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *re
 /* Replaces `*key`, which is the key of a trie row or the number of a node, by the full name that it
  * stands for. The result points into `room`. Returns false if a link on the path from the root is
  * lost. */
-bool warm_spans_name_recall(struct warm_spans *spans, MDB_val *key, struct warm_name *room);
+bool warm_spans_resolve_name(struct warm_spans *spans, MDB_val *key, struct warm_name *room);
 /* These two add spans for the trie rows between the LMDB keys `low` and `high`. The first covers
  * one node, and the second all known nodes in that range. */
 int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *low,

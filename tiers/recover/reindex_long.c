@@ -24,13 +24,13 @@ struct copy {
     struct warm_name last;   /* The key of the last sound row */
     bool is_in_hole;
     /* The long keys copied, and the other rows seen: links and ordinary rows of "meta". */
-    uint64_t n_copied, n_others;
+    uint64_t n_copied, n_other_rows;
 };
 
 static const MDB_val none;
 
 /* Copies the row if it is an intact leaf of the trie. Otherwise returns TIERS_NOT_FOUND. */
-static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int copy_leaf(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct copy *copy = context;
     struct warm_long_leaf leaf;
@@ -47,19 +47,19 @@ static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *byt
 
 /* Copies a leaf of the trie, or remembers a link. Returns TIERS_NOT_FOUND for any other or damaged
  * row. */
-static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int take_leaf_or_link(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct copy *copy = context;
-    int error = leaf_copy(copy, key, len, bytes);
+    int error = copy_leaf(copy, key, len, bytes);
     if (error == TIERS_NOT_FOUND && warm_long_is_row(key) && warm_long_is_link(key->mv_size)) {
         error = warm_spans_link_note(copy->spans, key, bytes);
-        copy->n_others += error == 0;
+        copy->n_other_rows += error == 0;
     }
     return error;
 }
 
 /* Opens a hole after the last intact row, unless a hole is open already. */
-static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
+static int open_hole(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct copy *copy = context;
     const MDB_val last = warm_name_whole(&copy->last);
@@ -73,16 +73,16 @@ static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
 
 /* Handles the next row of "meta" in key order. A damaged trie row opens a hole, and an intact one
  * closes it. */
-static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int visit_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct copy *copy = context;
     if (!warm_long_is_row(key)) {
-        copy->n_others++;
+        copy->n_other_rows++;
         return TIERS_NOT_FOUND;
     }
-    const int error = row_take(copy, key, len, bytes);
+    const int error = take_leaf_or_link(copy, key, len, bytes);
     if (error == TIERS_NOT_FOUND) {
-        const int hole_error = hole_begin(copy, NULL, NULL);
+        const int hole_error = open_hole(copy, NULL, NULL);
         return hole_error != 0 ? hole_error : TIERS_NOT_FOUND;
     }
     if (error != 0) {
@@ -104,7 +104,7 @@ static bool node_has_keys(struct copy *copy, uint64_t node)
     unsigned char number[WARM_LONG_NODE_BYTES];
     warm_segment_key(node, number);
     MDB_val name = warm_val(number, sizeof(number)), key, item;
-    (void)warm_spans_name_recall(copy->spans, &name, &room);
+    (void)warm_spans_resolve_name(copy->spans, &name, &room);
     const MDB_val with_space = warm_key_plain(&name), prefix = warm_key_plain(&with_space);
     const struct warm_long_keys keys = warm_table_long_keys(
         &copy->reindex->write->view, (enum warm_tree)warm_key_space(&with_space));
@@ -115,7 +115,7 @@ static bool node_has_keys(struct copy *copy, uint64_t node)
 /* Finds the spans of the `n_missing` lost keys. No node of the trie is empty, so each child of a
  * root without a copied key has lost at least one key. If such children explain all missing keys,
  * only they become spans. Otherwise all holes do. */
-static int spans_find(struct copy *copy, uint64_t n_missing, bool lacks_links)
+static int find_lost_spans(struct copy *copy, uint64_t n_missing, bool lacks_links)
 {
     int error = 0;
     for (uint64_t node = 0, parent = 0;
@@ -147,25 +147,25 @@ int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_
     if (error != 0 || n == 0) {
         goto done;
     }
-    error = warm_remains_walk(reindex->remains, WARM_META_TREE,
-                              &(struct warm_remains_visitor){row_walk, hole_begin, &copy});
+    error = warm_raw_walk(reindex->reader, WARM_META_TREE,
+                          &(struct warm_raw_visitor){visit_row, open_hole, &copy});
     if (error != 0) {
         goto done;
     }
     if (copy.n_copied < n) {
         /* If the index has blocks, take only leaves. A link on an unreached page might belong to
          * the trie in the tree "blocks". */
-        const bool has_blocks = warm_remains_entries(reindex->remains, WARM_BLOCKS_TREE) > 0;
-        const struct warm_remains_visitor visitor = {has_blocks ? leaf_copy : row_take,
-                                                     warm_remains_pass, &copy};
-        error = warm_remains_leaves(reindex->remains, &visitor);
+        const bool has_blocks = warm_raw_row_count(reindex->reader, WARM_BLOCKS_TREE) > 0;
+        const struct warm_raw_visitor visitor = {has_blocks ? copy_leaf : take_leaf_or_link,
+                                                 warm_raw_ignore_span, &copy};
+        error = warm_raw_visit_stray_leaves(reindex->reader, &visitor);
         if (error != 0) {
             goto done;
         }
     }
     if (copy.n_copied < n) {
-        const uint64_t n_rows = warm_remains_entries(reindex->remains, WARM_META_TREE);
-        error = spans_find(&copy, n - copy.n_copied, copy.n_others + n != n_rows);
+        const uint64_t n_rows = warm_raw_row_count(reindex->reader, WARM_META_TREE);
+        error = find_lost_spans(&copy, n - copy.n_copied, copy.n_other_rows + n != n_rows);
     }
 
 done:

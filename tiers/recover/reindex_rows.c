@@ -41,9 +41,9 @@ struct rows {
     uint64_t n_copied;
     struct warm_name base_end; /* The last key of the base */
     struct warm_name last;     /* The highest key so far; starts as `base_end` */
-    /* `is_in_loss`: the last loss has no end yet. `is_mixed`: some row is not above all keys of the
+    /* `is_in_loss`: the last loss has no end yet. `overlaps_base`: some row is not above all keys of the
      * base. */
-    bool is_in_loss, is_mixed;
+    bool is_in_loss, overlaps_base;
     struct loss *losses;
     size_t n_losses, losses_capacity;
 };
@@ -65,7 +65,7 @@ static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct 
     return key->mv_size > 0 && warm_item_decode(key, bytes, ret_item) == 0;
 }
 
-static int loss_add(struct rows *rows, struct loss loss)
+static int add_loss(struct rows *rows, struct loss loss)
 {
     if (rows->n_losses == WARM_REINDEX_PLACES_MAX) {
         return TIERS_CORRUPT;
@@ -79,7 +79,7 @@ static int loss_add(struct rows *rows, struct loss loss)
 
 /* Opens a loss after the last intact row, unless one is open. The loss reaches to the end of the
  * key space until an intact row closes it. */
-static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
+static int open_loss(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct rows *rows = context;
     (void)low, (void)high;
@@ -87,14 +87,14 @@ static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
         return 0;
     }
     rows->is_in_loss = true;
-    return loss_add(
+    return add_loss(
         rows, (struct loss){.after = rows->last,
                             .before = {.len = 2, .bytes = {0, (unsigned char)(rows->space + 1)}}});
 }
 
 /* Copies an intact row, or returns TIERS_NOT_FOUND. Skips a row that a run has replaced, unless the
  * row is needed as the end of a loss. */
-static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int copy_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
     struct warm_item item;
@@ -120,13 +120,13 @@ static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *byte
 
 /* Handles the next row of a tree in key order. A damaged row opens a loss, and an intact one closes
  * it. */
-static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int visit_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
     struct warm_name name = {0}; /* The run id 0 is that of the base */
-    const int error = row_copy(rows, key, len, bytes);
+    const int error = copy_row(rows, key, len, bytes);
     if (error == TIERS_NOT_FOUND) {
-        const int loss_error = loss_begin(rows, NULL, NULL);
+        const int loss_error = open_loss(rows, NULL, NULL);
         return loss_error != 0 ? loss_error : TIERS_NOT_FOUND;
     }
     if (error != 0) {
@@ -134,7 +134,7 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     }
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
     rows->n_missing[rows->space]--;
-    rows->is_mixed |= name_compare(&name, &rows->last) <= 0;
+    rows->overlaps_base |= name_compare(&name, &rows->last) <= 0;
     if (rows->is_in_loss) {
         rows->losses[rows->n_losses - 1].before = name;
     }
@@ -145,7 +145,8 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
 
 /* Whether a row from a page that no tree reaches belongs to `space`. Only its digest tells. A cold
  * or compressed value is a user's, because system values are neither. */
-static bool stray_is_of(enum tiers_space space, const MDB_val *key, const struct warm_item *item)
+static bool stray_belongs_to(enum tiers_space space, const MDB_val *key,
+                             const struct warm_item *item)
 {
     return item->cold || item->frame != NULL
                ? space == TIERS_SPACE_USER
@@ -154,7 +155,7 @@ static bool stray_is_of(enum tiers_space space, const MDB_val *key, const struct
 }
 
 /* Copies a row from a page that no tree reaches, if the row is intact and lies within a loss. */
-static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int copy_stray(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
     struct warm_item item;
@@ -162,14 +163,15 @@ static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *by
     if (!row_is_sound(key, len, bytes, &item)) {
         return TIERS_NOT_FOUND;
     }
-    rows->space = stray_is_of(TIERS_SPACE_USER, key, &item) ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM;
+    rows->space =
+        stray_belongs_to(TIERS_SPACE_USER, key, &item) ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM;
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
     for (size_t i = 0; i < rows->n_losses; i++) {
         if (name_compare(&rows->losses[i].after, &name) < 0 &&
             name_compare(&name, &rows->losses[i].before) < 0 &&
-            stray_is_of(rows->space, key, &item)) {
+            stray_belongs_to(rows->space, key, &item)) {
             rows->n_missing[rows->space]--;
-            return row_copy(rows, key, len, bytes);
+            return copy_row(rows, key, len, bytes);
         }
     }
     return TIERS_NOT_FOUND;
@@ -177,11 +179,11 @@ static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *by
 
 /* Searches the pages that no tree reaches for lost rows. Then drops the losses of each key space
  * that has all its rows again. */
-static int strays_copy(struct rows *rows)
+static int copy_strays(struct rows *rows)
 {
-    const struct warm_remains_visitor visitor = {stray_copy, warm_remains_pass, rows};
+    const struct warm_raw_visitor visitor = {copy_stray, warm_raw_ignore_span, rows};
     rows->is_in_loss = false;
-    const int error = warm_remains_leaves(rows->reindex->remains, &visitor);
+    const int error = warm_raw_visit_stray_leaves(rows->reindex->reader, &visitor);
     size_t n = 0;
     for (size_t i = 0; i < rows->n_losses; i++) {
         if (rows->n_missing[rows->losses[i].after.bytes[1]] != 0) {
@@ -194,7 +196,7 @@ static int strays_copy(struct rows *rows)
 
 /* Finds the last key of the base, and then copies the rows of user and system keys: steps 1 and 2
  * in the head of this file. */
-static int rows_copy(struct rows *rows)
+static int copy_rows(struct rows *rows)
 {
     int error = warm_reindex_begin(rows->reindex);
     warm_name_set(&rows->last, TIERS_SPACE_USER, NULL, 0);
@@ -215,9 +217,9 @@ static int rows_copy(struct rows *rows)
         }
         rows->is_in_loss = false;
         rows->n_missing[rows->space] =
-            warm_remains_entries(rows->reindex->remains, trees[rows->space]);
-        error = warm_remains_walk(rows->reindex->remains, trees[rows->space],
-                                  &(struct warm_remains_visitor){row_walk, loss_begin, rows});
+            warm_raw_row_count(rows->reindex->reader, trees[rows->space]);
+        error = warm_raw_walk(rows->reindex->reader, trees[rows->space],
+                              &(struct warm_raw_visitor){visit_row, open_loss, rows});
         if (error != 0) {
             return error;
         }
@@ -225,18 +227,18 @@ static int rows_copy(struct rows *rows)
     if (rows->n_losses == 0) {
         return 0;
     }
-    return strays_copy(rows);
+    return copy_strays(rows);
 }
 
 /* ---- Losses ---- */
 
 /* Adds a loss for a span of lost long keys. The bounds of the loss lie just outside the span, and
  * need not be existing keys. */
-static int span_lose(struct rows *rows, const struct warm_names *span)
+static int add_loss_for_span(struct rows *rows, const struct warm_name_span *span)
 {
     struct loss loss = {span->low, span->high};
     if (loss.after.len > 2) {
-        warm_reindex_name_lower(&loss.after);
+        warm_reindex_previous_name(&loss.after);
     }
     while (++loss.before.bytes[loss.before.len - 1] == 0) {
         loss.before.len--;
@@ -247,7 +249,7 @@ static int span_lose(struct rows *rows, const struct warm_names *span)
     if (name_compare(&loss.after, &loss.before) >= 0) {
         return TIERS_CORRUPT;
     }
-    return loss_add(rows, loss);
+    return add_loss(rows, loss);
 }
 
 static int loss_compare(const void *a, const void *b)
@@ -256,7 +258,7 @@ static int loss_compare(const void *a, const void *b)
 }
 
 /* Sorts the losses, and joins those that overlap. */
-static void losses_order(struct rows *rows)
+static void sort_and_join_losses(struct rows *rows)
 {
     size_t n = 1;
     qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
@@ -272,16 +274,16 @@ static void losses_order(struct rows *rows)
 
 /* Sorts the losses, and checks that all rows lie above the base's last key. Otherwise returns
  * TIERS_CORRUPT, because a gap can be left only after the existing blocks. */
-static int losses_settle(struct rows *rows)
+static int check_losses(struct rows *rows)
 {
     static const unsigned char space = TIERS_SPACE_USER;
     const MDB_val start = warm_val(&space, 1);
     struct warm_source first;
-    losses_order(rows);
+    sort_and_join_losses(rows);
     warm_source_begin(&first, WARM_SOURCE_ROWS);
     const int error = warm_source_enter(&first, &rows->reindex->write->view, &start, true);
-    rows->is_mixed |= !first.is_done && name_compare(&first.name, &rows->base_end) <= 0;
-    if (error == 0 && rows->is_mixed) {
+    rows->overlaps_base |= !first.is_done && name_compare(&first.name, &rows->base_end) <= 0;
+    if (error == 0 && rows->overlaps_base) {
         return TIERS_CORRUPT;
     }
     return error;
@@ -289,18 +291,18 @@ static int losses_settle(struct rows *rows)
 
 /* ---- Merging ---- */
 
-/* Moves the rows from `hand` up to `last` (NULL: to the end) into the run with the index `place`,
+/* Moves the rows from `from` up to `last` (NULL: to the end) into the run with the index `run_index`,
  * and finishes its last block. */
-static int rows_merge(struct warm_reindex *reindex, size_t place, struct warm_name hand,
-                      const struct warm_name *last)
+static int move_rows_to_run(struct warm_reindex *reindex, size_t run_index, struct warm_name from,
+                            const struct warm_name *last)
 {
     const MDB_val key = last != NULL ? warm_name_key(last) : (MDB_val){0};
-    struct warm_range range = {.target = place,
-                               .end = place + 1,
+    struct warm_range range = {.target = run_index,
+                               .end = run_index + 1,
                                .takes_rows = true,
                                .bytes = WARM_MERGE_BYTES,
                                .last = last != NULL ? &key : NULL,
-                               .hand = &hand};
+                               .hand = &from};
     int error = 0;
     while (error == 0 && !range.is_done && (error = warm_reindex_begin(reindex)) == 0) {
         error = warm_merge_range(reindex->write, &range);
@@ -310,7 +312,7 @@ static int rows_merge(struct warm_reindex *reindex, size_t place, struct warm_na
 
 /* Moves the remaining rows, which lie within losses, into a new run right above the base. A look-up
  * then finds them before it meets the base's stopgap. */
-static int rows_lift(struct warm_reindex *reindex)
+static int move_rest_to_new_run(struct warm_reindex *reindex)
 {
     const int error = warm_reindex_begin(reindex);
     if (error || reindex->write->view.runs->totals.rows == 0) {
@@ -326,7 +328,7 @@ static int rows_lift(struct warm_reindex *reindex)
         return TIERS_NO_MEMORY;
     }
     warm_runs_insert(runs, 1, &run);
-    return rows_merge(reindex, 1, (struct warm_name){.len = 2}, NULL);
+    return move_rows_to_run(reindex, 1, (struct warm_name){.len = 2}, NULL);
 }
 
 /* Copies the intact rows of long and of short keys, and collects the losses of both. */
@@ -337,9 +339,9 @@ static int collect_rows(struct rows *rows)
     if (error != 0) {
         goto done;
     }
-    error = rows_copy(rows);
+    error = copy_rows(rows);
     for (size_t i = 0; i < spans.n && error == 0; i++) {
-        error = span_lose(rows, &spans.all[i]);
+        error = add_loss_for_span(rows, &spans.all[i]);
     }
 
 done:
@@ -351,27 +353,27 @@ done:
 static int convert_rows(const struct rows *rows)
 {
     struct warm_reindex *reindex = rows->reindex;
-    struct warm_name hand;
+    struct warm_name from;
     reindex->write->view.runs->totals.rows = rows->n_copied + reindex->n_long_rows;
-    warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
+    warm_name_set(&from, TIERS_SPACE_USER, NULL, 0);
     for (size_t i = 0; i < rows->n_losses; i++) {
-        const int error = rows_merge(reindex, 0, hand, &rows->losses[i].after);
+        const int error = move_rows_to_run(reindex, 0, from, &rows->losses[i].after);
         if (error != 0) {
             return error;
         }
-        hand = rows->losses[i].before;
+        from = rows->losses[i].before;
     }
-    int error = rows_merge(reindex, 0, hand, NULL);
+    int error = move_rows_to_run(reindex, 0, from, NULL);
     if (error != 0) {
         return error;
     }
-    error = rows_lift(reindex);
+    error = move_rest_to_new_run(reindex);
     if (error != 0) {
         return error;
     }
     for (size_t i = 0; i < rows->n_losses; i++) {
         reindex->lacks_blocks = true;
-        error = warm_reindex_gap_stop(reindex, &rows->losses[i].after, &rows->losses[i].before);
+        error = warm_reindex_cover_gap(reindex, &rows->losses[i].after, &rows->losses[i].before);
         if (error != 0) {
             return error;
         }
@@ -390,7 +392,7 @@ int warm_reindex_rows(struct warm_reindex *reindex)
         goto done;
     }
     if (rows.n_losses > 0) {
-        error = losses_settle(&rows);
+        error = check_losses(&rows);
         if (error != 0) {
             goto done;
         }

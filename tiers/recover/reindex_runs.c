@@ -8,7 +8,7 @@
  * 1. Walk the tree "blocks", and copy each intact block. Note the name of each damaged block, and
  *    the *span* of each damaged page: the range of names that it held.
  * 2. If a run is not whole, search the pages that no tree reaches for more blocks.
- * 3. Restore missing blocks from their *twins*, the second copies that a single node keeps of
+ * 3. Restore missing blocks from the second copies that a single node keeps of
  *    system keys (warm/twins.h).
  * 4. If a run is still not whole, add a *stopgap* wherever a block may be missing. A stopgap is a
  *    row that fails its check, so reads of its keys fail as with a damaged block. Without it, a
@@ -43,15 +43,15 @@
 
 #include <stdlib.h>
 
-struct gathering {
+struct copy {
     struct warm_reindex *reindex;
     struct warm_name name; /* The name of the block that was identified last */
     /* The number of entries copied, indexed by the id of the run. */
     uint64_t entries[WARM_TWIN_RUN];
-    struct warm_spans spans;  /* The ranges of names that damaged pages held */
-    struct warm_name *failed; /* The names of the blocks that fail their check */
-    size_t n_failed, failed_capacity;
-    bool had_all_twins;
+    struct warm_spans spans;         /* The ranges of names that damaged pages held */
+    struct warm_name *damaged_names; /* The names of the blocks that fail their check */
+    size_t n_damaged, damaged_capacity;
+    bool had_all_second_copies;
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
@@ -65,57 +65,57 @@ static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
 
 /* Copies the block at the start of `data`, counts its entries, and cuts `data` to its size. Returns
  * TIERS_NOT_FOUND if no intact block starts there. */
-static int block_take(struct gathering *gathering, MDB_val *data)
+static int copy_block(struct copy *copy, MDB_val *data)
 {
-    const uint64_t entries = warm_block_identify(data, &gathering->name);
-    const MDB_val name = warm_name_whole(&gathering->name);
+    const uint64_t entries = warm_block_identify(data, &copy->name);
+    const MDB_val name = warm_name_whole(&copy->name);
     if (entries == 0) {
         return TIERS_NOT_FOUND;
     }
-    if (gathering->name.bytes[0] < WARM_TWIN_RUN) {
-        gathering->entries[gathering->name.bytes[0]] += entries;
+    if (copy->name.bytes[0] < WARM_TWIN_RUN) {
+        copy->entries[copy->name.bytes[0]] += entries;
     }
-    return warm_reindex_put(gathering->reindex, WARM_TREE_BLOCKS, &name, data,
+    return warm_reindex_put(copy->reindex, WARM_TREE_BLOCKS, &name, data,
                             little_endian_get(data->mv_data, 8));
 }
 
 /* Handles a row of "blocks" that is no intact block. A link in the trie of long names
  * (warm/long_keys.h) is remembered, or becomes a span if it is damaged. Any other row is a damaged
  * block: its name is noted, and the result is TIERS_NOT_FOUND. */
-static int failure_note(struct gathering *gathering, MDB_val key, size_t len, const MDB_val *bytes)
+static int note_other_row(struct copy *copy, MDB_val key, size_t len, const MDB_val *bytes)
 {
     struct warm_name room;
     if (warm_long_is_row(&key)) {
         struct warm_long_leaf leaf;
         const MDB_val row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
         if (warm_long_is_link(key.mv_size)) {
-            const int error = warm_spans_link_note(&gathering->spans, &key, &row);
+            const int error = warm_spans_link_note(&copy->spans, &key, &row);
             if (error != TIERS_NOT_FOUND) {
                 return error;
             }
-            return warm_spans_node_add(&gathering->spans, warm_long_node(&key), &key, &key);
+            return warm_spans_node_add(&copy->spans, warm_long_node(&key), &key, &key);
         }
         if (warm_long_decode(&key, &row, &leaf) == 0) {
             key = leaf.key;
-        } else if (!warm_spans_name_recall(&gathering->spans, &key, &room) ||
+        } else if (!warm_spans_resolve_name(&copy->spans, &key, &room) ||
                    !warm_key_is_long(key.mv_size)) {
             /* The name is unknown, but the span of the lost link that led here covers it. */
             return TIERS_NOT_FOUND;
         }
     }
-    if (gathering->n_failed == WARM_REINDEX_PLACES_MAX) {
+    if (copy->n_damaged == WARM_REINDEX_PLACES_MAX) {
         return TIERS_CORRUPT;
     }
-    if (!array_reserve(&gathering->failed, &gathering->failed_capacity, gathering->n_failed + 1)) {
+    if (!array_reserve(&copy->damaged_names, &copy->damaged_capacity, copy->n_damaged + 1)) {
         return TIERS_NO_MEMORY;
     }
-    warm_name_copy(&gathering->failed[gathering->n_failed++], &key);
+    warm_name_copy(&copy->damaged_names[copy->n_damaged++], &key);
     return TIERS_NOT_FOUND;
 }
 
 /* Copies the block in a row, or notes that the row is damaged. If the block has a long name, the
  * row begins with that name, and the block follows. */
-static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int visit_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     const unsigned char *in = bytes->mv_data;
     const uint64_t name_len = bytes->mv_size > 8 ? little_endian_get(in, 8) : 0;
@@ -124,45 +124,44 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
                             : 0;
     MDB_val block =
         head < bytes->mv_size ? warm_val(in + head, bytes->mv_size - head) : (MDB_val){0};
-    const int error = block_take(context, &block);
+    const int error = copy_block(context, &block);
     if (error == 0) {
         bytes->mv_size = head + block.mv_size;
     }
     if (error == TIERS_NOT_FOUND && key->mv_size > 1) {
-        return failure_note(context, *key, len, bytes);
+        return note_other_row(context, *key, len, bytes);
     }
     return error;
 }
 
 /* Notes the span of a damaged page, and the spans of the long names that the page may have held. */
-static int span_note(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_page(void *context, const MDB_val *low, const MDB_val *high)
 {
-    struct gathering *gathering = context;
-    const int error = warm_spans_add(&gathering->spans, low, high);
-    if (error != 0 || gathering->reindex->warm->runs->totals.long_keys == 0) {
+    struct copy *copy = context;
+    const int error = warm_spans_add(&copy->spans, low, high);
+    if (error != 0 || copy->reindex->warm->runs->totals.long_keys == 0) {
         return error;
     }
-    return warm_spans_nodes_add(&gathering->spans, low, high, true);
+    return warm_spans_nodes_add(&copy->spans, low, high, true);
 }
 
-/* Restores each missing block of the run that has a twin. */
-static int twins_use(struct gathering *gathering, uint8_t run)
+/* Restores each missing block of the run that has a second copy. */
+static int restore_from_second_copies(struct copy *copy, uint8_t run)
 {
-    struct warm_name twin = {.len = 1, .bytes = {run ^ WARM_TWIN_RUN}};
+    struct warm_name second_copy = {.len = 1, .bytes = {run ^ WARM_TWIN_RUN}};
     for (;;) {
-        MDB_val name = warm_name_whole(&twin), data;
-        int error = warm_find_block(&gathering->reindex->write->view, true, &name, &data);
+        MDB_val name = warm_name_whole(&second_copy), data;
+        int error = warm_find_block(&copy->reindex->write->view, true, &name, &data);
         if (error) {
             return error == TIERS_NOT_FOUND ? 0 : error;
         }
-        warm_name_copy(&twin, &name);
-        gathering->name = twin;
-        gathering->name.bytes[0] = run;
-        name = warm_name_whole(&gathering->name);
-        data.mv_data = memcpy(gathering->block, data.mv_data, data.mv_size);
+        warm_name_copy(&second_copy, &name);
+        copy->name = second_copy;
+        copy->name.bytes[0] = run;
+        name = warm_name_whole(&copy->name);
+        data.mv_data = memcpy(copy->block, data.mv_data, data.mv_size);
         (void)warm_block_name(&name, &data);
-        if (!block_exists(gathering->reindex, &name) &&
-            (error = block_take(gathering, &data)) != 0) {
+        if (!block_exists(copy->reindex, &name) && (error = copy_block(copy, &data)) != 0) {
             return error;
         }
     }
@@ -171,7 +170,7 @@ static int twins_use(struct gathering *gathering, uint8_t run)
 /* ---- Blocks that are missing ---- */
 
 /* Adds a stopgap with this name, unless a row has the name already. */
-static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *name)
+static int put_stopgap(struct warm_reindex *reindex, const struct warm_name *name)
 {
     const MDB_val key = warm_name_whole(name), row = warm_val("", 1);
     if (block_exists(reindex, &key)) {
@@ -184,12 +183,12 @@ static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *nam
 }
 
 /* Whether the range between the two names overlaps the span of a damaged page. */
-static bool is_in_span(const struct gathering *gathering, const struct warm_name *after,
+static bool is_in_span(const struct copy *copy, const struct warm_name *after,
                        const struct warm_name *before)
 {
     const MDB_val first = warm_name_whole(after), end = warm_name_whole(before);
-    for (size_t i = 0; i < gathering->spans.n; i++) {
-        const struct warm_names *at = &gathering->spans.all[i];
+    for (size_t i = 0; i < copy->spans.n; i++) {
+        const struct warm_name_span *at = &copy->spans.all[i];
         const MDB_val low = warm_name_whole(&at->low), high = warm_name_whole(&at->high);
         if (warm_val_compare(&low, &end) < 0 &&
             (high.mv_size == 0 || warm_val_compare(&first, &high) < 0)) {
@@ -199,18 +198,18 @@ static bool is_in_span(const struct gathering *gathering, const struct warm_name
     return false;
 }
 
-/* Whether the run cannot have lost system keys unnoticed. That holds if it had all its twins, and
- * has lost none. It also holds for run 0, since reindex.c later checks the count of system keys,
- * unless they may be long: the count omits long keys. */
-static bool has_system_keys(const struct gathering *gathering, uint8_t run)
+/* Whether the run cannot have lost system keys unnoticed. That holds if all its blocks of system
+ * keys had second copies, and none of these is lost. It also holds for run 0, since reindex.c later
+ * checks the count of system keys, unless they may be long: the count omits long keys. */
+static bool system_keys_are_safe(const struct copy *copy, uint8_t run)
 {
     const struct warm_name first = {.len = 1, .bytes = {run + WARM_TWIN_RUN}},
                            end = {.len = 1, .bytes = {run + WARM_TWIN_RUN + 1}};
-    bool has_all = gathering->had_all_twins && !is_in_span(gathering, &first, &end);
-    for (size_t i = 0; i < gathering->n_failed; i++) {
-        has_all &= gathering->failed[i].bytes[0] != first.bytes[0];
+    bool has_all = copy->had_all_second_copies && !is_in_span(copy, &first, &end);
+    for (size_t i = 0; i < copy->n_damaged; i++) {
+        has_all &= copy->damaged_names[i].bytes[0] != first.bytes[0];
     }
-    return has_all || (run == 0 && !gathering->reindex->may_have_long_system_keys);
+    return has_all || (run == 0 && !copy->reindex->may_have_long_system_keys);
 }
 
 static bool name_is_below(const struct warm_name *a, const struct warm_name *b)
@@ -219,7 +218,7 @@ static bool name_is_below(const struct warm_name *a, const struct warm_name *b)
     return warm_val_compare(&left, &right) < 0;
 }
 
-void warm_reindex_name_lower(struct warm_name *name)
+void warm_reindex_previous_name(struct warm_name *name)
 {
     if (name->bytes[name->len - 1]-- == 0) {
         name->len--;
@@ -237,8 +236,8 @@ void warm_reindex_name_lower(struct warm_name *name)
  *   to the next short name (warm/gaps.h).
  * - Among long names that would hide too much, so the name is the highest one below `before`.
  */
-int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
-                          const struct warm_name *before)
+int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name *after,
+                           const struct warm_name *before)
 {
     struct warm_name name = *after;
     if (before->bytes[1] != after->bytes[1]) {
@@ -246,29 +245,29 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
         if (!name_is_below(after, &name)) {
             return TIERS_CORRUPT;
         }
-        return stopgap_put(reindex, &name);
+        return put_stopgap(reindex, &name);
     }
     if (!warm_key_is_long(after->len + 1) && !reindex->warm->has_long_keys[WARM_TREE_BLOCKS]) {
         name.bytes[name.len++] = 0;
     } else {
         name = *before;
-        warm_reindex_name_lower(&name);
+        warm_reindex_previous_name(&name);
     }
     if (!name_is_below(after, &name) || !name_is_below(&name, before)) {
         return 0; /* No key fits into the gap */
     }
-    return stopgap_put(reindex, &name);
+    return put_stopgap(reindex, &name);
 }
 
 /* Handles a gap in which a block may be missing. Lost user keys get a stopgap, and replaced
  * versions that the index kept are marked as lost. Returns TIERS_CORRUPT if system keys may be
  * lost. */
-static int gap_stop(struct gathering *gathering, const struct warm_name *after,
-                    const struct warm_name *before)
+static int cover_gap(struct copy *copy, const struct warm_name *after,
+                     const struct warm_name *before)
 {
-    struct warm_reindex *reindex = gathering->reindex;
+    struct warm_reindex *reindex = copy->reindex;
     if (before->bytes[1] != TIERS_SPACE_USER) {
-        if (!has_system_keys(gathering, after->bytes[0])) {
+        if (!system_keys_are_safe(copy, after->bytes[0])) {
             return TIERS_CORRUPT;
         }
         reindex->may_lack_system_keys = true;
@@ -277,12 +276,12 @@ static int gap_stop(struct gathering *gathering, const struct warm_name *after,
     if (after->bytes[1] != TIERS_SPACE_USER) {
         return 0;
     }
-    return warm_reindex_gap_stop(reindex, after, before);
+    return warm_reindex_cover_gap(reindex, after, before);
 }
 
-/* Visits the gaps before, between and after the blocks of the run, and calls gap_stop for each that
+/* Visits the gaps before, between and after the blocks of the run, and calls cover_gap for each that
  * overlaps a span. Sets `*ret_has_any` if there is such a gap. */
-static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any)
+static int cover_gaps(struct copy *copy, uint8_t run, bool *ret_has_any)
 {
     struct warm_name after = {.bytes = {run}}, before = after, next;
     warm_name_set(&after, TIERS_SPACE_USER, NULL, 0);
@@ -290,7 +289,7 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
         MDB_val name = warm_name_whole(&after), data;
         struct warm_block block;
         struct warm_entry entry;
-        int error = warm_find_block(&gathering->reindex->write->view, true, &name, &data);
+        int error = warm_find_block(&copy->reindex->write->view, true, &name, &data);
         is_last = error == TIERS_NOT_FOUND;
         warm_name_set(&before, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
         next = before;
@@ -303,9 +302,9 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
             }
             error = warm_block_next(&block, &before, &entry);
         }
-        if ((error == 0 || is_last) && is_in_span(gathering, &after, &before)) {
+        if ((error == 0 || is_last) && is_in_span(copy, &after, &before)) {
             *ret_has_any = true;
-            error = gap_stop(gathering, &after, &before);
+            error = cover_gap(copy, &after, &before);
         }
         if (error != 0 && error != TIERS_NOT_FOUND) {
             return error;
@@ -314,94 +313,94 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
     return 0;
 }
 
-/* Runs steps 3 and 4 for the run with the index `place`, and resets its count in `entries`. If the
+/* Runs steps 3 and 4 for the run with the index `run_index`, and resets its count in `entries`. If the
  * missing entries need no stopgap, the list of runs gets the lower count. */
-static int run_complete(struct gathering *gathering, size_t place)
+static int complete_run(struct copy *copy, size_t run_index)
 {
-    const struct warm_run run = gathering->reindex->warm->runs->runs[place];
-    const size_t n_stopgaps = gathering->reindex->n_stopgaps;
+    const struct warm_run run = copy->reindex->warm->runs->runs[run_index];
+    const size_t n_stopgaps = copy->reindex->n_stopgaps;
     bool has_gaps = false;
-    int error = twins_use(gathering, run.id);
-    const uint64_t entries = gathering->entries[run.id];
-    gathering->entries[run.id] = 0;
+    int error = restore_from_second_copies(copy, run.id);
+    const uint64_t entries = copy->entries[run.id];
+    copy->entries[run.id] = 0;
     if (error || entries == run.entries) {
         return error;
     }
-    gathering->reindex->lacks_blocks = true;
+    copy->reindex->lacks_blocks = true;
     if (entries > run.entries) {
         return TIERS_CORRUPT;
     }
-    for (size_t i = 0; i < gathering->n_failed; i++) {
-        if (gathering->failed[i].bytes[0] == run.id) {
-            error = stopgap_put(gathering->reindex, &gathering->failed[i]);
+    for (size_t i = 0; i < copy->n_damaged; i++) {
+        if (copy->damaged_names[i].bytes[0] == run.id) {
+            error = put_stopgap(copy->reindex, &copy->damaged_names[i]);
             if (error != 0) {
                 return error;
             }
         }
     }
-    error = gaps_stop(gathering, run.id, &has_gaps);
+    error = cover_gaps(copy, run.id, &has_gaps);
     if (error != 0) {
         return error;
     }
-    if (gathering->reindex->n_stopgaps != n_stopgaps) {
+    if (copy->reindex->n_stopgaps != n_stopgaps) {
         return 0;
     }
-    gathering->reindex->write->view.runs->runs[place].entries = entries;
+    copy->reindex->write->view.runs->runs[run_index].entries = entries;
     if (!has_gaps) {
         return TIERS_CORRUPT;
     }
-    if (!has_system_keys(gathering, run.id)) {
+    if (!system_keys_are_safe(copy, run.id)) {
         return TIERS_CORRUPT;
     }
     return 0;
 }
 
-static bool runs_are_whole(const struct gathering *gathering)
+static bool runs_are_whole(const struct copy *copy)
 {
-    const struct warm_runs *runs = gathering->reindex->warm->runs;
+    const struct warm_runs *runs = copy->reindex->warm->runs;
     size_t i = 0;
-    while (i < runs->n && gathering->entries[runs->runs[i].id] == runs->runs[i].entries) {
+    while (i < runs->n && copy->entries[runs->runs[i].id] == runs->runs[i].entries) {
         i++;
     }
     return i == runs->n;
 }
 
 /* Runs the four steps in the head of this file. */
-static int copy_runs(struct gathering *gathering)
+static int copy_runs(struct copy *copy)
 {
-    struct warm_reindex *reindex = gathering->reindex;
-    const struct warm_remains_visitor visitor = {row_take, span_note, gathering};
-    int error = warm_spans_begin(&gathering->spans, reindex, false);
+    struct warm_reindex *reindex = copy->reindex;
+    const struct warm_raw_visitor visitor = {visit_row, on_damaged_page, copy};
+    int error = warm_spans_begin(&copy->spans, reindex, false);
     if (error != 0) {
         return error;
     }
-    error = warm_twins_doubt(reindex->write, &gathering->had_all_twins);
+    error = warm_twins_doubt(reindex->write, &copy->had_all_second_copies);
     if (error != 0) {
         return error;
     }
-    error = warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
+    error = warm_raw_walk(reindex->reader, WARM_BLOCKS_TREE, &visitor);
     if (error != 0) {
         return error;
     }
-    error = warm_spans_links_drop(&gathering->spans);
+    error = warm_spans_links_drop(&copy->spans);
     if (error != 0) {
         return error;
     }
-    if (!runs_are_whole(gathering)) {
-        error = warm_remains_strays(reindex->remains, &visitor);
+    if (!runs_are_whole(copy)) {
+        error = warm_raw_visit_strays(reindex->reader, &visitor);
         if (error != 0) {
             return error;
         }
     }
     for (size_t i = 0; i < reindex->warm->runs->n; i++) {
-        error = run_complete(gathering, i);
+        error = complete_run(copy, i);
         if (error != 0) {
             return error;
         }
     }
     /* A count that is left belongs to a run that is not in the list. */
     for (size_t id = 0; id < WARM_TWIN_RUN; id++) {
-        if (gathering->entries[id] != 0) {
+        if (copy->entries[id] != 0) {
             return TIERS_CORRUPT;
         }
     }
@@ -410,15 +409,15 @@ static int copy_runs(struct gathering *gathering)
 
 int warm_reindex_runs(struct warm_reindex *reindex)
 {
-    struct gathering *gathering = calloc(1, sizeof(*gathering));
-    if (gathering == NULL) {
+    struct copy *copy = calloc(1, sizeof(*copy));
+    if (copy == NULL) {
         return TIERS_NO_MEMORY;
     }
-    gathering->reindex = reindex;
-    const int error = copy_runs(gathering);
-    free(gathering->spans.all);
-    free(gathering->failed);
-    free(gathering);
+    copy->reindex = reindex;
+    const int error = copy_runs(copy);
+    free(copy->spans.all);
+    free(copy->damaged_names);
+    free(copy);
     if (error != 0) {
         return error;
     }

@@ -32,11 +32,11 @@ static int link_put(struct warm_spans *spans, uint64_t child, const MDB_val *lin
     return warm_reindex_put(spans->reindex, LINKS, &node, link, 0);
 }
 
-int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool of_rows)
+int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool is_old_format)
 {
     unsigned char bytes[WARM_LONG_NODE_BYTES + 2] = {0};
-    const MDB_val link = warm_val(bytes, of_rows ? sizeof(bytes) : WARM_LONG_NODE_BYTES);
-    const unsigned n_roots = of_rows && reindex->may_have_long_system_keys ? 2 : 1;
+    const MDB_val link = warm_val(bytes, is_old_format ? sizeof(bytes) : WARM_LONG_NODE_BYTES);
+    const unsigned n_roots = is_old_format && reindex->may_have_long_system_keys ? 2 : 1;
     int error = 0;
     *spans = (struct warm_spans){.reindex = reindex};
     for (unsigned space = 0; space < n_roots && error == 0; space++) {
@@ -77,7 +77,7 @@ bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *re
 
 /* Follows the links back to the root, and fills `room` from its end with their pieces of the name.
  */
-bool warm_spans_name_recall(struct warm_spans *spans, MDB_val *key, struct warm_name *room)
+bool warm_spans_resolve_name(struct warm_spans *spans, MDB_val *key, struct warm_name *room)
 {
     size_t at = sizeof(room->bytes);
     for (MDB_val row_key = *key; row_key.mv_size - WARM_LONG_NODE_BYTES <= at;) {
@@ -128,7 +128,7 @@ int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *
     unsigned char number[WARM_LONG_NODE_BYTES];
     warm_segment_key(node, number);
     MDB_val prefix = warm_val(number, sizeof(number));
-    if (!warm_spans_name_recall(spans, &prefix, &room)) {
+    if (!warm_spans_resolve_name(spans, &prefix, &room)) {
         /* A link to the node is lost, and the span of that link covers the node's names. */
         return 0;
     }

@@ -28,8 +28,8 @@ struct salvage {
 };
 
 /* Writes one item to the new index. `context` is the struct warm_fill. */
-static int item_keep(void *context, enum tiers_space space, const MDB_val *key,
-                     const struct warm_item *item)
+static int write_item(void *context, enum tiers_space space, const MDB_val *key,
+                      const struct warm_item *item)
 {
     struct warm_write *write = NULL;
     const int error = warm_fill_write(context, key->mv_size + warm_item_size(item), &write);
@@ -41,7 +41,7 @@ static int item_keep(void *context, enum tiers_space space, const MDB_val *key,
 
 /* Copies what the index has besides items and dictionaries: the sizes of the cold segments, the
  * format, and the revisions up to which replaced versions are kept or lost. */
-static int rest_copy(struct salvage *salvage)
+static int copy_bookkeeping(struct salvage *salvage)
 {
     struct warm *warm = salvage->warm;
     struct warm_segment *segments = NULL;
@@ -68,7 +68,7 @@ static int rest_copy(struct salvage *salvage)
 }
 
 /* Fills the new index, and commits it with the old position and the new state hash. */
-static int index_write(struct salvage *salvage)
+static int write_index(struct salvage *salvage)
 {
     struct warm_copy_row row;
     int error = warm_copy_table(salvage->copy, WARM_COPY_DICTIONARIES);
@@ -80,11 +80,11 @@ static int index_write(struct salvage *salvage)
     }
     struct tiers_position position;
     warm_copy_position(salvage->copy, &position);
-    error = warm_readable_pass(salvage->readable, item_keep, salvage->fill, &position.state_hash);
+    error = warm_readable_pass(salvage->readable, write_item, salvage->fill, &position.state_hash);
     if (error != 0) {
         return error;
     }
-    error = rest_copy(salvage);
+    error = copy_bookkeeping(salvage);
     if (error != 0) {
         return error;
     }
@@ -93,20 +93,20 @@ static int index_write(struct salvage *salvage)
 
 /* Writes the new index in a subfolder, and moves it in place. First deletes the damaged file that
  * an earlier reindex has kept. */
-static int index_replace(struct salvage *salvage, char *error_text, size_t error_text_size)
+static int replace_index(struct salvage *salvage, char *error_text, size_t error_text_size)
 {
     struct warm_draft draft = {0};
     int error = warm_draft_begin(&draft, salvage->options->warm_dir);
     if (error != 0) {
         goto done;
     }
-    warm_draft_forget(&draft);
+    warm_draft_remove_damaged(&draft);
     error = warm_fill_open(draft.path, warm_copy_needs(salvage->copy), &salvage->fill, error_text,
                            error_text_size);
     if (error != 0) {
         goto done;
     }
-    error = index_write(salvage);
+    error = write_index(salvage);
     warm_fill_close(salvage->fill);
 
 done:
@@ -125,7 +125,7 @@ int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
     if ((error = warm_copy_open(salvage.warm, &salvage.copy)) == 0) {
         error = warm_readable_open(salvage.copy, options, &salvage.readable, &lacks_vital);
         if (error == 0 && !options->is_preview) {
-            error = index_replace(&salvage, error_text, error_text_size);
+            error = replace_index(&salvage, error_text, error_text_size);
         }
         warm_readable_close(salvage.readable);
         warm_copy_close(salvage.copy);

@@ -4,25 +4,25 @@
  * *strays*: they are damaged, or lay below a damaged page. Only the caller can tell what a row is, by the row's own check.
  *
  * A page that the disk cannot read counts as damaged, and is noted. Errors: TIERS_NO_MEMORY, and those of the visitor. */
-#ifndef TIERS_RECOVER_REMAINS_H
-#define TIERS_RECOVER_REMAINS_H
+#ifndef TIERS_RECOVER_RAW_READER_H
+#define TIERS_RECOVER_RAW_READER_H
 
 #include "warm/row.h"
 
-struct warm_remains;
+struct warm_raw_reader;
 
 /* A list of the pages that the disk could not read. Initialize it with zeros; the caller frees
  * `offsets`. */
-struct warm_unread {
+struct warm_failed_reads {
     uint64_t *offsets;
     size_t n, capacity, page_bytes;
     bool has_meta_page;
     bool is_incomplete; /* Some offsets are missing, because an allocation failed */
 };
 
-struct warm_remains_visitor {
+struct warm_raw_visitor {
     /* Receives a possible row. `bytes` begin with the row, and may extend beyond it. `key` and
-     * `len` come from its leaf: both may be damaged, and are empty in warm_remains_strays. If the
+     * `len` come from its leaf: both may be damaged, and are empty in warm_raw_visit_strays. If the
      * row tells its own size, the callback cuts `bytes` to it. Returns 0 to accept the row,
      * TIERS_NOT_FOUND to skip it, or an error. */
     int (*row)(void *context, const MDB_val *key, size_t len, MDB_val *bytes);
@@ -33,29 +33,30 @@ struct warm_remains_visitor {
 };
 
 /* A `span` callback that ignores damaged pages. */
-int warm_remains_pass(void *context, const MDB_val *low, const MDB_val *high);
+int warm_raw_ignore_span(void *context, const MDB_val *low, const MDB_val *high);
 
 /* Prepares to read the LMDB file `fd`. `age` 0 selects the last transaction that the meta pages
- * name, and 1 the one before. With `heeds_free_list`, a page in LMDB's free list belongs to no
+ * name, and 1 the one before. With `trusts_free_list`, a page in LMDB's free list belongs to no
  * tree; without it, no strays are searched. Returns TIERS_CORRUPT if the meta page, the free list
  * or the list of trees is damaged. */
-int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_unread *unread,
-                      struct warm_remains **ret_remains);
-void warm_remains_close(struct warm_remains *remains); /* NULL is ignored */
-uint64_t warm_remains_transaction(const struct warm_remains *remains);
+int warm_raw_open(int fd, unsigned age, bool trusts_free_list,
+                  struct warm_failed_reads *failed_reads, struct warm_raw_reader **ret_remains);
+void warm_raw_close(struct warm_raw_reader *reader); /* NULL is ignored */
+uint64_t warm_raw_transaction(const struct warm_raw_reader *reader);
 /* Whether a tree has led to a free page. Then either the tree or the free list is damaged. */
-bool warm_remains_conflict(const struct warm_remains *remains);
+bool warm_raw_has_conflict(const struct warm_raw_reader *reader);
 /* The number of rows that a tree should have. */
-uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tree);
+uint64_t warm_raw_row_count(const struct warm_raw_reader *reader, const char *tree);
 
 /* Visits the rows and the damaged pages of a tree, in key order. Each tree can be walked only once.
  */
-int warm_remains_walk(struct warm_remains *remains, const char *tree,
-                      const struct warm_remains_visitor *visitor);
+int warm_raw_walk(struct warm_raw_reader *reader, const char *tree,
+                  const struct warm_raw_visitor *visitor);
 /* Visits the rows on all strays, in file order and without their keys. */
-int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
+int warm_raw_visit_strays(struct warm_raw_reader *reader, const struct warm_raw_visitor *visitor);
 /* Visits the rows of those strays that are leaves, with their keys. Any row of a damaged leaf may
  * be missing. */
-int warm_remains_leaves(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
+int warm_raw_visit_stray_leaves(struct warm_raw_reader *reader,
+                                const struct warm_raw_visitor *visitor);
 
 #endif
