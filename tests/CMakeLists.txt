@@ -191,7 +191,8 @@ target_include_directories(front_http_h2o_answer_fields_test PRIVATE ${PROJECT_S
 target_link_libraries(front_http_h2o_answer_fields_test PRIVATE PkgConfig::TIERKV_NGHTTP2)
 
 # Integration tests start real tierkvd processes; the programs' paths come in by definition.
-file(GLOB integration_sources CONFIGURE_DEPENDS integration/*_test.c)
+# Each lies in the folder of its subject, and its file name is unique among them.
+file(GLOB integration_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} integration/*/*_test.c)
 # The server with defects that tests must find; never installed.
 get_target_property(tierkvd_libraries tierkvd LINK_LIBRARIES)
 add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/defects.c lib/broken/disk.c)
@@ -205,6 +206,7 @@ target_link_libraries(tierkvd_clocks PRIVATE ${tierkvd_libraries})
 target_link_options(tierkvd_clocks PRIVATE LINKER:--wrap=clock_gettime,--wrap=boot_id_read)
 foreach(source ${integration_sources})
   get_filename_component(name ${source} NAME_WE)
+  get_filename_component(folder ${source} DIRECTORY)
   add_executable(integration_${name} ${source})
   target_link_libraries(integration_${name} PRIVATE testlib tierkv_client)
   if(name MATCHES "(rights|(valid|repeated)_requests)_test$") # They compare their requests with the tables of the APIs
@@ -227,12 +229,12 @@ foreach(source ${integration_sources})
   endif()
   set(processors 1)
   # They keep their nodes under load.
-  if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory.*|peers_tls|rebuild|rot|tiers|vanish|versions|watch)_test$")
+  if(name MATCHES "^(backup.*|crash|full_disk|linearizable|memory.*|network_faults|peers_tls|rebuild|rot|tiers|vanish|versions|watch)_test$")
     set(processors 2)
   endif()
-  tierkv_test(integration/${name} "${labels}" ${processors} $<TARGET_FILE:integration_${name}>)
+  tierkv_test(${folder}/${name} "${labels}" ${processors} $<TARGET_FILE:integration_${name}>)
 endforeach()
-tierkv_test(integration/rot_test_sample "integration;unsanitized" 2 env TIERKV_ROUNDS=4 $<TARGET_FILE:integration_rot_test>)
+tierkv_test(integration/damage/rot_test_sample "integration;unsanitized" 2 env TIERKV_ROUNDS=4 $<TARGET_FILE:integration_rot_test>)
 target_link_libraries(integration_removed_test PRIVATE ${libs_node}) # It runs a node's joiner, to hold it at one step
 target_link_libraries(integration_backup_damage_test PRIVATE tierkv_backup)
 target_link_libraries(integration_rebuild_test PRIVATE tierkv_tiers)
@@ -242,7 +244,7 @@ target_compile_definitions(integration_placement_setting_test PRIVATE COMPILER_P
 target_link_libraries(integration_gzip_test PRIVATE PkgConfig::TIERKV_ZLIB)
 target_compile_definitions(integration_clocks_test PRIVATE CLOCKS_PATH="$<TARGET_FILE:tierkvd_clocks>")
 add_dependencies(integration_clocks_test tierkvd_clocks)
-file(GLOB generators CONFIGURE_DEPENDS integration/valid_requests/*.c)
+file(GLOB generators CONFIGURE_DEPENDS integration/api/valid_requests/*.c)
 target_sources(integration_valid_requests_test PRIVATE ${generators})
 target_compile_options(integration_valid_requests_test PRIVATE -Wno-missing-field-initializers) # In its tables
 
@@ -253,7 +255,7 @@ add_library(chaoslib STATIC ${chaos_sources})
 target_link_libraries(chaoslib PUBLIC testlib tierkv_backup tierkv_log PkgConfig::TIERKV_XXHASH)
 target_compile_options(chaoslib PUBLIC ${test_code_options})
 add_executable(chaos chaos/main.c)
-foreach(program chaos integration_history_test integration_hosts_test integration_partition_test)
+foreach(program chaos integration_linearizable_test integration_network_faults_test integration_partition_test)
   target_link_libraries(${program} PRIVATE chaoslib)
 endforeach()
 add_library(chaos_clock_shift MODULE chaos/preload/clock_shift.c)

@@ -1,4 +1,4 @@
-/* The size of the warm tier for a volume. tests/integration/small_ssd_test.c has real volumes. */
+/* The size of the warm tier for a volume. tests/integration/disks/small_ssd_test.c has real volumes. */
 #include "node/warm_size.h"
 
 #include "base/disk.h"

@@ -1,5 +1,5 @@
 /* Addresses, and what a node says of its tiers. The connection itself is tested against real nodes
- * by integration/replay_test. */
+ * by integration/tierbench/replay_test. */
 #include "lib/test.h"
 
 #include "tierbench/replay/h2_client.h"

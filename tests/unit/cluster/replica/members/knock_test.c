@@ -1,4 +1,4 @@
-/* Programs that are no node, at a peer address. Real nodes are in integration/recovery_test. */
+/* Programs that are no node, at a peer address. Real nodes are in integration/membership/recovery_test. */
 #include "lib/test.h"
 
 #include "cluster/replica/members/knock.h"

@@ -1,6 +1,6 @@
 /* However the settings of a restore are combined and repeated, there is one cluster, and no revision comes
  * twice. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/expect.h"
 #include "lib/folder_copy.h"

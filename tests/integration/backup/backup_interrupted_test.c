@@ -1,5 +1,5 @@
 /* A backup or a restore that is killed goes on or begins again, and is never half done. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/http.h"
 #include "lib/wait.h"

@@ -1,6 +1,6 @@
 /* Beside damage in its index, a node without other members meets a write a second time: from its log after a crash, or
  * from a client that retries. */
-#include "salvage_fixture.h"
+#include "integration/damage/salvage_fixture.h"
 
 static void crash_with_damage(struct cluster *cluster)
 {

@@ -1,5 +1,5 @@
 /* After a salvage the records agree with the keys and with each other, and a new member gets that same state. */
-#include "salvage_fixture.h"
+#include "integration/damage/salvage_fixture.h"
 
 #define LONG_NAME "a-name-that-only-its-records-have-in-full-"
 

@@ -1,5 +1,5 @@
 /* Backups beside damage and erasures: they have good values, or say which ones they lack. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "base/bytes.h"
 #include "lib/damage.h"

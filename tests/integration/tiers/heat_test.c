@@ -1,6 +1,6 @@
 /* What real nodes keep off the hard disk: keys in use over a failover and a kill, and the prefixes of
  * keep-warm. The keys are "part N/I", and most of their values are cold. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/expect.h"
 

@@ -1,5 +1,5 @@
 /* A node without other members serves beside damage in its index, and a salvage gives up only what is damaged. */
-#include "salvage_fixture.h"
+#include "integration/damage/salvage_fixture.h"
 
 #include "tiers/warm/layout.h"
 

@@ -1,6 +1,6 @@
 /* A backup of a cluster that goes on working has the state at its revision, and so has a new cluster
  * founded from it. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/expect.h"
 

@@ -1,5 +1,5 @@
 /* tierkv backup into a folder, and the progress of commands that copy all data. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/terminal.h"
 #include "lib/whole_file.h"

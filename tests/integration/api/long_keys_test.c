@@ -1,5 +1,5 @@
 /* Keys of up to 2048 bytes, through all APIs of real nodes. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/expect.h"
 #include "lib/gateway.h"

@@ -2,7 +2,7 @@
 #ifndef TIERKV_TESTS_SALVAGE_FIXTURE_H
 #define TIERKV_TESTS_SALVAGE_FIXTURE_H
 
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/damage.h"
 #include "lib/expect.h"

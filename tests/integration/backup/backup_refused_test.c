@@ -1,5 +1,5 @@
 /* A backup or a restore that cannot be done names the cause, and leaves files as they were. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/whole_file.h"
 

@@ -1,6 +1,6 @@
 /* What an operator does to the tiers of real nodes while they serve: reload their sizes, follow a warning,
  * and defragment. Each key begins with its number, in four digits. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 
 #include "lib/expect.h"
 #include "lib/grpc.h"

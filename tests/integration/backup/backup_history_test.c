@@ -1,5 +1,5 @@
 /* `tierkv backup --history`: the past outlasts a restore. */
-#include "backup_fixture.h"
+#include "integration/backup/backup_fixture.h"
 #include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/whole_file.h"
