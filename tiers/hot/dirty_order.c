@@ -217,10 +217,13 @@ static void runs_replace(struct dirty_order *order, struct dirty_run *const *run
 
 size_t dirty_order_join(struct dirty_order *order, struct dirty_run *runs[], size_t n)
 {
+    if (n == 0) {
+        return 0;
+    }
     struct dirty_run *merged = NULL;
     size_t first = n - 1;
-    for (size_t total = n > 0 ? runs[first]->n : 0;
-         first > 0 && runs[first - 1]->n < OLDER_RUN_FACTOR * total; first--) {
+    for (size_t total = runs[first]->n; first > 0 && runs[first - 1]->n < OLDER_RUN_FACTOR * total;
+         first--) {
         const struct dirty_run *newer = merged != NULL ? merged : runs[first];
         struct dirty_run *larger = runs_merge(runs[first - 1], newer);
         if (merged != NULL) {

@@ -1,5 +1,6 @@
 /* Iterates over the records of the hot tier, one bucket at a time. A visit does not count as a hit.
- * A record that moves to another bucket meanwhile may be visited twice. Any thread. */
+ * A record that moves to another bucket meanwhile may be visited twice, or missed.
+ * Any thread. */
 #ifndef TIERS_HOT_WALK_H
 #define TIERS_HOT_WALK_H
 
