@@ -1,4 +1,5 @@
-/* See bare_voter.h. Between start and stop, everything runs on its thread. */
+/* Runs Raft for a node that has no usable state, with an event loop of its own: see bare_voter.h.
+ * Between bare_voter_start and bare_voter_stop, all code runs on the voter's thread. */
 #include "cluster/replica/bare_voter.h"
 
 #include "base/disk.h"
@@ -24,7 +25,7 @@ struct bare_voter {
     const struct replica_options *options;
     const struct identity *identity;
     uint64_t base;
-    bool has_refused; /* An entry */
+    bool has_refused; /* It has refused an entry, and has logged the warning */
     struct thread thread;
     uv_loop_t loop;
     uv_async_t stop;
@@ -34,7 +35,7 @@ struct bare_voter {
     struct backend backend;
     struct driver driver;
     struct wire *wire;
-    struct forward_batch batch; /* Empty between two calls */
+    struct forward_batch batch; /* For answers about the clock. Empty between two messages */
 };
 
 /* ---- Called by the driver ---- */
@@ -62,8 +63,13 @@ static void set_timer(void *context, uint64_t at_ms)
     uv_timer_start(&voter->timer, timer_fired, at_ms > now ? at_ms - now : 0, 0);
 }
 
-/* The log may have been at a follower's limit when the damage was found, so the limit is twice that. The deletes that
- * make room on a full disk are of no use without a state, so no entry gets the reserve. */
+/* Whether the log has room for another entry, in memory and on disk. Logs a warning at the first
+ * refusal.
+ *
+ * The log may have been at a follower's limit when the damage was found, so the limit here is twice
+ * as high. No entry may use the disk's reserve: the reserve is for deletes, and these free no space
+ * without a state.
+ */
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)
 {
@@ -90,7 +96,8 @@ static int vote_store(void *context, raft_term term, raft_id vote)
     return backend_vote_store(&((struct bare_voter *)context)->backend, term, vote);
 }
 
-/* The resync goes on. The start on the new state then meets the same cause, if that lasts. */
+/* Logs that the node cannot vote. The rebuild goes on. If the cause persists, the start on the new
+ * state runs into it again. */
 static void failed(void *context, const char *reason)
 {
     (void)context;
@@ -114,14 +121,15 @@ static void state_changed(void *context)
     (void)context;
 }
 
-/* The resync fetches a state anyway. */
+/* Ignores the leader's offer of a snapshot, because the rebuild fetches a state anyway. */
 static void snapshot_offered(void *context, raft_index index)
 {
     (void)context;
     (void)index;
 }
 
-/* Of the rules of failover it follows the one that is safe beside all releases: it forgets a leader that is silent. */
+/* With `fails_over` but without `may_stand`, the voter follows only one rule of the fast failover:
+ * it forgets a silent leader. That rule is safe whichever releases the other members run. */
 static const struct driver_callbacks driver_callbacks = {.send = message_send,
                                                          .now_ms = now_ms,
                                                          .set_timer = set_timer,
@@ -133,14 +141,16 @@ static const struct driver_callbacks driver_callbacks = {.send = message_send,
                                                          .snapshot_offered = snapshot_offered,
                                                          .failed = failed};
 
-/* ---- Called by the wire ---- */
+/* ---- Called by the network layer (peer/wire.h) ---- */
 
 static bool admit(void *context, const struct preamble *preamble)
 {
     struct bare_voter *voter = context;
     const struct replica_options *options = voter->options;
     char reason[ADMISSION_REASON_BYTES];
-    /* No new state fixes that: it may come from a member that lacks the same entries. */
+    /* Stop the node if its data directory is an old copy that lacks entries which it has
+     * acknowledged. A new state does not fix that: it may come from a member that lacks the same
+     * entries. */
     if (!voter->driver.failed &&
         admission_finds_old_copy(options, voter->identity, &voter->driver, preamble, reason)) {
         wrong_data_note(options, reason);
@@ -151,14 +161,22 @@ static bool admit(void *context, const struct preamble *preamble)
            admission_refusal(voter->identity, &voter->driver, preamble) == NULL;
 }
 
-/* It only answers, and the one who asks has checked its incarnation. */
+/* Fills the preamble of an outgoing connection. The cluster's id is enough: this voter only
+ * answers, and the peer that asks has already checked the voter's incarnation (the id of its data
+ * directory). */
 static void introduce(void *context, raft_id destination, struct preamble *preamble)
 {
     (void)destination;
     preamble->cluster_id = ((struct bare_voter *)context)->identity->cluster_id;
 }
 
-/* A rejected batch would tell of an earlier release, and TimeoutNow would make the core stand. */
+/* Passes Raft's messages to the driver, answers questions about the clock, and drops all other
+ * messages.
+ *
+ * The driver must not see a batch (forward/transport.h): it would reject it, and the sender would
+ * conclude that this node runs an older release. Nor must it see TimeoutNow, which would make
+ * libraft stand for election.
+ */
 static void received(void *context, struct raft_message *message)
 {
     struct bare_voter *voter = context;
@@ -167,7 +185,7 @@ static void received(void *context, struct raft_message *message)
         driver_receive(&voter->driver, message);
         return;
     }
-    if (kind == FORWARD_CLOCK) { /* A new leader may need a majority of clocks */
+    if (kind == FORWARD_CLOCK) { /* A new leader may need the time of a majority of the voters. */
         const struct forward_frame frame = forward_frame_of(message, 0);
         timekeeper_answer_bare(&voter->batch, &voter->driver, &frame);
     }
@@ -218,6 +236,8 @@ static bool refuse(char reason[REASON_BYTES], const char *text)
     return false;
 }
 
+/* Opens the log, the driver and the peer port, and starts them. On failure it returns false and
+ * sets `reason`; on_stop then closes the parts that are open. */
 static bool raft_open(struct bare_voter *voter, char reason[REASON_BYTES])
 {
     const struct replica_options *options = voter->options;

@@ -1,12 +1,13 @@
-/* See brake.h. If nothing is freed, about SCALE_MS / t of the room is left after the time t. */
+/* A rate limiter whose rate falls as a buffer fills: see brake.h. If no room is freed, the share of
+ * the room that is left after t milliseconds is about SCALE_MS / t. */
 #include "cluster/replica/brake.h"
 
 #define SCALE_MS 250
-/* The lowest rate is that for this share of the room. */
+/* The rate stops falling when only this share of the room is left. */
 #define ROOM_MIN (1.0 / 128)
-/* A smaller buffer does not lower the rate: its flushes are short. */
+/* A smaller buffer gets the same rate as a buffer of this size, because its flushes are short. */
 #define BUFFER_BYTES_MIN (2u << 20)
-#define PIECES_MIN       8 /* In a buffer */
+#define PIECES_MIN       8 /* A buffer holds at least this many pieces of work */
 #define PIECE_MS         10
 #define CREDIT_MS        5
 #define RELEASE_MS_MAX   4000
@@ -26,8 +27,9 @@ double brake_pressure(uint64_t bytes, uint64_t bytes_max)
     return bytes <= bytes_max / 2 ? 0 : least(2 * (double)bytes / (double)bytes_max - 1, 1);
 }
 
-/* Pressure rises at once, and falls as slowly as it has lasted. So a short stall is soon forgotten, but under a
- * lasting overload the end of a flush starts no burst. */
+/* Moves the effective pressure towards the measured `pressure`. It rises at once, but the longer it
+ * has lasted, the more slowly it falls. So a short stall is soon forgotten, and under a lasting
+ * overload the end of a flush starts no burst. */
 static void pressure_follow(struct brake *brake, uint64_t elapsed_ms, double pressure)
 {
     const double released = brake->pressure - (double)elapsed_ms / (double)(brake->strain_ms + 1);

@@ -1,4 +1,4 @@
-/* See clock.h. */
+/* Reads the time of the Raft loop, and wakes that loop. */
 #include "cluster/replica/clock.h"
 
 #include "cluster/replica/replica_private.h"

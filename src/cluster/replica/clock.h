@@ -8,9 +8,11 @@
 
 struct replica;
 
-/* Raft loop. The time at which its turn began. */
+/* Returns the time at which the current iteration of the Raft loop began. Call it only on that
+ * loop. */
 uint64_t replica_now_ms(const struct replica *replica);
-/* Any thread. The loop then looks for state transfers, a longer durable log and a stop. */
+/* Wakes the Raft loop, from any thread. The loop then checks for progress of state transfers, for
+ * newly flushed entries, and for a request to stop. */
 void replica_loop_wake(struct replica *replica);
 
 #endif

@@ -1,4 +1,5 @@
-/* See dispatch.h. */
+/* Passes each operation to the part of the replica that serves its type. Requests for a read index
+ * go straight to the Raft driver. */
 #include "cluster/replica/dispatch.h"
 
 #include "cluster/replica/replica_private.h"

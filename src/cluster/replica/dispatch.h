@@ -1,15 +1,15 @@
-/* Gives each operation to the part of the replica that serves its type. Raft loop. */
+/* Passes each operation to the part of the replica that serves its type. Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_DISPATCH_H
 #define TIERKV_CLUSTER_REPLICA_DISPATCH_H
 
 #include "cluster/raft/driver/driver.h"
 #include "cluster/replica/operation.h"
 
-/* Takes an admitted operation that this member has passed on. */
+/* Dispatches an admitted operation that the member `from` has forwarded. */
 void dispatch_take_from(struct replica *replica, struct replica_operation *operation,
                         struct driver_witness from);
 
-/* Takes an admitted operation of this node. */
+/* Dispatches an admitted operation that was submitted on this node. */
 static inline void dispatch_take(struct replica *replica, struct replica_operation *operation)
 {
     dispatch_take_from(replica, operation, (struct driver_witness){0});

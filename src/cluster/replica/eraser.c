@@ -1,4 +1,13 @@
-/* See eraser.h. */
+/* Removes erased versions of keys from this node's files: see eraser.h. The history and the engine
+ * work in the background. This file drives the purge of the Raft log, in passes:
+ *
+ * 1. Collect erasures for GATHER_MS.
+ * 2. Wait until their entries are committed and stored in this node's log.
+ * 3. Ask the log to purge all that it has written so far.
+ * 4. Wait for members that are still fetching the old entries, then truncate these entries.
+ *
+ * An erasure that cannot be finished stays pending, and the next start repeats it.
+ */
 #include "cluster/replica/eraser.h"
 
 #include "cluster/history/history.h"
@@ -8,11 +17,14 @@
 #include "state/machine/erasure_rows.h"
 #include "tiers/purge.h"
 
-/* The erasures of this time share one pass over the log. */
+/* Erasures that arrive within this time share one purge of the log. */
 #define GATHER_MS 1000
-/* The leader keeps the log for so many election timeouts for a member that makes no progress. */
+/* The leader delays the purge for this many election timeouts for a member that makes no progress.
+ */
 #define PATIENCE_TIMEOUTS 10
-/* Pending erasures. A start finds them in the state's rows, which have room for members that are slower. */
+/* Limits on the number of pending erasures. The state stores only the latest erasures, and a start
+ * must find all pending ones there. The limits leave room for members that are slower than the
+ * leader. */
 #define PENDING_MAX       (ERASURE_ROWS_MAX / 4)
 #define PENDING_EARLY_MAX (ERASURE_ROWS_EARLY_MAX / 2)
 
@@ -35,7 +47,8 @@ void eraser_add(void *context, const struct state_erasure *erasure)
         options->on_erased(options->context, erasure->revision, erasure->from, erasure->from_len,
                            erasure->to, erasure->to_len);
     }
-    /* It fails only if the engine has stopped. The erasure then stays pending until the next start. */
+    /* This call fails only if the engine has stopped. The erasure then stays pending until the next
+     * start. */
     (void)tiers_purge_at(replica->tiers, erasure->serial, erasure->revision, erasure->from,
                          erasure->from_len, erasure->to, erasure->to_len);
 }
@@ -45,7 +58,8 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The last erasure that has left all files. */
+/* Returns the serial of the last erasure that the history, the engine and the log have all
+ * finished. */
 static uint64_t finished(const struct replica *replica)
 {
     struct history_status history = {.erased = history_left_erased(replica->history_feed.left)};
@@ -87,6 +101,7 @@ static bool is_awaited(struct replica *replica, raft_index index)
                PATIENCE_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
 }
 
+/* Begins or continues a purge of the log. The head of this file lists the steps. */
 static void log_pass(struct replica *replica)
 {
     struct eraser *eraser = &replica->eraser;
@@ -101,7 +116,8 @@ static void log_pass(struct replica *replica)
         eraser->index = driver->applied;
         eraser->begins_ms = eraser->slowest = 0;
     }
-    /* An entry may be applied before this node's log has it. */
+    /* Wait until the erasures' entries are in this node's log. An entry may be applied before it is
+     * stored there. */
     if (driver->committed_seen < eraser->index || driver->raft.last_stored < eraser->index) {
         return;
     }
@@ -117,7 +133,8 @@ void eraser_turn(struct replica *replica)
     if (eraser->logged == eraser->last) {
         return;
     }
-    /* No purge reaches a state that is being received. The log waits for it, since a restart asks the log what is done. */
+    /* Do not purge the log while a state transfer is being received. No purge reaches that state,
+     * and after a restart the log's serial tells which erasures are done. */
     if (log_purged(replica->backend.log) < eraser->last && !replica->fetching.has_part &&
         replica->fetching.fetch == NULL) {
         log_pass(replica);

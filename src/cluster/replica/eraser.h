@@ -1,11 +1,17 @@
-/* Carries out the erasures that the state has noted (COMMAND_ERASE) on this node.
+/* Carries out erasures (COMMAND_ERASE) on this node. An erasure removes the earlier versions of a
+ * range of keys from all files. The state records each erasure with a serial number.
  *
- * The history and the replica's owner hide the versions at once. The history, the engine and the log then remove the
- * bytes from their files, each at its own pace. Each stores the serial of the last erasure that it has finished, so
- * they go on after a restart. An erasure is pending until all three have finished it.
+ * The history and the replica's owner hide the versions at once. The history, the engine and the
+ * log then remove the bytes from their files, each at its own pace. Each stores the serial of the
+ * last erasure that it has finished, so they go on after a restart. An erasure is pending until all
+ * three have finished it.
  *
- * The log cannot remove single entries: it gives up all that it had. A member that lacks some of them then needs a
- * state transfer. So the leader waits for members that are catching up, and briefly for others. Raft loop. */
+ * The log cannot remove single entries, so it drops all entries up to the erasure. A member that
+ * lacks some of them then needs a state transfer. So the leader waits for members that are catching
+ * up, and briefly for others.
+ *
+ * All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_ERASER_H
 #define TIERKV_CLUSTER_REPLICA_ERASER_H
 
@@ -17,27 +23,31 @@ struct replica;
 struct replica_status;
 struct state_erasure;
 
-/* Begins as zeros. Only eraser.c writes it. */
+/* The progress of erasures on this node. Initialize it with zeros. Only eraser.c writes it. */
 struct eraser {
     uint64_t last; /* The serial of the last erasure */
-    uint64_t
-        logged; /* The last one whose end was logged, or that had left log and engine at the start */
+    /* The serial of the last erasure whose completion was reported in a log line. At the start: the
+     * last erasure that the Raft log and the engine had finished. */
+    uint64_t logged;
 
-    /* The log's present pass */
-    uint64_t serial;  /* It covers the erasures up to this one */
-    raft_index index; /* They lie in the entries up to here */
+    /* The current purge of the Raft log: */
+    uint64_t serial;  /* The last erasure that the purge covers */
+    raft_index index; /* These erasures are in the entries up to this index */
     uint64_t begins_ms;
-    raft_index slowest;  /* How far the slowest member has the log */
-    uint64_t slowest_ms; /* Since when */
+    raft_index slowest;  /* The last entry that the slowest member has */
+    uint64_t slowest_ms; /* When `slowest` last changed */
 };
 
-/* Repeats the kept erasures. After history_feed_open, and before an entry is applied. 0 or a TIERS_ code. */
+/* Repeats the erasures that the state has stored, so that unfinished ones go on. Call it after
+ * history_feed_open, and before any entry is applied. Returns 0 or a TIERS_ code. */
 int eraser_open(struct replica *replica);
-/* For state_hooks.erased; `context` is the replica. */
+/* Starts an erasure. This is the callback state_hooks.erased, and `context` is the replica. */
 void eraser_add(void *context, const struct state_erasure *erasure);
-/* Whether a leader takes no further erasure, beside so many that it has yet to apply. */
+/* Whether too many erasures are pending for the leader to accept another. `n_unapplied` counts the
+ * erasures that it has accepted but not yet applied. */
 bool eraser_is_full(const struct replica *replica, uint64_t n_unapplied);
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Continues the purge of the log, and logs finished erasures. Call it every
+ * REPLICA_HOUSEKEEPING_MS. */
 void eraser_turn(struct replica *replica);
 void eraser_status(const struct replica *replica, struct replica_status *status);
 

@@ -1,5 +1,6 @@
-/* See hint_relay.h. If a member is new, has restarted or has missed hints, the leader's engine names the
- * keys of its hot tier again. */
+/* Sends hints, the keys that clients read often, from the leader to the other members. hint_relay.h
+ * has the protocol. If a member is new, has restarted or has missed hints, the leader's engine
+ * repeats the keys of its hot tier. */
 #include "cluster/replica/hint_relay.h"
 
 #include "cluster/replica/replica_private.h"
@@ -12,18 +13,21 @@
 
 #define CLUSTER_VERSION_MIN 2
 
-/* With one batch in each turn, a member gets at most 320 KiB a second. */
+/* The size limit of a batch of hints. hint_relay_turn sends one batch, so a member gets at most 320
+ * KiB a second. */
 #define BATCH_BYTES_MAX (32u << 10)
-/* A member gets none while more of Raft's messages wait for its socket. */
+/* A member gets no hints while more than this many bytes of Raft's messages are queued for it. */
 #define BACKLOG_BYTES_MAX (128u << 10)
 
-/* A question or its answer may be lost, so it is repeated. */
+/* A member repeats its request after this time, because the request or the response may be lost. */
 #define ASK_AGAIN_MS 2000
 /* The leader forgets a member that has not asked for this long. */
 #define SILENT_MS_MAX 5000
-/* The others wait this long for a member that has not asked yet. */
+/* The leader holds a batch back for at most this long, to wait until all members are ready for it.
+ */
 #define WAIT_MS_MAX 400
-/* A member whose state is this much older than a heartbeat has more urgent work, and may lack the keys. */
+/* A member asks for no hints if its state is older than one heartbeat plus this time. It has more
+ * urgent work, and may lack the keys. */
 #define LAG_MS_MAX 5000
 
 static bool frame_post(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t number,
@@ -85,6 +89,7 @@ static bool is_ready(struct replica *replica, const struct hint_receiver *receiv
     return receiver->waits && peer != NULL && peer->queued_bytes <= BACKLOG_BYTES_MAX;
 }
 
+/* Takes one batch of hints from the engine, and sends it to each member that is ready for it. */
 static void hints_send(struct replica *replica, uint64_t now_ms)
 {
     struct hint_relay *relay = &replica->hint_relay;
@@ -110,12 +115,14 @@ static void hints_send(struct replica *replica, uint64_t now_ms)
             frame_post(replica, FORWARD_HINTS, receiver->id, bytes, batch, bytes)) {
             receiver->waits = false;
         } else {
-            receiver->losses = UINT64_MAX; /* Its next question brings a repetition */
+            /* The member misses this batch. Its next request will make the engine repeat the hints.
+             */
+            receiver->losses = UINT64_MAX;
         }
     }
 }
 
-/* ---- As another member ---- */
+/* ---- As a follower ---- */
 
 static void hints_ask(struct replica *replica, uint64_t now_ms)
 {
@@ -140,7 +147,8 @@ void hint_relay_receive(struct replica *replica, const struct forward_frame *fra
     if (frame->from != relay->asked) {
         return;
     }
-    /* The engine checks the batch, and counts an empty one as invalid. */
+    /* If the stated size exceeds the frame, pass an empty batch, which the engine counts as
+     * invalid. The engine checks the contents itself. */
     const size_t bytes = frame->number <= frame->bytes ? (size_t)frame->number : 0;
     relay->losses += tiers_hints_put(replica->tiers, frame->payload, bytes) == TIERS_BUSY;
     relay->ask_ms = 0;

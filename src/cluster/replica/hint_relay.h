@@ -1,13 +1,15 @@
-/* Carries the leader's hints (tiers/hints.h) to the other members, so that their tiers hold what clients
- * read when one of them takes over. Hints are not in the log, and may be lost. Raft loop.
+/* Sends the leader's hints to the other members. A hint names a key and how often it is read
+ * (tiers/hints.h). So a member that becomes leader already has the popular values in its fast
+ * tiers. Hints are not in the log, and may be lost. All functions run on the Raft loop.
  *
- * A member that has caught up asks the leader for one batch, and asks again when that has come. So at
- * most one small batch is ahead of Raft's messages, however slow the network is. Both wait for cluster
- * version 2: older programs see neither question nor batch.
+ * A member that has caught up asks the leader for one batch, and asks again when that has arrived.
+ * So at most one small batch is queued ahead of Raft's messages, however slow the network is. Both
+ * sides wait for cluster version 2, so older releases see neither requests nor batches.
  *
  *   kind                   number of the frame                      payload
  *   FORWARD_HINTS_WANTED   how often the member has dropped hints   zeros
- *   FORWARD_HINTS          bytes of the batch                       the batch */
+ *   FORWARD_HINTS          bytes of the batch                       the batch
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 #define TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 
@@ -16,26 +18,29 @@
 
 #include <raft.h>
 
-/* Only hint_relay.c writes it. */
+/* The state of both sides of the protocol. Only hint_relay.c writes it. */
 struct hint_relay {
-    /* As the leader */
+    /* Used on the leader: the members that ask for hints. */
     struct hint_receiver {
         raft_id id;
-        uint64_t run, losses; /* Of its last question */
-        uint64_t asked_ms;    /* 0: the place is free */
-        bool waits;           /* That question has no answer yet */
+        /* From the member's last request: the id of its process, and how often it has dropped
+         * hints. */
+        uint64_t run, losses;
+        uint64_t asked_ms; /* When that request came. 0: the slot is free */
+        bool waits;        /* The last request is not answered yet */
     } receivers[REPLICA_MEMBERS_MAX];
     uint64_t taken_ms;
 
-    /* As another member */
-    raft_id asked;   /* The leader that it has asked last */
-    uint64_t ask_ms; /* Time of the next question */
+    /* Used on a follower: */
+    raft_id asked;   /* The leader that this node asked last */
+    uint64_t ask_ms; /* When to send the next request */
     uint64_t losses;
 };
 
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Sends hints if this node leads, and otherwise asks for them. Call it every
+ * REPLICA_HOUSEKEEPING_MS. */
 void hint_relay_turn(struct replica *replica);
-/* FORWARD_HINTS_WANTED, whose number counts the losses; and FORWARD_HINTS, whose number is the size of the hints. */
+/* The handlers of the frames FORWARD_HINTS_WANTED and FORWARD_HINTS, in this order. */
 void hint_relay_asked(struct replica *replica, const struct forward_frame *frame);
 void hint_relay_receive(struct replica *replica, const struct forward_frame *frame);
 

@@ -1,4 +1,15 @@
-/* See history_feed.h. */
+/* Feeds the history's thread with log entries and their outcomes (what each entry has changed).
+ *
+ * 1. When an entry is applied, its outcome goes to the history, with the replaced versions that the
+ *    history lacks.
+ * 2. The engine is told not to flush the entry yet, because a flushed entry is never applied again.
+ * 3. The history asks for the next entries. Once enough have gathered (a "piece"), it gets them
+ *    from the log's cache, or learns where they are on disk.
+ * 4. When the history has stored them, the engine's flush limit rises.
+ *
+ * If the history takes too long, the engine flushes anyway, and a crash may then leave a gap in the
+ * history. A gap also results if the log no longer has the requested entry.
+ */
 #include "cluster/replica/history_feed.h"
 
 #include "base/number.h"
@@ -15,35 +26,39 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each piece of entries costs the history some syncs. So they are gathered: see piece_bytes, but at most for this time. */
+/* Each piece of entries costs the history several syncs. So entries gather until they reach the
+ * size of piece_bytes(), but for at most PIECE_MS. */
 #define PIECE_BYTES_MIN (512u << 10)
 #define PIECE_BYTES_MAX (2u << 20)
 #define PIECE_MS        500
 /* How often the log is asked whether a piece is full. */
 #define LOOK_MS 10
-/* The engine waits for the history at most this long. */
+/* The engine's flushes wait at most this long for a history that makes no progress. */
 #define LIMIT_MS_MAX 10000
-/* Writes wait at most this long for an engine that waits for the history. */
+/* The same wait is at most this long if it holds up writes. */
 #define PRESSED_MS_MAX 3000
 
 #define LOAN_ENTRIES_MAX 1024
 
-/* It shares the memory of the log's cache. A truncation there leaves only these entries behind. */
+/* Entries that are lent to the history's thread. The loan holds references to the memory of the
+ * log's cache, so its entries stay valid if the cache is truncated. */
 struct history_loan {
     size_t n;
     struct log_entry entries[LOAN_ENTRIES_MAX];
     struct log_batch *batches[LOAN_ENTRIES_MAX];
 };
 
-/* As the log has them. */
+/* Returns the size of a full piece, counting the entries as the log stores them, perhaps
+ * compressed. */
 static size_t piece_bytes(const struct replica *replica)
 {
     return number_most(PIECE_BYTES_MIN,
                        number_least(replica->options.log_cache_bytes / 16, PIECE_BYTES_MAX));
 }
 
-/* Decompressed. The engine flushes none of the gathered entries, so they must leave most of its room free, or writes are
- * slowed. The versions that they replace wait in memory, too. */
+/* Returns the size of a full piece, counting the entries decompressed. The engine flushes none of
+ * the gathered entries, so they must leave most of its memory free, or writes are slowed. The
+ * versions that they replace wait in memory, too. */
 static size_t piece_plain_bytes(const struct replica *replica)
 {
     struct tiers_backlog backlog;
@@ -51,7 +66,8 @@ static size_t piece_plain_bytes(const struct replica *replica)
     return number_least(backlog.bytes_max / 8, PIECE_BYTES_MAX);
 }
 
-/* Takes up to two pieces, from the entry `first` on. NULL: that is not in memory. */
+/* Makes a loan of the entries from `first` to `last`, but of at most about two pieces. Returns NULL
+ * if they are not in the log's cache, or if out of memory. */
 static struct history_loan *loan_new(const struct replica *replica, raft_index first,
                                      raft_index last)
 {
@@ -127,7 +143,9 @@ void history_feed_stop(struct replica *replica, uint64_t wait_ms)
 {
     if (replica->history_feed.history != NULL) {
         history_stop(replica->history_feed.history, wait_ms);
-        tiers_flush_limit_abandon(replica->tiers); /* A backup or a transfer may wait for a flush */
+        /* The flush limit rises no more, so release a backup or state transfer that waits for a
+         * flush. */
+        tiers_flush_limit_abandon(replica->tiers);
     }
 }
 
@@ -149,9 +167,12 @@ static bool is_urgent(const struct history_feed *feed)
     return feed->limit <= feed->urgent || feed->pressed_ms != 0;
 }
 
-/* The last entry that the log's files have as it was committed. Behind it they may have entries that a later
- * leader has replaced: in memory already, or in the state alone, if a crash came before the write. A log that
- * ends in the present term has none of the second kind. */
+/* Returns the last applied entry whose committed form is known to be in the log's files.
+ *
+ * After that entry, the files may hold entries that a later leader has replaced. The replacements
+ * are either in the log's cache, or only in the state, if a crash came before they were written.
+ * The second case is impossible if the log ends in the current term.
+ */
 static raft_index last_readable(const struct driver *driver)
 {
     const struct log_cache *log = &driver->log;
@@ -171,12 +192,17 @@ static void limit_tell(struct replica *replica, uint64_t limit)
     }
 }
 
-/* What an entry has done is known only until the engine holds it durably. So the history comes first:
- * after a crash the log then brings the entry again. If the engine has no room for more, the history syncs at
- * once. Only a cold disk that hangs makes the engine go on without it.
+/* Sets the log index from which the engine must not flush.
  *
- * The history can do without the outcomes of puts alone. So the engine waits for those only while it has room,
- * and few entries depend on it: the log keeps in memory what is not flushed. */
+ * An entry's outcome cannot be recomputed once the engine has flushed the entry. So the history
+ * must store the outcome first; after a crash before that, the entry is applied again. If the
+ * engine is short of memory, the history syncs at once. Only a cold disk that hangs makes the
+ * engine go on without the history.
+ *
+ * The history can do without the outcome of an entry that has only plain puts. The engine waits for
+ * such entries only while it has room, and while few entries are held up: the log keeps all
+ * unflushed entries in memory.
+ */
 static void flush_limit(struct replica *replica)
 {
     struct history_feed *feed = &replica->history_feed;
@@ -189,16 +215,18 @@ static void flush_limit(struct replica *replica)
         feed->limited_bytes = 0;
         feed->pressed_ms = 0;
     }
-    if (feed->progress !=
-        history_progress(feed->history)) { /* Many replaced values take their time */
+    if (feed->progress != history_progress(feed->history)) {
+        /* Restart the timeout: the history is still reading replaced values, which can take long.
+         */
         feed->progress = history_progress(feed->history);
         feed->limited_ms = now;
     }
     if (feed->limit <= feed->large && limit > feed->large) {
-        replica_loop_wake(replica); /* Entries may wait */
+        replica_loop_wake(replica); /* Entries may be waiting to be applied */
     }
     feed->limit = limit;
-    if (limit > last_readable(&replica->driver)) { /* It waits for the log, not for its own disk */
+    if (limit > last_readable(&replica->driver)) {
+        /* Restart the timeouts: the history waits for the log, not for its own disk. */
         feed->limited_ms = now;
         feed->pressed_ms = 0;
     }
@@ -224,7 +252,7 @@ void history_feed_applying(struct replica *replica, raft_index index)
     }
 }
 
-/* The next entry waits until the history has this one. */
+/* Makes the next entry wait until the history has stored the entry `index`. */
 static void large_note(struct replica *replica, raft_index index)
 {
     struct history_feed *feed = &replica->history_feed;
@@ -232,8 +260,13 @@ static void large_note(struct replica *replica, raft_index index)
     feed->large_ms = replica_now_ms(replica);
 }
 
-/* The history needs the replaced version before the engine flushes this entry. After a wait in vain, entries wait again only
- * once the history has got that far: a slow disk must not hold up each of them. */
+/* The engine's callback for a replaced version. Passes the version to the history, which needs it
+ * before the engine flushes the current entry.
+ *
+ * If too many versions are queued, the next entry waits. If such a wait has timed out, no entry
+ * waits again until the history has reached the entry that caused it. So a slow disk does not hold
+ * up every entry.
+ */
 static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
                      const struct tiers_record *record, bool is_durable)
 {
@@ -247,7 +280,9 @@ static void replaced(void *context, const struct tiers_record *by, uint64_t revi
     }
 }
 
-/* Only on the running loop: by then the engine has got the waiting erasures again. */
+/* Lets the engine keep replaced versions, and the history keep an inventory of its files, if the
+ * cluster version allows it. Call it only once the loop runs: by then the engine has received the
+ * pending erasures again, as tiers_keep_begin requires. */
 static void keeping_begin(struct replica *replica)
 {
     if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR) {
@@ -271,7 +306,8 @@ void history_feed_begin(struct replica *replica, raft_index index)
     }
 }
 
-/* Whether there is little to read, and the history can wait for more. */
+/* Whether the history can wait for more entries, because less than a piece has gathered and nothing
+ * is urgent. */
 static bool can_wait(struct replica *replica, const struct log_place *place)
 {
     struct history_feed *feed = &replica->history_feed;
@@ -297,7 +333,8 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     if (effects->outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
         large_note(replica, index);
     }
-    if (effects->members_changed) { /* A start should know the members */
+    if (effects->members_changed) {
+        /* Flush soon, so that a restart finds the current members in the state. */
         feed->urgent = index;
     }
     if (effects->import_changed && !state_import(replica->state)->is_running) {
@@ -307,7 +344,9 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
         feed->waiting_bytes += effects->outline->entry_bytes;
         history_outline(feed->history, index, effects->outline);
     }
-    if (!effects->is_unknown) { /* Else the history has it from before the crash, or gets a gap */
+    if (!effects->is_unknown) {
+        /* A replay after a crash may not know the outcome. The history then has it from before the
+         * crash, or gets a gap. */
         history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
                         feed->needed == index);
     }
@@ -350,7 +389,8 @@ void history_feed_turn(struct replica *replica)
     struct log *log = replica->backend.log;
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
-    /* A history that is ahead of both the log and the state has seen another log, which was lost. */
+    /* Wait if the requested entry is not readable yet. Do not wait if the history is ahead of both
+     * the log and the state: it was fed from another log, which was lost. */
     const raft_index readable = last_readable(&replica->driver);
     if (index > readable && (index <= log_last(log) + 1 || index <= applied.index + 1)) {
         return;

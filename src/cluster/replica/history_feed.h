@@ -1,5 +1,9 @@
-/* Connects the history (src/cluster/history) with the log: hands over entries that are applied and stored, keeps
- * them until the history has them, and passes queries on. Raft loop, unless marked otherwise. */
+/* Connects the history (src/cluster/history) with the Raft log. Hands over entries that are applied
+ * and stored, and keeps them in the log until the history has them. Also hands over each entry's
+ * outcome, the record of what it has changed.
+ *
+ * All functions run on the Raft loop, unless marked otherwise.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_FEED_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_FEED_H
 
@@ -7,7 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* After a larger outcome, the next entry waits for the history. So such outcomes do not pile up in memory. */
+/* After an outcome above this size, the next entry waits for the history. So large outcomes do not
+ * pile up in memory. */
 #define HISTORY_FEED_LARGE_BYTES (1u << 20)
 
 struct history;
@@ -18,56 +23,68 @@ struct replica_operation;
 struct replica_status;
 struct state_effects;
 
-/* NULL: this node keeps none. Only history_feed.c writes it. */
+/* The state of the feed. `history` is NULL if this node keeps no history. Only history_feed.c
+ * writes the fields. */
 struct history_feed {
     struct history *history;
-    struct history_left *left; /* In its place; may be NULL */
+    struct history_left *left; /* The old files, if the history is turned off; or NULL */
     struct history_loan *loan; /* Entries that the history may be reading; NULL: none */
 
-    uint64_t looked_ms;   /* When it was last found that it can wait */
-    uint64_t waits_ms;    /* Since when it could be told more; 0: it could not */
-    size_t waiting_bytes; /* Of the entries applied since it was last told, decompressed */
-    uint64_t limit;       /* Of the engine's flushes */
-    uint64_t limited_ms;  /* Since when */
-    size_t limited_bytes; /* Of the entries applied since then */
-    uint64_t pressed_ms;  /* Since when writes wait for it; 0: they do not */
-    bool gave_up;         /* The engine goes on, although the history needs an outcome */
-    uint64_t told;        /* The limit that the engine has */
+    uint64_t looked_ms; /* When a check last found too few entries to hand over */
+    uint64_t waits_ms;  /* Since when entries are ready to be handed over; 0: none are */
+    /* Decompressed size of the entries applied since entries were last handed over. */
+    size_t waiting_bytes;
+    /* The first entry whose outcome the history has not stored. The engine should not flush it. */
+    uint64_t limit;
+    uint64_t limited_ms;  /* When the engine's current wait for the history began */
+    size_t limited_bytes; /* Size of the entries applied since `limit` last changed */
+    uint64_t pressed_ms;  /* Since when `limit` holds up writes; 0: it does not */
+    bool gave_up;         /* The engine may flush, although the history still needs an outcome */
+    uint64_t told;        /* The last value passed to tiers_flush_limit */
     raft_index needed;    /* The last entry whose outcome the history needs */
-    raft_index applying;  /* The present entry */
-    uint64_t progress;    /* The history's, when limited_ms was set */
-    raft_index urgent;    /* Up to here the engine should not wait: a member was changed */
-    raft_index
-        large; /* The last entry with a large outcome, or after which many replaced versions waited */
-    uint64_t large_ms; /* When it was applied */
+    raft_index applying;  /* The entry that is being applied */
+    uint64_t progress;    /* The last value seen of history_progress() */
+    /* The history should store the entries up to here at once, for example after a change of
+     * members. */
+    raft_index urgent;
+    /* The last entry that had a large outcome, or that left many replaced versions queued. */
+    raft_index large;
+    uint64_t large_ms; /* When the entry `large` was applied */
 };
 
-/* Before the Raft loop runs. Not without the log. 0, or -1: no memory or no thread. */
+/* Starts the history's thread, if the node keeps a history. Call it after the log is open, and
+ * before the Raft loop runs. Returns 0, or -1 if memory or a thread is lacking. */
 int history_feed_open(struct replica *replica);
-/* Any thread, while the Raft loop can still be woken. Returns all queries. The history gets so long to store what
- * was applied: the engine's last flush depends on that. */
+/* history_feed_stop ends the history's thread, and cancels all queries. The history first gets
+ * `wait_ms`, normally this constant, to store the applied entries: the engine's last flush depends
+ * on that. Any thread may call it, as long as the Raft loop can still be woken. */
 #define HISTORY_FEED_STOP_MS 2000
 void history_feed_stop(struct replica *replica, uint64_t wait_ms);
-/* Once the Raft loop has ended. */
+/* Frees the history. Call it after the Raft loop has ended. */
 void history_feed_close(struct replica *replica);
 
-/* Before each entry is applied. */
+/* Makes the engine report replaced versions that the history may lack. Call it before each entry is
+ * applied. */
 void history_feed_begin(struct replica *replica, raft_index index);
-/* Before an entry is applied whose outcome the history needs: the engine could flush it at once. */
+/* Keeps the engine from flushing the entry `index`, whose outcome the history needs. Call it before
+ * the entry is applied, or the engine could flush it at once. */
 void history_feed_applying(struct replica *replica, raft_index index);
-/* After an entry of that size was applied. */
+/* Passes the outcome of an entry to the history. Call it after the entry, of size `bytes`, was
+ * applied. */
 void history_feed_applied(struct replica *replica, raft_index index, size_t bytes,
                           const struct state_effects *effects);
 /* Whether the next entry must wait for the history. The wait has a time limit. */
 bool history_feed_is_busy(const struct replica *replica);
-/* The engine should hold this entry durably soon. Returns whether the history no longer keeps it from that. */
+/* Makes the history store the entries up to `index` at once, so that the engine can flush them
+ * soon. Returns true if the engine may flush them already. */
 bool history_feed_hurry(struct replica *replica, raft_index index);
-/* Once in each turn of the loop. */
+/* Hands over the entries that the history asks for, and updates the engine's flush limit. Call it
+ * once in each iteration of the loop. */
 void history_feed_turn(struct replica *replica);
 /* Sets the history's part of the status. */
 void history_feed_status(const struct replica *replica, struct replica_status *status);
-/* The first entry that the log should keep for the history. UINT64_MAX: none. `soon`: the log would
- * like to give up more. */
+/* Returns the first entry that the log should keep for the history, or UINT64_MAX for none. `soon`
+ * asks the history to sync soon, so that the log can drop more entries. */
 raft_index history_feed_wants(struct replica *replica, bool soon);
 
 #endif

@@ -1,4 +1,5 @@
-/* See history_left.h. */
+/* Looks after the files of a history that is turned off, and deletes them if an erasure requires
+ * it. See history_left.h. */
 #include "cluster/replica/history_left.h"
 
 #include "base/file.h"
@@ -12,7 +13,7 @@
 #include <string.h>
 
 struct history_left {
-    struct worker_job removal; /* Comes first */
+    struct worker_job removal; /* Must be first: removal_run casts it to this struct */
     struct worker *worker;
     const char *directory;
     bool is_given;
@@ -45,7 +46,7 @@ int history_left_open(const char *directory, struct history_left **ret_left)
         free(left);
         return -1;
     }
-    uint64_t erased = 0; /* Also if the note cannot be read */
+    uint64_t erased = 0; /* Stays 0 if note_read fails */
     (void)note_read(directory, NOTE_ERASED, 0, &erased);
     left->removal.run = removal_run;
     left->worker = worker;

@@ -1,7 +1,12 @@
-/* The files that a history has left on a node that keeps none now. They stay, so that it can be turned on again.
+/* The leftover files of a history that is turned off. They stay, so that the history can be turned
+ * on again.
  *
- * Nothing can sweep them meanwhile. So the first erasure that they lack removes them all, on a thread of its own. If
- * that fails, the erasure stays pending until the next start. Raft loop, unless marked otherwise. */
+ * While the history is off, single versions cannot be erased from these files. So the first erasure
+ * that they have not undergone deletes them all, on a separate thread. If that fails, the erasure
+ * stays pending until the next start.
+ *
+ * All functions run on the Raft loop, unless marked otherwise.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_LEFT_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_LEFT_H
 
@@ -9,15 +14,18 @@
 
 struct history_left;
 
-/* Before the loop runs; blocks. Borrows the path. Sets *ret_left to NULL if there is no such folder.
- * 0, or -1: no memory or no thread. */
+/* Looks for leftover files in `directory`, which is borrowed. Sets *ret_left to NULL if the
+ * directory does not exist. Blocks, so call it before the loop runs. Returns 0, or -1 if memory or
+ * a thread is lacking. */
 int history_left_open(const char *directory, struct history_left **ret_left);
-/* Once the loop has ended. Waits for a removal. `left` may be NULL here and below. */
+/* Waits for a running removal, and frees `left`. Call it after the loop has ended. `left` may be
+ * NULL here and in the functions below. */
 void history_left_close(struct history_left *left);
 
-/* Begins the removal, if the files lack the erasure with that serial. */
+/* Starts to delete the files, unless they have already undergone the erasure with this serial. */
 void history_left_erase(struct history_left *left, uint64_t serial);
-/* The serial of the last erasure that has left the files. UINT64_MAX: they are gone. */
+/* Returns the serial of the last erasure that the files have undergone, or UINT64_MAX if there are
+ * no files. */
 uint64_t history_left_erased(const struct history_left *left);
 
 #endif

@@ -1,4 +1,4 @@
-/* See leadership.h. */
+/* Derives this node's role, and the current leader, from the state of libraft. */
 #include "cluster/replica/leadership.h"
 
 #include "cluster/replica/replica_private.h"
@@ -30,7 +30,8 @@ enum replica_role leadership_role(const struct replica *replica)
     return REPLICA_JOINING;
 }
 
-/* A node without a vote never stands for election. So libraft would name a silent leader for ever. */
+/* Whether this node has no vote, and has not heard from its leader for too long. Such a node never
+ * stands for election, so libraft would report the silent leader for ever. */
 static bool leader_is_silent(const struct replica *replica)
 {
     enum replica_role role = leadership_role(replica);

@@ -1,4 +1,5 @@
-/* See limit.h. */
+/* Admission control: bounds the number and the bytes of the operations in the replica. limit.h has
+ * the rules. */
 #include "cluster/replica/limit.h"
 
 #include "cluster/replica/replica_private.h"
@@ -6,10 +7,11 @@
 
 #include <assert.h>
 
-/* Each priority may exceed the one below by this part of the limit, and by a few operations. */
+/* Each priority raises the limit of the priority below it by 1/RESERVE_SHARE of the basic limit,
+ * plus RESERVE_MIN operations. */
 #define RESERVE_SHARE 16
 #define RESERVE_MIN   4
-/* A larger command has no priority. */
+/* A command above this size gets no priority. */
 #define PRIORITY_BYTES_MAX 4096
 
 enum priority { PRIORITY_NONE, PRIORITY_ACQUIRES, PRIORITY_RELEASES, PRIORITY_RENEWS };
@@ -21,7 +23,9 @@ void limit_open(struct limit *limit, const struct replica_options *options)
 
 /* ---- Admission ---- */
 
-/* Clients of etcd release a lock, and resign, by a delete. */
+/* Returns the priority of an operation: whether it acquires, releases or renews a lease or lock. A
+ * delete counts as a release, because clients of etcd release a lock, and resign from an election,
+ * by a delete. */
 static enum priority priority_of(const struct replica_operation *operation)
 {
     struct command_view command;
@@ -52,8 +56,9 @@ static enum priority priority_of(const struct replica_operation *operation)
     return PRIORITY_NONE;
 }
 
-/* Looks only at what already waits, not at the new amount. So large writes get in as easily as
- * small ones, and one write may exceed the limit. */
+/* Adds `amount` to the counter, or returns false if the counter has reached `max`. The check
+ * ignores `amount`. So large writes get in as easily as small ones, and one write may exceed the
+ * limit. */
 static bool count_add(_Atomic uint64_t *count, uint64_t amount, uint64_t max)
 {
     uint64_t before = atomic_load(count);
@@ -79,7 +84,9 @@ static bool load_add(struct limit *limit, const struct replica_operation *operat
     return true;
 }
 
-/* One large write may have doubled the bytes, so their reserve begins there. */
+/* Admits an operation that has a priority into the reserve above the limit. Returns false if it has
+ * none, or the reserve is full. One large write may have doubled the bytes in use, so the reserve
+ * of bytes begins at twice the limit. */
 static bool reserve_add(struct limit *limit, const struct replica_operation *operation)
 {
     const enum priority priority = priority_of(operation);
@@ -94,7 +101,8 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
     struct limit *limit = &replica->queue.limit;
     const int ended = replica_loop_ended(&replica->loop);
     assert(operation->state == OPERATION_WITH_REQUESTER);
-    if (ended != 0 || catch_up_is_probe(operation)) { /* A node sends one probe at a time */
+    if (ended != 0 || catch_up_is_probe(operation)) {
+        /* The node's own read-index probe needs no limit: it sends only one at a time. */
         return ended;
     }
     if (operation->type == REPLICA_WRITE &&
@@ -124,7 +132,12 @@ void limit_resize(struct limit *limit, struct replica_operation *write, size_t b
 
 /* ---- Writes that wait ---- */
 
-/* A reason takes 5/6 of what the others leave of 3/4, and a cause 1/2. */
+/* Whether waiting writes stay within their shares of the limit `max`:
+ *
+ * - `cause`, the writes that wait for the same lock or quota, may take max / 2.
+ * - `reason`, all writes in the same waiting state, may take 5/6 * (3/4 * max - others). `others`
+ *   are the writes in the other waiting states.
+ */
 static bool share_is_left(uint64_t cause, uint64_t reason, uint64_t others, uint64_t max)
 {
     return 2 * cause <= max && 24 * reason + 20 * others <= 15 * max;

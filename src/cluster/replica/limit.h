@@ -1,10 +1,14 @@
-/* Bounds the operations in the replica, by their number and by the bytes of their commands. Two rules share the limit:
+/* Bounds the operations in the replica, by their number and by the bytes of their commands. Two
+ * rules use this limit:
  *
- * Admission (replica_admit) refuses an operation when the limit is reached. Operations that keep leases, locks and
- * elections alive have a reserve beyond the limit, so a flood of other writes cannot end those.
- *
- * Writes that wait for a lock, a contender or a quota take three quarters of the limit at most. So room stays for the writes
- * that end their wait. Each of these reasons leaves room for the other two, and each single lock or quota for its like. */
+ * - Admission (replica_admit) refuses an operation when the limit is reached. Operations that keep
+ *   leases, locks and elections alive have a reserve beyond the limit, so a flood of other writes
+ *   cannot end them.
+ * - Writes that wait for a lock, a reserved key (write/precedence.h) or a quota take at most three
+ *   quarters of the limit. So room remains for the writes that end their wait. Each of the three
+ *   kinds leaves room for the other two. The waiters of one lock or quota leave room for those of
+ *   other locks and quotas.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_LIMIT_H
 #define TIERKV_CLUSTER_REPLICA_LIMIT_H
 
@@ -17,11 +21,13 @@ struct operation_load {
     uint64_t n, bytes;
 };
 
-/* Only limit.c writes the counts. */
+/* The limit, and the current load. Only limit.c writes the counters. */
 struct limit {
     struct operation_load max;
     _Atomic uint64_t n,
-        bytes; /* Any thread. Of the operations that are admitted and not yet returned */
+        /* Number and size of the operations that are admitted and not yet returned. Used by all
+         * threads. */
+        bytes;
 };
 
 static inline uint64_t operation_bytes(const struct replica_operation *operation)
@@ -30,12 +36,14 @@ static inline uint64_t operation_bytes(const struct replica_operation *operation
 }
 
 void limit_open(struct limit *limit, const struct replica_options *options);
-/* Any thread. An admitted operation returns. */
+/* Removes an admitted operation from the load, when it returns to its requester. Any thread may
+ * call this. */
 void limit_release(struct limit *limit, const struct replica_operation *operation);
 /* Sets command_bytes of an admitted, active write whose command has changed. */
 void limit_resize(struct limit *limit, struct replica_operation *write, size_t bytes);
-/* Whether one more write may wait in that state. `loads`: of each state. `cause`: of the writes that wait for the same lock
- * or quota, which may take half of the limit. */
+/* Whether one more write may wait in `state`. `loads` has the current load of each state. `cause`
+ * is the load of the writes that wait for the same lock or quota, which may take half of the limit.
+ */
 bool limit_may_hold(const struct limit *limit,
                     const struct operation_load loads[static OPERATION_STATES],
                     enum operation_state state, struct operation_load cause);

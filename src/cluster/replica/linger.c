@@ -1,17 +1,21 @@
-/* See linger.h. */
+/* Decides whether pending writes wait briefly, so that more writes share one log entry. See
+ * linger.h. */
 #include "cluster/replica/linger.h"
 
-/* Enough for an entry. */
+/* Pending writes stop waiting when they reach this number or this size. */
 #define ENOUGH_WRITES 16
 #define ENOUGH_BYTES  (64u << 10)
-/* With fewer writes at once, none would join the one that waits. They count for this time. */
+/* Writes wait only if at least CROWD writes were under way at once within the last CROWD_MS. With
+ * fewer writers, no other write would join the waiting one. */
 #define CROWD    3
 #define CROWD_MS 100
 
 #define SUBMITTED_MS_MAX 6
-#define STORED_MS_MAX    2 /* At least one, by a clock of milliseconds */
+#define STORED_MS_MAX    2 /* With a millisecond clock, this waits at least 1 ms */
 
-/* A wait adds 1 to the doubt, or a step if it runs out. Writes that find the log idle take a step away. */
+/* `doubt` counts signs that waiting does not pay. Each wait adds 1, or DOUBT_STEP if it reaches its
+ * deadline. Writes that find the log idle subtract DOUBT_STEP. At DOUBT_MAX, waiting is turned off
+ * for PAUSE_MS. */
 #define DOUBT_STEP 4
 #define DOUBT_MAX  24
 #define PAUSE_MS   500

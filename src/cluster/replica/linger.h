@@ -1,7 +1,10 @@
-/* Whether pending writes wait for the entry in flight, so that more of them share the next one.
+/* Decides whether pending writes wait for the log entry in flight, so that more writes share the
+ * next entry.
  *
- * Each entry wakes all nodes several times. Saving that is worth a short wait while the log is often idle. Writers
- * that keep it busy would get less done, and so would those with far or slow nodes. Theirs seldom wait. */
+ * Each entry wakes all nodes several times. Saving an entry is worth a short wait if the log is
+ * often idle. If the writers keep the log busy, or the nodes are distant or slow, waiting would
+ * lower the throughput. In these cases writes seldom wait.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_LINGER_H
 #define TIERKV_CLUSTER_REPLICA_LINGER_H
 
@@ -9,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Begins as zeros. */
+/* The state that linger_until_ms keeps between calls. Initialize it with zeros. */
 struct lingering {
     bool waits;
     uint64_t crowded_until_ms, paused_until_ms;
@@ -17,12 +20,15 @@ struct lingering {
 };
 
 struct linger_load {
-    size_t n_pending, pending_bytes, n_in_flight; /* Writes */
-    /* Of the oldest entry in flight. stored_ms 0: the leader's log does not have it yet */
+    /* n_pending and n_in_flight count writes, not entries. */
+    size_t n_pending, pending_bytes, n_in_flight;
+    /* When the oldest entry in flight was submitted, and when the leader's log stored it (0: not
+     * yet). */
     uint64_t submitted_ms, stored_ms;
 };
 
-/* Until when they wait, unless the load changes. 0: they do not. */
+/* Returns the time until which the pending writes wait, unless the load changes. Returns 0 if they
+ * should not wait. */
 uint64_t linger_until_ms(struct lingering *linger, const struct linger_load *load, uint64_t now_ms);
 
 #endif

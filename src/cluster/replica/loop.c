@@ -1,12 +1,14 @@
-/* The Raft loop: everything here runs on its thread, called by the driver, the wire or libuv.
+/* The Raft loop. The code here runs on its thread, called by the Raft driver, the network layer
+ * (the "wire") or libuv.
  *
- * The loop works before and after each wait for I/O (uv_prepare, uv_check). It reports stored
- * entries and applies committed ones. It turns waiting writes into entries, and publishes the status
- * if it changed. Other threads reach the loop through the inbox. Signals without data use atomics
- * and one uv_async.
+ * The loop does one "turn" of work before and after each wait for I/O (uv_prepare, uv_check). A
+ * turn reports stored entries and applies committed ones. It packs waiting writes into entries, and
+ * publishes the status if it has changed. Other threads reach the loop through the inbox. Signals
+ * without data use atomics and one uv_async.
  *
- * Failure: driver_failed returns all operations and tells the owner once. The loop then stays idle
- * until replica_stop. */
+ * On a failure, driver_failed returns all operations and tells the owner once. The loop then stays
+ * idle until replica_stop.
+ */
 #include "cluster/replica/loop.h"
 
 #include "cluster/replica/replica_private.h"
@@ -22,9 +24,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A turn that has taken this long begins no further entry, so that timers and messages get theirs. */
+/* A turn that has taken this long applies no further entry, so that timers and messages are not
+ * delayed. */
 #define APPLY_TURN_MS 10
-/* Entries that are preloaded together. Each is decompressed for that. */
+/* Entries of about this total size are preloaded together. Preloading decompresses each of them. */
 #define PRELOAD_BYTES (1u << 20)
 
 void replica_loop_freeze(struct replica *replica)
@@ -64,8 +67,9 @@ static void set_timer(void *context, uint64_t at_ms)
     uv_timer_start(&replica->loop.raft_timer, raft_timer_fired, at_ms > now ? at_ms - now : 0, 0);
 }
 
-/* Whether somebody wants to know which keys change. A watcher may come while a large entry is applied, and without
- * a history nothing else could tell it of that entry. */
+/* Whether the state machine must report changed keys: for watchers, or for writes that wait for a
+ * lock. Always true on a node without a history. A watcher may arrive while a large entry is
+ * applied, and only the history could tell it of that entry later. */
 static bool is_observed(const struct replica *replica)
 {
     return replica_loop_is_watched(&replica->loop) || locks_are_awaited(&replica->queue) ||
@@ -156,7 +160,8 @@ void replica_watch(struct replica *replica, bool watch)
     atomic_store(&replica->loop.watched, watch);
 }
 
-/* Watchers learn of each revision, also of one that has changed no key. */
+/* Reports the changes of an applied entry to the watchers. They learn of each new revision, even if
+ * it has changed no key. */
 static void changes_tell(struct replica *replica, const struct state_effects *effects)
 {
     static const struct tiers_record *const none[1];
@@ -165,7 +170,8 @@ static void changes_tell(struct replica *replica, const struct state_effects *ef
         return;
     }
     loop->revision = effects->revision;
-    /* A new watcher either has seen this revision as applied, or is seen here. */
+    /* The fence ensures that a new watcher either sees this revision as applied, or is seen by the
+     * check below. */
     atomic_thread_fence(memory_order_seq_cst);
     if (loop->observed && replica_loop_is_watched(&replica->loop)) {
         replica->options.on_changes(replica->options.context,
@@ -177,7 +183,8 @@ static void changes_tell(struct replica *replica, const struct state_effects *ef
     }
 }
 
-/* `decompressor` may be NULL. */
+/* Decompresses and decodes a log entry. Returns false if that fails, or if `decompressor` is NULL.
+ */
 static bool entry_open(struct command_decompressor *decompressor, const struct raft_buffer *payload,
                        struct command_entry_view *ret_view)
 {
@@ -189,7 +196,8 @@ static bool entry_open(struct command_decompressor *decompressor, const struct r
            command_entry_decode(entry, bytes, ret_view) == 0;
 }
 
-/* No new state helps against an entry that is itself damaged, or has an unknown command. */
+/* Whether the entry can be decoded. If it is damaged itself, or has an unknown command, rebuilding
+ * the state would not help. */
 static bool entry_is_sound(const struct raft_buffer *payload)
 {
     struct command_decompressor *decompressor = command_decompressor_new();
@@ -199,6 +207,8 @@ static bool entry_is_sound(const struct raft_buffer *payload)
     return is_sound;
 }
 
+/* Applies one committed entry to the state, and tells the other parts of the replica about its
+ * effects. Returns 0, or a TIERS_ code, which stops the driver. */
 static int entry_apply(void *context, raft_index index, raft_term term, enum raft_entry_type type,
                        const struct raft_buffer *payload)
 {
@@ -208,7 +218,8 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     if (is_observed(replica) != replica->loop.observed) {
         replica_loop_hooks_set(replica);
     }
-    /* A later leader may have put another entry in the place of one that the log had. */
+    /* The entry is a replay if the log had it at the start. Compare the term too, because a later
+     * leader may have replaced the entry at this index. */
     replica->loop.replays =
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
     state_replay_set(replica->state, replica->loop.replays);
@@ -265,15 +276,16 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     return 0;
 }
 
-/* A compressed entry is more work than its size in the log suggests. */
+/* Returns the decompressed size of an entry, which measures the work of applying it better than its
+ * size in the log. */
 static size_t apply_bytes(void *context, const struct raft_buffer *payload)
 {
     (void)context;
     return command_entry_bytes(payload->base, payload->len);
 }
 
-/* Whether the next entry can be applied without waiting for the SSD. If not, the engine reads for it, and for
- * some committed entries behind it. */
+/* Whether the next entry can be applied without waiting for the SSD. If not, the engine reads in
+ * the background what this entry needs, and what some committed entries after it need. */
 static bool entry_is_preloaded(struct replica *replica)
 {
     struct driver *driver = &replica->driver;
@@ -320,15 +332,18 @@ static bool fails_over(void *context)
     return state_cluster_version(((struct replica *)context)->state) >= COMMAND_VERSION_OF_REPAIR;
 }
 
-/* The leader holds writes back much earlier (throttle.c). So only a follower whose engine
- * is slower than those of a majority reaches this limit.
+/* Whether a follower's log has room for another entry, in memory and on disk.
+ *
+ * The leader slows writes much earlier (throttle.c). So only a follower whose engine is slower than
+ * those of a majority reaches the memory limit.
  *
  * Only entries known to be committed count. Otherwise a follower could refuse an entry that needs
  * its vote to be committed, and then nothing would ever be applied and truncated. So the log takes
- * at most truncate_follower_bytes_max, one message, and the leader's uncommitted
- * entries. The leader holds no more of those than its own log in memory.
+ * at most truncate_follower_bytes_max, plus one message, plus the leader's uncommitted entries.
+ * These are limited by the leader's own log in memory.
  *
- * On a disk that is nearly full, the reserve is the limit: see health.c. */
+ * On a nearly full disk, the disk's reserve is the limit: see health.c.
+ */
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)
 {
@@ -380,7 +395,11 @@ static bool log_has_reset(const struct log_cache *log, uint64_t cluster_id)
     return has;
 }
 
-/* The state knows only its last two ids. After two restores or recoveries, the log may begin under an earlier one. */
+/* Whether the snapshot at which the log begins belongs to this node's cluster.
+ *
+ * The state knows only its last two cluster ids. After two restores or recoveries, the snapshot may
+ * have an earlier id. So it is also accepted if a command in the log sets the current id.
+ */
 static bool manifest_fits(void *context, const void *manifest, size_t bytes, raft_index index,
                           char *error_text, size_t error_text_size)
 {
@@ -456,7 +475,9 @@ static int message_send(void *context, const struct raft_message *message, drive
 {
     struct replica *replica = context;
     if (message->type == RAFT_TIMEOUT_NOW) {
-        status_refresh(replica); /* Other threads must lose the lease first */
+        /* Other threads must see the end of the leader lease before the successor is told to take
+         * over. */
+        status_refresh(replica);
     }
     return wire_send(replica->wire, message, done, owner);
 }
@@ -534,10 +555,15 @@ static void idle_spins(uv_idle_t *idle)
 
 static void linger_ends(uv_timer_t *timer)
 {
-    (void)timer; /* A turn follows */
+    (void)timer; /* The timer only wakes the loop for another turn */
 }
 
-/* One packet takes a response, the news of its commit, and the few writes that have waited for that. */
+/* Advances held and forwarded writes, proposes the pending ones, and sets a timer for those that
+ * must wait.
+ *
+ * The wire is corked so that one packet can carry a response to a follower, the new commit index,
+ * and the few writes that have waited for this commit.
+ */
 static void writes_turn(struct replica *replica)
 {
     const struct batcher *batcher = &replica->batcher;
@@ -562,7 +588,8 @@ static void writes_turn(struct replica *replica)
     }
 }
 
-/* Handles the results of the last wait. */
+/* Does one turn: applies committed entries, lets each part of the replica react to the last events,
+ * and returns finished operations. */
 static void turn_settle(struct replica *replica)
 {
     agreement_turn(replica);
@@ -655,7 +682,7 @@ static void on_housekeeping(uv_timer_t *timer)
 void replica_loop_close(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
-    repair_close(replica->repair); /* Or the engine would wake a closed handle */
+    repair_close(replica->repair); /* First, or the engine could wake a closed handle */
     uv_close((uv_handle_t *)&loop->inbox_readable, NULL);
     uv_close((uv_handle_t *)&loop->wake, NULL);
     uv_close((uv_handle_t *)&loop->raft_timer, NULL);
@@ -736,7 +763,7 @@ void replica_loop_run(void *argument)
 {
     struct replica *replica = argument;
     uv_run(&replica->loop.uv, UV_RUN_DEFAULT);
-    /* Operations that arrived after the inbox was closed and emptied. */
+    /* Return the operations that arrived after the inbox was closed and emptied. */
     take_operations(replica);
     queue_flush(&replica->queue);
     assert(queue_is_idle(&replica->queue));

@@ -11,32 +11,33 @@
 
 struct access_lane;
 
-/* Only loop.c writes it. */
+/* The libuv handles and the state of the Raft loop. Only loop.c writes the fields. */
 struct replica_loop {
     uv_loop_t uv; /* replica.c initialises and closes it */
     uv_poll_t inbox_readable;
     uv_async_t wake;
     uv_timer_t raft_timer;
     uv_timer_t housekeeping;
-    uv_timer_t linger; /* Ends the wait of pending writes, or of entries that a brake holds back */
+    uv_timer_t linger; /* Wakes the loop when delayed writes or throttled entries may go on */
     uv_prepare_t prepare;
     uv_check_t check;
     uv_idle_t idle;   /* Active while more entries can be applied: keeps the loop from sleeping */
-    bool has_applied; /* An entry, in this turn */
-    bool yields;      /* The turn's time for applying is over, and entries are left */
-    bool met_damage;  /* A sound entry could not be applied, since the state is damaged */
-    bool is_frozen;   /* The answer to `freezing`. Changes under the thread's lock */
-    _Atomic bool freezing; /* See replica_loop_freeze */
+    bool has_applied; /* This iteration of the loop has applied an entry */
+    bool yields;      /* This iteration has used up its time, and entries are left to apply */
+    bool met_damage;  /* A valid entry could not be applied, because the state is damaged */
+    bool is_frozen;   /* The loop has seen `freezing`. Guarded by the thread's lock */
+    _Atomic bool freezing; /* replica_loop_freeze has asked the loop to stop applying */
     _Atomic bool stopping;
     _Atomic bool stopped;      /* The node has failed and accepts nothing */
-    _Atomic bool watched;      /* See replica_watch */
-    bool observed;             /* What the state machine was last told of that */
-    uint64_t revision;         /* The store's after the last command */
+    _Atomic bool watched;      /* Clients are watching keys: see replica_watch */
+    bool observed;             /* The state machine was told to report changed keys */
+    uint64_t revision;         /* The store's revision after the last applied command */
     struct access_lane *trace; /* NULL: changes are not traced */
-    /* The log reached this far at the start. Such entries may have been acknowledged, and are not traced */
+    /* The log's last index and the node's term at the start. Entries up to here are replays: they
+     * may have been acknowledged before the restart, and are not traced. */
     raft_index replayed_index;
     raft_term replayed_term;
-    bool replays; /* The present entry is one of them */
+    bool replays; /* The entry that is being applied is a replay */
 };
 
 /* How often the loop calls health_check and similar checks. */
@@ -44,24 +45,27 @@ struct replica_loop {
 
 extern const struct driver_callbacks replica_loop_driver_callbacks;
 extern const struct wire_callbacks replica_loop_wire_callbacks;
-/* Opens the handles that the loop needs. 0, or a UV_ code and nothing stays open. After
- * replica_loop_close the loop ends. */
+/* Opens the handles that the loop needs. Returns 0, or a UV_ code and leaves nothing open.
+ * replica_loop_close closes the handles, which ends the loop. */
 int replica_loop_open(struct replica *replica);
 void replica_loop_close(struct replica *replica);
 /* The function of the Raft thread; its argument is the replica. */
 void replica_loop_run(void *argument);
 
-/* Raft loop. Tells the state machine what is to be observed. */
+/* Sets the state machine's callbacks, and tells it which effects to report. Call it on the Raft
+ * loop. */
 void replica_loop_hooks_set(struct replica *replica);
-/* Once the driver has started: entries that the log does not have yet are no replay. Their changes are traced, if
- * there is an access trace. False: out of memory. */
+/* Records where the log ends at the start, so that later entries do not count as replays. Their
+ * changes go to the access trace, if there is one. Call it after the driver has started. Returns
+ * false if out of memory. */
 bool replica_loop_replay_bound(struct replica *replica);
-/* Another thread, before replica_loop_stop. Once it returns, the loop runs on, but applies no more entries. */
+/* Makes the loop stop applying entries, and waits until it has done so. The loop keeps running.
+ * Call it from another thread, before replica_loop_stop. */
 void replica_loop_freeze(struct replica *replica);
-/* Any thread. The loop returns all operations and ends. */
+/* Asks the loop to return all operations and to end. Any thread may call this. */
 void replica_loop_stop(struct replica *replica);
-/* Any thread. Why the replica takes no operations: REPLICA_STOPPED or REPLICA_SHUTDOWN. 0: it takes
- * them. */
+/* Returns 0 if the replica accepts operations, and otherwise the reason: REPLICA_STOPPED or
+ * REPLICA_SHUTDOWN. Any thread may call this. */
 static inline int replica_loop_ended(const struct replica_loop *loop)
 {
     return atomic_load_explicit(&loop->stopped, memory_order_relaxed)    ? REPLICA_STOPPED

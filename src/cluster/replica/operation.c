@@ -25,7 +25,7 @@ static struct replica_operation *operation_new(enum replica_operation_type type)
     return operation;
 }
 
-/* Whether the command needs no space for keys. */
+/* Whether the command stores no key, and so needs no free disk space. */
 static bool only_deletes(const struct command_op *ops, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -202,7 +202,7 @@ struct replica_operation *replica_ask_new(const char *member, const void *questi
     return operation;
 }
 
-/* A command that has only a number. */
+/* Creates a write whose command has one number as its only argument. */
 static struct replica_operation *number_new(enum command_type type, uint64_t number)
 {
     unsigned char key[COMMAND_ID_BYTES];
@@ -221,8 +221,11 @@ struct replica_operation *replica_compact_new(uint64_t revision)
     return number_new(COMMAND_COMPACT, revision);
 }
 
-/* Frees `change`, which may be NULL. A full disk must not keep anybody from taking a right away, or from setting a
- * quota. */
+/* Creates a write that changes users, roles or rules. Frees `change`, which may be NULL.
+ *
+ * The write is marked with `deletes`, because a full disk must not prevent revoking a right or
+ * setting a quota.
+ */
 static struct replica_operation *policy_new(enum command_type type, const char *key, void *change,
                                             size_t bytes)
 {
@@ -273,7 +276,8 @@ int replica_operation_id_add(struct replica_operation *operation,
     unsigned char own[COMMAND_REQUEST_BYTES];
     memcpy(own, id, sizeof(own));
     little_endian_put(own, little_endian_get(id, 8) ^ n_refused, 8);
-    /* The request for a lock may make its lease first. */
+    /* Give the creation of a lease a different id: one request for a lock may first create its
+     * lease, and then take the lock. */
     own[8] ^= *(const unsigned char *)operation->command == COMMAND_LEASE_SET;
     void *command = command_with_request(operation->command, operation->command_bytes, own,
                                          &operation->command_bytes);
@@ -390,7 +394,7 @@ int operation_result(struct replica_operation *operation, const struct state_res
 
 /* ---- The rows of leases, which state/machine/lease.c writes ---- */
 
-#define ROW_NUMBERS_BYTES 24 /* Before the text */
+#define ROW_NUMBERS_BYTES 24 /* Size of the numbers that precede the text in a row */
 
 void replica_lease_key(uint64_t id, unsigned char ret_key[static REPLICA_LEASE_KEY_BYTES])
 {

@@ -1,4 +1,5 @@
-/* Operations: what other threads ask of the replica, and the results. replica_submit sends one. */
+/* Operations: the requests that other threads send to the replica with replica_submit, and their
+ * results. */
 #ifndef TIERKV_CLUSTER_REPLICA_OPERATION_H
 #define TIERKV_CLUSTER_REPLICA_OPERATION_H
 
@@ -72,102 +73,124 @@ enum replica_operation_type {
     REPLICA_PROMOTE,      /* Give an observer a vote */
     REPLICA_DEMOTE,       /* Take a member's vote: it goes on as an observer */
     REPLICA_HISTORY,      /* Find earlier versions of a key, up to what this node has applied */
-    REPLICA_CHANGES,      /* Find all changes of a range of keys after a revision, if applied */
-    REPLICA_HISTORY_COPY, /* A piece of this node's own history: see copy.h */
+    REPLICA_CHANGES,      /* Find the applied changes of a key range after a revision */
+    REPLICA_HISTORY_COPY, /* Copy a piece of this node's own history: see copy.h */
     REPLICA_LEASE_RENEW,  /* Give a lease its full time again */
-    REPLICA_LEASE_GET,    /* How long a lease still lasts, and its keys */
+    REPLICA_LEASE_GET,    /* Get the remaining time of a lease, and its keys */
     REPLICA_ASK,          /* Send a question to a member, and wait for its answer */
-    REPLICA_ANSWER,       /* That question as the member gets it: see replica_questions() */
+    REPLICA_ANSWER,       /* A received REPLICA_ASK: see replica_questions() */
 };
 
-/* Where an operation is. The Raft loop takes it from its requester as OPERATION_ACTIVE. It enters each later state from
- * there and returns there, and only an active operation returns to its requester. queue.c asserts that. */
+/* Where an operation is. It becomes OPERATION_ACTIVE when the Raft loop takes it from its
+ * requester. It enters every later state from OPERATION_ACTIVE, and goes back to OPERATION_ACTIVE
+ * afterwards. Only an active operation returns to its requester. queue.c asserts these rules. */
 enum operation_state {
-    OPERATION_WITH_REQUESTER, /* Or in an inbox */
-    OPERATION_ACTIVE, /* The loop works on it, or a round of reads, the history, mail or a change of members */
+    OPERATION_WITH_REQUESTER, /* With the requester, or in an inbox */
+    /* The loop is working on the operation. Or it waits in no queue of the loop: for a read index,
+     * the history, a member's reply or a change of members. */
+    OPERATION_ACTIVE,
     OPERATION_RELEASED, /* A write between two stages: see write/write.h */
     OPERATION_WAITS_FOR_LOCK,
     OPERATION_WAITS_FOR_CONTENDER,
     OPERATION_WAITS_FOR_QUOTA,
-    OPERATION_PENDING,           /* A write for the next log entry */
-    OPERATION_IN_LOG,            /* Until its entry is applied */
-    OPERATION_WAITS_FOR_LEASES,  /* A renewal or a question, until the leader knows its lease */
-    OPERATION_FORWARDED,         /* Until the leader has answered */
-    OPERATION_WAITS_FOR_MEMBERS, /* A write with `everywhere`, until all have it */
+    OPERATION_PENDING,          /* A write that waits for the next log entry */
+    OPERATION_IN_LOG,           /* A write whose entry is not applied yet */
+    OPERATION_WAITS_FOR_LEASES, /* A LEASE_RENEW or LEASE_GET that the leader cannot answer yet */
+    OPERATION_FORWARDED,        /* Waits for the leader's response */
+    /* A write with `everywhere` that some members have yet to confirm. */
+    OPERATION_WAITS_FOR_MEMBERS,
     OPERATION_STATES
 };
 
 /* The requester creates and frees an operation. From replica_submit until it returns through
  * `reply`, it belongs to the Raft loop. */
 struct replica_operation {
-    struct inbox_item item; /* First: an inbox_item * taken from `reply` is this operation */
+    /* Must be first: an inbox_item * taken from `reply` is cast to the operation. */
+    struct inbox_item item;
     enum replica_operation_type type;
     enum operation_state state; /* For the replica's use */
-    struct inbox *reply;        /* Receives the operation when it is done. Must outlive it */
+    struct inbox *reply;        /* Gets the finished operation, and must outlive it */
     void *owner;                /* For the requester's use */
     void *replica_;             /* For the replica's use, while it has the operation */
-    /* For operations of the replica itself, which have no `reply`. Raft loop */
+    /* The completion callback for the replica's own operations, which have no `reply`. Runs on the
+     * Raft loop. */
     void (*returned)(struct replica *replica, struct replica_operation *operation);
-    /* A write, a read index, or a question about a lease: if another node leads, this node asks it. It
-     * returns a write or a read index once it has applied the result itself, so a `stale` read here sees the
-     * write. It returns as REPLICA_NOT_LEADER only while a member has a version before 0.2.0 */
+    /* If another node leads, forward the operation to it. For writes, read indexes and lease
+     * operations. A write or read index returns once this node has applied the result, so a `stale`
+     * read here sees the write. With this flag, REPLICA_NOT_LEADER occurs only while a member runs
+     * a release before 0.2.0. */
     bool forward;
-    /* 1 + the versions of the grants and the rules that allow it; 0: it needs none. The leader refuses it as
-     * REPLICA_BUSY if it comes from another node, and those are long outdated */
+    /* Tells how recent the permission check was: 1 + the version of users and roles + the version
+     * of the rules. 0 if the operation needs no check. The leader refuses a forwarded operation
+     * with REPLICA_BUSY if these versions are long outdated. */
     uint64_t allowed_by;
 
     int status;        /* Result: 0 or a REPLICA_ code */
     uint64_t revision; /* Result of a write */
     uint64_t index;    /* Result: log index of the write, or read index */
-    /* Result of REPLICA_BREAKS_RULE and REPLICA_OVER_QUOTA, or NULL. From malloc; freed with this operation */
+    /* Result: the details of REPLICA_BREAKS_RULE and REPLICA_OVER_QUOTA, or NULL. From malloc;
+     * freed with this operation. */
     struct rule_refusal *refusal;
 
     union {
         struct {
-            void *command; /* Encoded, from malloc */
+            void *command; /* The encoded command, from malloc */
             size_t command_bytes;
-            /* The command is not proposed. The leader only says whether the quotas would take it, and uses
-             * up nothing */
+            /* A dry run: the command is not proposed. The leader only checks it against the quotas,
+             * and charges nothing. */
             bool is_dry;
-            /* With a client's id. It is proposed only to fetch the result of an earlier request with that id. If this
-             * node knows of none, it returns as REPLICA_DAMAGED */
+            /* The write has a client's request id, and is proposed only to fetch the result of an
+             * earlier request with that id. If this node knows of none, the status is
+             * REPLICA_DAMAGED. */
             bool only_repeats;
-            bool deletes; /* Only deletes: accepted even if there is no space for other writes */
-            /* If another lease holds the lock that the command takes: how long to wait for it, in the
-             * order of arrival. Then REPLICA_REFUSED */
+            /* The write only deletes, so it is accepted even if there is no space for other writes.
+             */
+            bool deletes;
+            /* How long to wait if another lease holds the lock that the command takes. Waiters are
+             * served in order of arrival. On timeout the status is REPLICA_REFUSED. */
             uint64_t wait_ms;
-            uint64_t
-                waited_ms; /* In earlier requests: it counts as having arrived so much earlier */
-            /* A random number, the same in all further attempts of a request that others keep overtaking; or
-             * 0. After a refusal, writes of the guarded keys wait until a command with this number succeeds */
+            /* How long the client has waited in earlier requests. The write is queued as if it had
+             * arrived that much earlier. */
+            uint64_t waited_ms;
+            /* Identifies a request whose conditions keep failing because of competing writes;
+             * otherwise 0. It is a random number, the same in all further retries. After a refusal,
+             * other writes of the guarded keys wait until a command with this number succeeds. */
             uint64_t contender;
             /* For the replica's use */
-            uint64_t until_ms; /* Its deadline in the present queue; 0: none */
+            uint64_t until_ms; /* Deadline for waiting in the current queue; 0: none */
             uint64_t lock_until_ms, arrival;
             uint8_t stage; /* The enum write_stage at which a released write goes on */
             bool is_charged;
-            /* Results of a transaction. refused_at, present: if it was refused, the operation of the
-             * command, from 0, and the mod_revision of its key. counts: if it deletes, how many keys
-             * each operation has changed; else NULL. Freed with this operation */
+            /* Results of a transaction:
+             *
+             * - After a refusal, `refused_at` is the position of the refused operation in the
+             *   command, from 0, and `present` is the mod_revision of its key.
+             * - If the transaction deletes, `counts` has the number of keys that each operation has
+             *   changed; otherwise it is NULL. It is freed with this operation.
+             */
             union {
                 uint32_t refused_at;
-                /* After 0 or REPLICA_FORGOTTEN, with a client's id: enum command_mark */
+                /* Bits of enum command_mark, if the write has a client's request id and its status
+                 * is 0 or REPLICA_FORGOTTEN. */
                 uint32_t marks;
             };
             uint64_t present;
             uint32_t *counts;
-            /* It returns once every member has it durably, or after two election timeouts. Result: the
-             * names of the members that have not confirmed it by then, with commas between them; or NULL.
-             * Freed with this operation */
+            /* With `everywhere`, the write returns once every member has it durably, or after two
+             * election timeouts. The result `lagging` names the members that have not confirmed it
+             * by then, separated by commas, or is NULL. It is freed with this operation. */
             bool everywhere;
             char *lagging;
         };
-        struct {            /* ASK, ANSWER */
-            uint64_t asked; /* The member's Raft id */
-            /* The question, and then the answer; from malloc. A NUL follows one that was received */
+        struct {            /* For REPLICA_ASK and REPLICA_ANSWER */
+            uint64_t asked; /* The Raft id of the member to ask */
+            /* The question, later replaced by the answer; from malloc. A received message is
+             * followed by a NUL. */
             char *message;
             size_t message_bytes;
-            bool is_about_checks; /* See replica_check_questions(). The member needs release 0.4 */
+            /* The question is about health checks: see replica_check_questions(). The member must
+             * run release 0.4 or later. */
+            bool is_about_checks;
         };
         struct replica_change *change;   /* Borrowed until the operation returns */
         struct replica_history *history; /* From replica_history_new */
@@ -178,14 +201,15 @@ struct replica_operation {
 };
 
 struct replica_join {
-    char name[65]; /* 1 to 64 of A-Z a-z 0-9 . _ - */
+    char name[65]; /* 1 to 64 characters of A-Z a-z 0-9 . _ - */
     char http_address[256];
     char raft_address[256];
-    char etcd_address[256]; /* For gRPC; empty: none. It counts only with a version */
-    char version[33];       /* Of the node's program; empty: unknown */
-    uint64_t incarnation;   /* Of the data directory; 0: unknown */
-    bool observer;          /* A new member gets no vote. Others keep the role that they have */
-    bool if_member;         /* JOIN: REPLICA_NO_MEMBER instead of a new member */
+    /* The gRPC address; empty: none. For an existing member it is ignored if `version` is empty. */
+    char etcd_address[256];
+    char version[33];     /* The release that the node runs; empty: unknown */
+    uint64_t incarnation; /* Random id of the node's data directory; 0: unknown */
+    bool observer;        /* Join without a vote. An existing member keeps its role */
+    bool if_member; /* JOIN: only update an existing member, or else fail with REPLICA_NO_MEMBER */
 };
 
 #define REPLICA_DETAIL_BYTES 256
@@ -200,13 +224,14 @@ struct replica_change {
     /* REMOVE, REPLACE, DEMOTE: go on even if the remaining voters have no quorum. REPLACE: go on even if
      * the member to remove is alive. */
     bool force;
-    /* REMOVE: the node in `join` asks for it. Without an incarnation it has lost its data, and the member must be
-     * dead. */
+    /* REMOVE: the node described in `join` asks for its own removal. If it gives no incarnation, it
+     * has lost its data, and the member must be dead. */
     bool is_own;
-    /* If another node leads, this one asks it. REPLICA_NOT_LEADER then means that the leader is older than 0.3 */
+    /* If another node leads, forward the change to it. REPLICA_NOT_LEADER then means that the
+     * leader is older than release 0.3. */
     bool forward;
     bool is_begun;      /* Result: some leader's log may have a part of the change */
-    uint64_t leader_id; /* Result: who leads at its end; 0: not known */
+    uint64_t leader_id; /* Result: the leader when the change ended; 0: not known */
     /* Result: one sentence that explains a refusal; may be empty */
     char detail[REPLICA_DETAIL_BYTES];
 };
@@ -216,7 +241,7 @@ struct replica_history {
     size_t key_len;
     uint64_t before; /* Only versions before this revision; UINT64_MAX: all */
     size_t n_max, bytes_max;
-    bool gaps, asks_engine;           /* See history_query */
+    bool gaps, asks_engine;           /* As the fields of struct history_query */
     struct history_versions versions; /* Result; freed with the operation */
 };
 
@@ -224,9 +249,10 @@ struct replica_history {
 
 struct replica_lease {
     uint64_t id;
-    uint64_t ttl_ms, left_ms; /* Results */
-    /* Results of LEASE_GET: the owner's text, and the keys that end with the lease or that it holds, the
-     * first of them at least. Freed with the operation */
+    uint64_t ttl_ms, left_ms; /* Results: the lease's full and remaining time */
+    /* Results of LEASE_GET, freed with the operation. `text` is the description that the lease's
+     * owner gave. `keys` are attached to the lease or locked by it. `more_keys` means that this
+     * list is incomplete. */
     char *text;
     size_t text_len;
     struct tiers_key *keys;
@@ -243,81 +269,108 @@ struct replica_put {
 
 #define REPLICA_PUTS_MAX 4096
 
-/* replica_put_new sets all keys atomically; replica_delete_new deletes one key. Both copy their
- * arguments. NULL: out of memory, or a size is out of range. Any thread. */
+/* replica_put_new creates a write that sets all keys atomically. replica_delete_new creates a write
+ * that deletes one key. Both copy their arguments, and return NULL if out of memory or if a size is
+ * out of range. Any thread may call them. */
 struct replica_operation *replica_put_new(const struct replica_put *puts, size_t n);
 struct replica_operation *replica_delete_new(const void *key, size_t key_len);
-/* A command of any type that command/command.h has for clients. Copies the operations. */
+/* Creates a write with a command of any type that command/command.h offers to clients. Copies
+ * `ops`. */
 struct replica_operation *replica_command_new(enum command_type type, const struct command_op *ops,
                                               size_t n);
-/* Sets `forward`: a read can be passed on at no risk. */
+/* Creates a REPLICA_READ_INDEX operation. Sets `forward`, because forwarding a read is always safe.
+ */
 struct replica_operation *replica_read_index_new(void);
-/* Asks for versions of a key before that revision (UINT64_MAX: all): at most n_max, at least 1, and
- * not many more bytes of values than bytes_max. NULL: out of memory, or the key is not valid. */
+/* Creates a query for the versions of a key before the revision `before` (UINT64_MAX: all). It
+ * finds at most n_max versions, with not much more than bytes_max of values. n_max must be at least
+ * 1. Returns NULL if out of memory, or if the key is not valid. */
 struct replica_operation *replica_history_new(const void *key, size_t key_len, uint64_t before,
                                               size_t n_max, size_t bytes_max);
-/* Asks for the changes of the keys from `from` on and before `to` (to_len 0: there is no end) after a
- * revision: not many more bytes than bytes_max. If nothing was applied after that revision, the
- * answer comes at once, from a node without a history, too. It then only says what is applied:
- * `upto`. NULL: out of memory, or a key is too long. */
+/* Creates a query for the changes of the keys in [from, to) after the revision `after`. With to_len
+ * 0 the range has no end. The result is not much larger than bytes_max. Returns NULL if out of
+ * memory, or if a key is too long.
+ *
+ * If nothing was applied after that revision, the query returns at once, even on a node without a
+ * history. Its only result is then `upto`, the applied revision.
+ */
 struct replica_operation *replica_changes_new(const void *from, size_t from_len, const void *to,
                                               size_t to_len, uint64_t after, size_t bytes_max);
-/* Its `copy` begins as zeros, and `copy->bytes` is freed with it. REPLICA_BUSY stands for -EAGAIN. No other member is
- * asked. NULL: out of memory. */
+/* Creates a REPLICA_HISTORY_COPY operation, or returns NULL if out of memory. Its `copy` is zeroed,
+ * and `copy->bytes` is freed with the operation. The status REPLICA_BUSY stands for the -EAGAIN of
+ * copy.h. No other member is asked. */
 struct replica_operation *replica_history_copy_new(void);
-/* A write that ends a lease. NULL: out of memory. */
+/* Creates a write that ends a lease. Returns NULL if out of memory. */
 struct replica_operation *replica_lease_end_new(uint64_t id);
-/* A write that sets the revision of on_compacted on all nodes, for good. REPLICA_REFUSED: it is no later
- * than the last one, or yet to come. NULL: out of memory, or the revision is 0. */
+/* Creates a write that permanently sets the compaction revision, which each node reports through
+ * on_compacted. The write fails with REPLICA_REFUSED if the revision is not after the last
+ * compaction, or lies in the future. Returns NULL if out of memory, or if the revision is 0. */
 struct replica_operation *replica_compact_new(uint64_t revision);
-/* A write that changes users and roles. REPLICA_REFUSED: `present` is an enum grants_refusal. With
- * COMMAND_KEPT it is twice the version of the grants after the change, plus 1 if they were enabled. It sets
- * `forward` and `everywhere`. NULL: out of memory, or the change cannot be encoded. */
+/* Creates a write that changes users and roles (the "grants"), with `forward` and `everywhere` set.
+ * Returns NULL if out of memory, or if the change cannot be encoded.
+ *
+ * After REPLICA_REFUSED, `present` is an enum grants_refusal. If `marks` has COMMAND_KEPT,
+ * `present` is twice the version of the grants after the change, plus 1 if they were enabled.
+ */
 struct replica_operation *replica_grant_new(const struct grants_change *change);
-/* The same for a rule. `present` is the version of the rules after the change, or with REPLICA_REFUSED an enum
- * rules_refusal. */
+/* Like replica_grant_new, but changes a rule. The result `present` is the version of the rules
+ * after the change, or after REPLICA_REFUSED an enum rules_refusal. */
 struct replica_operation *replica_rule_new(const struct rules_change *change);
-/* Lets a write name the user, which may be empty, and the IPv6 address of who asks for it. False: out of
- * memory. */
+/* Signs a write: adds the name of the user, which may be empty, and the client's IPv6 address.
+ * Returns false if out of memory. */
 bool replica_operation_sign(struct replica_operation *operation, const char *user,
                             const unsigned char address[static 16]);
-/* Gives a write that is not yet signed the id of a client's request, so that it is carried out once. The state
- * machine keeps refusals, too. So each write that follows one has another id, by `n_refused`, and a repeated
- * request meets the same refusals on its way to the same end. Only a write with wait_ms is tried again.
- * Returns 1; 0: the operation takes no id, or has one; REPLICA_NO_MEMORY. */
+/* Adds a client's request id to a write that is not yet signed, so that the write is carried out
+ * only once. Returns 1 on success, 0 if the operation takes no id or already has one, or
+ * REPLICA_NO_MEMORY.
+ *
+ * The state machine also remembers refusals by id. So a retry after a refusal needs another id,
+ * which is derived from `n_refused`. A repeated request thus meets the same refusals, and then the
+ * same final result. Only a write with wait_ms is evaluated again after a refusal under the same
+ * id.
+ */
 int replica_operation_id_add(struct replica_operation *operation,
                              const unsigned char id[static COMMAND_REQUEST_BYTES],
                              uint64_t n_refused);
-/* Once that write has returned: makes `refused_at` and `counts` those of its command without the id. */
+/* Corrects `refused_at` and `counts` of a returned write, so that they refer to its command as it
+ * was before replica_operation_id_add. */
 void replica_operation_id_hide(struct replica_operation *operation);
 /* Calls `visit` for each put, lock and unlock of a user key in a write, until it returns false. */
 void replica_operation_puts_visit(const struct replica_operation *operation,
                                   bool (*visit)(void *context, const struct command_op *put),
                                   void *context);
-/* Two writes that change nothing, in place of a write of user keys. They have its signature, and their results name
- * the places of its operations. NULL: out of memory, or it has too many operations.
+/* Both functions create a write that changes nothing, as a substitute for a write of user keys. The
+ * substitute has the same signature, and its results refer to the positions of the original's
+ * operations. They return NULL if out of memory, or if `write` has too many operations.
  *
- * The first only checks the guards. The second is for a write with a client's id. It gets the result of an earlier
- * request with that id. If there is none, it is refused at *ret_place, and the id stays unused. */
+ * The write of replica_guards_new only checks the guards, the conditions of the original.
+ *
+ * replica_recall_new needs a write with a client's request id, and fetches the result of an earlier
+ * request with that id. If there is none, the substitute is refused at position *ret_place, and the
+ * id stays unused.
+ */
 struct replica_operation *replica_guards_new(const struct replica_operation *write);
 struct replica_operation *replica_recall_new(const struct replica_operation *write,
                                              uint32_t *ret_place);
-/* LEASE_RENEW or LEASE_GET. NULL: out of memory. */
+/* Creates an operation of type REPLICA_LEASE_RENEW or REPLICA_LEASE_GET. Returns NULL if out of
+ * memory. */
 struct replica_operation *replica_lease_new(enum replica_operation_type type, uint64_t id);
-/* For a change of the membership. Borrows `change` and empties its `detail`. NULL: out of
- * memory, or a name or an address is not valid. */
+/* Creates an operation that changes the membership. Borrows `change` and empties its `detail`.
+ * Returns NULL if out of memory, or if a name or an address is not valid. */
 struct replica_operation *replica_change_new(enum replica_operation_type type,
                                              struct replica_change *change);
-/* Copies the question. It needs no leader. REPLICA_NO_MEMBER; REPLICA_TOO_EARLY: the member is older than 0.3;
- * REPLICA_UNREACHABLE after 2 s. NULL: out of memory. */
+/* Creates an operation that sends a copy of `question` to a member, or returns NULL if out of
+ * memory. The operation needs no leader. It may fail with REPLICA_NO_MEMBER, with REPLICA_TOO_EARLY
+ * if the member is older than release 0.3, or with REPLICA_UNREACHABLE after 2 s. */
 struct replica_operation *replica_ask_new(const char *member, const void *question, size_t bytes);
 void replica_operation_free(struct replica_operation *operation);
 
-/* A lease is also a row in TIERS_SPACE_SYSTEM, which any thread may read with a reader of its own. The key of
- * that row; all leases lie between those of 0 and UINT64_MAX. */
+/* Each lease is a row in TIERS_SPACE_SYSTEM, which any thread may read with a reader of its own.
+ * replica_lease_key builds the key of that row. All leases lie between the keys for the ids 0 and
+ * UINT64_MAX. */
 #define REPLICA_LEASE_KEY_BYTES 9
 void replica_lease_key(uint64_t id, unsigned char ret_key[static REPLICA_LEASE_KEY_BYTES]);
-/* The owner's text in the row's value. Does not end with a NUL. */
+/* Returns the owner's description of a lease, from the value of the lease's row. The string is not
+ * NUL-terminated; *ret_n gets its length. */
 const char *replica_lease_text(const void *row, size_t n, size_t *ret_n);
 
 #endif

@@ -1,4 +1,4 @@
-/* What only the replica does with operations. */
+/* Functions on operations that only the replica uses. */
 #ifndef TIERKV_CLUSTER_REPLICA_OPERATION_PRIVATE_H
 #define TIERKV_CLUSTER_REPLICA_OPERATION_PRIVATE_H
 
@@ -6,15 +6,17 @@
 
 struct state_result;
 
-/* A write of the replica itself. It was never admitted, and nobody gets its result. */
+/* Whether the replica itself has made this write. Such a write bypasses admission, and nobody gets
+ * its result. */
 static inline bool operation_is_own(const struct replica_operation *operation)
 {
     return operation->reply == NULL && operation->returned == NULL;
 }
 
-/* Sets the results of a write, and takes over their memory. Returns its status. */
+/* Copies the state machine's result into a write, which takes over `counts`. Returns 0 or a
+ * REPLICA_ code. */
 int operation_result(struct replica_operation *operation, const struct state_result *result);
-/* Whether the names and addresses are valid that this type of change needs. */
+/* Whether all names and addresses that this type of change needs are valid. */
 bool operation_change_is_valid(enum replica_operation_type type,
                                const struct replica_change *change);
 

@@ -1,4 +1,5 @@
-/* See queue.h. */
+/* Moves operations into the Raft loop, between its waiting lists, and back to their requesters. See
+ * queue.h. */
 #include "cluster/replica/queue.h"
 
 #include "base/prefetch.h"
@@ -44,7 +45,9 @@ void queue_inbox_take(struct inbox *inbox,
         inbox != NULL ? (struct replica_operation *)inbox_take(inbox) : NULL;
     while (operation != NULL) {
         struct replica_operation *next = queue_next(operation);
-        if (next != NULL && next->type == REPLICA_WRITE) { /* Another core has written it */
+        if (next != NULL && next->type == REPLICA_WRITE) {
+            /* Prefetch the next command: another core wrote it, so it is not in this core's cache.
+             */
             prefetch_bytes(next->command, next->command_bytes);
         }
         visit(context, operation);
@@ -76,7 +79,7 @@ static bool fits(const struct replica_operation *operation, enum operation_state
         return operation->type == REPLICA_WRITE && !operation->is_dry;
     case OPERATION_RELEASED:
         return operation->type == REPLICA_WRITE;
-    default: /* A write that waits holds no quota */
+    default: /* A waiting write must not be charged to a quota */
         return operation->type == REPLICA_WRITE && !operation->is_charged;
     }
 }
@@ -125,7 +128,7 @@ static void due_note(struct operation_queue *list, uint64_t due_ms)
     }
 }
 
-/* `before` NULL: the operation comes first. */
+/* Links `operation` into the list after `before`, or at the front if `before` is NULL. */
 static void link_behind(struct operation_queue *list, struct replica_operation *before,
                         struct replica_operation *operation)
 {

@@ -1,68 +1,82 @@
-/* The queues of operations: from other threads to the Raft loop, within the loop, and back. Only this module links
- * operations and changes their state. It counts operations and bytes by state; limit.h bounds them.
+/* The queues of operations: from other threads to the Raft loop, within the loop, and back. Only
+ * this module links operations and changes their state. It counts operations and bytes by state;
+ * limit.h bounds them.
  *
- * To let operations wait for a new reason, give the reason a state in operation.h, and keep an operation_queue. Ask
- * queue_may_hold() before queue_push(), and empty the queue in operations_end() of loop.c.
+ * To let operations wait for a new reason, give the reason a state in operation.h, and keep an
+ * operation_queue. Ask queue_may_hold() before queue_push(), and empty the queue in
+ * operations_end() of loop.c.
  *
- * Raft loop, unless a comment says otherwise. Nothing here blocks or allocates. */
+ * All functions run on the Raft loop, unless a comment says otherwise. Nothing here blocks or
+ * allocates.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_QUEUE_H
 #define TIERKV_CLUSTER_REPLICA_QUEUE_H
 
 #include "cluster/replica/limit.h"
 
-/* Oldest first. Zeros: empty. */
+/* A list of operations, oldest first. A zeroed struct is an empty list. */
 struct operation_queue {
     struct replica_operation *first, *last;
     size_t n, bytes;
-    uint64_t due_ms; /* The earliest until_ms of its writes since it was last empty; 0: none */
+    /* The earliest deadline (until_ms) of any write added since the list was last empty; 0: none.
+     */
+    uint64_t due_ms;
 };
 
-/* Only queue.c writes it. */
+/* The replica's inbox, and the counts of its operations. Only queue.c writes the fields. */
 struct queue {
-    struct inbox *inbox; /* Read by the loop */
+    struct inbox *inbox; /* New operations, which the Raft loop takes */
     struct limit limit;
-    struct operation_load loads[OPERATION_STATES]; /* From OPERATION_RELEASED on */
-    /* Operations that return to one inbox. They are collected, so that its owner wakes once. */
+    /* The load of each waiting state, from OPERATION_RELEASED on. */
+    struct operation_load loads[OPERATION_STATES];
+    /* Finished operations for the inbox `reply`. They are collected, so that its owner wakes only
+     * once. */
     struct inbox *reply;
     struct operation_queue returned;
 };
 
-/* 0, or -1: out of memory. Call queue_close in either case. */
+/* Creates the inbox and sets the limits. Returns 0, or -1 if out of memory. Call queue_close in
+ * either case. */
 int queue_open(struct queue *queue, const struct replica_options *options);
 void queue_close(struct queue *queue);
 
 /* ---- Into the loop ---- */
 
-/* Visits the operations of an inbox, which may be NULL. `visit` takes each one over. */
+/* Empties `inbox`, which may be NULL, and passes each operation to `visit`, which takes ownership.
+ */
 void queue_inbox_take(struct inbox *inbox,
                       void (*visit)(void *context, struct replica_operation *operation),
                       void *context);
-/* The loop takes the operation from its requester. */
+/* Marks an operation as OPERATION_ACTIVE, when the loop takes it from its requester. */
 void queue_activate(struct replica_operation *operation);
 
 /* ---- Waiting ---- */
 
-/* Appends an active operation, which gets that state. */
+/* Appends an active operation to `list`, and sets its state to `state`. */
 void queue_push(struct queue *queue, struct operation_queue *list,
                 struct replica_operation *operation, enum operation_state state);
-/* The same for a write, in the order of `arrival`. */
+/* Like queue_push, but inserts a write in the order of the field `arrival`. */
 void queue_insert(struct queue *queue, struct operation_queue *list,
                   struct replica_operation *operation, enum operation_state state);
-/* Removes the first operation, which becomes active. NULL: the list is empty. */
+/* Removes and returns the first operation, which becomes active. Returns NULL if the list is empty.
+ */
 struct replica_operation *queue_pop(struct queue *queue, struct operation_queue *list);
 /* Moves all operations of `from` to the end of `to`. They keep their state. */
 void queue_join(struct operation_queue *to, struct operation_queue *from);
-/* NULL: it is the last one. */
+/* Returns the next operation in the same list, or NULL after the last. */
 static inline struct replica_operation *queue_next(const struct replica_operation *operation)
 {
     return (struct replica_operation *)operation->item.next;
 }
-/* As queue_push and queue_pop, for a part that keeps the operation in a structure of its own. */
+/* Both functions change an operation's state and the counts, as queue_push and queue_pop do, but
+ * link it into no list. They are for modules that keep the operation in a structure of their own.
+ */
 void queue_enter(struct queue *queue, struct replica_operation *operation,
                  enum operation_state state);
 void queue_leave(struct queue *queue, struct replica_operation *operation,
                  enum operation_state state);
-/* As limit_may_hold, for the writes of that list, which may be NULL. */
+/* Whether one more write may wait in `list`, which may be NULL, without exceeding the limits of
+ * limit_may_hold. */
 bool queue_may_hold(const struct queue *queue, const struct operation_queue *list,
                     enum operation_state state);
 /* Whether no operation waits in any state. */
@@ -70,11 +84,13 @@ bool queue_is_idle(const struct queue *queue);
 
 /* ---- Back to the requester ---- */
 
-/* Returns an active operation with its final status. It leaves with the next queue_flush, at the end of the loop's turn at
- * the latest. For an operation that needs the leader, call operation_return() instead. */
+/* Returns an active operation to its requester, with its final status. It is delivered by the next
+ * queue_flush, at the latest when this iteration of the loop ends. For an operation that needs the
+ * leader, call operation_return() instead. */
 void queue_return(struct replica *replica, struct replica_operation *operation, int status);
 void queue_flush(struct queue *queue);
-/* Any thread. Returns an active operation at once. It must be no write. */
+/* Returns an active operation to its requester at once. The operation must not be a write. Any
+ * thread may call this. */
 void queue_return_now(struct queue *queue, struct replica_operation *operation, int status);
 
 #endif

@@ -1,4 +1,15 @@
-/* See rebuild.h. The log's newest configuration names the members, since the state cannot be asked. */
+/* Replaces a damaged state by a copy from another member: see rebuild.h. The steps:
+ *
+ * 1. Find the other members, the "sources", in the log's newest configuration. The damaged state
+ *    cannot be asked for them.
+ * 2. Start a voter without a state (bare_voter.h). If that fails, the rebuild still goes on.
+ * 3. On a thread, ask each source in turn. Reject a state that belongs to another cluster, that no
+ *    longer lists this node, or that is too old for this node's log.
+ * 4. Download the state, and call state_received.
+ *
+ * If all sources fail, the thread pauses and tries again, until it is stopped. A broken download is
+ * first retried with the same source.
+ */
 #include "cluster/replica/rebuild.h"
 
 #include "base/named_files.h"
@@ -21,25 +32,26 @@
 #include <unistd.h>
 
 #define REASON_BYTES 512
-/* A disk that damages each new state must not keep the other members busy. For each earlier resync: */
+/* A rebuild begins with a pause of BEGIN_PAUSE_MS for each earlier rebuild. So a disk that damages
+ * each new state does not keep the other members busy. */
 #define BEGIN_PAUSE_MS     100
 #define BEGIN_PAUSE_MS_MAX 10000
 
 struct rebuild_source {
     raft_id id;
     char address[PREAMBLE_ADDRESS_BYTES];
-    char refusal[REASON_BYTES]; /* Of the last attempt; empty: there was none */
+    char refusal[REASON_BYTES]; /* Why the last attempt failed; empty: no attempt has failed */
 };
 
 struct rebuild {
-    struct download download; /* Its lock guards `asked` and the refusals */
+    struct download download; /* Its thread's lock guards `asked` and each `refusal` */
     struct replica_options options;
     struct identity identity;
-    struct bare_voter *voter; /* NULL: it could not start */
+    struct bare_voter *voter; /* NULL if the voter could not start */
     struct rebuild_source sources[STATE_MEMBERS_MAX];
     size_t n_sources;
-    raft_index sources_index;           /* Of the configuration that names them */
-    const struct rebuild_source *asked; /* It sends its state now; NULL: nobody does */
+    raft_index sources_index;           /* Log index of the configuration that lists the sources */
+    const struct rebuild_source *asked; /* The source that is sending its state, or NULL */
     bool succeeded;
 };
 
@@ -48,7 +60,8 @@ static bool is_absent(const char *path)
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-/* Reads the identity and the sources. Returns as rebuild_sources does. */
+/* Reads this node's identity, and finds the sources in the log. Returns their number, or -1 and
+ * sets error_text. */
 static int sources_read(struct rebuild *rebuild, const struct replica_options *options,
                         char *error_text, size_t error_text_size)
 {
@@ -75,7 +88,7 @@ static int sources_read(struct rebuild *rebuild, const struct replica_options *o
     }
     for (unsigned i = 0; i < members.n && rebuild->n_sources < STATE_MEMBERS_MAX; i++) {
         const struct raft_server *server = &members.servers[i];
-        /* A spare has only asked to join. */
+        /* Skip spares: they have only asked to join, and have no state to send. */
         if (server->id != rebuild->identity.raft_id && server->role != RAFT_SPARE &&
             !claims_is_placeholder(server->address)) {
             struct rebuild_source *source = &rebuild->sources[rebuild->n_sources++];
@@ -136,7 +149,7 @@ int rebuild_lacks_identity(const struct replica_options *options)
     }
     const bool is_only = own_member_is_only_voter(&members, identity_raft_id(name));
     raft_configuration_close(&members);
-    /* The last survivor becomes the only voter. */
+    /* With force_new_cluster, this node is about to become the only voter. */
     return is_only || options->force_new_cluster ? 0 : 1;
 }
 
@@ -159,7 +172,11 @@ bool rebuild_is_needed(const struct replica_options *options)
 
 /* ---- The thread ---- */
 
-/* An old state needs more of the log than the voter has read. Nothing may write to the log while that is looked at. */
+/* Whether this node's log can continue a state at `index`.
+ *
+ * An old state needs earlier entries than the voter has read, so the log is then read again. The
+ * voter is stopped meanwhile, because nothing may write to the log during that check.
+ */
 static bool log_continues(struct rebuild *rebuild, raft_index index)
 {
     struct raft_configuration members;
@@ -188,8 +205,13 @@ static bool lists(const struct raft_configuration *members, raft_id id)
     return false;
 }
 
-/* After a crash, and until a leader is elected, the sender may have only a state from before this node joined, or from
- * before the cluster had an id. That election may need this node. */
+/* Checks whether the offered state suits this node. If not, it records the reason and returns
+ * false.
+ *
+ * A state from before this node joined, or from before the cluster had an id, is accepted. After a
+ * crash the sender may have no newer one until a leader is elected, and that election may need this
+ * node.
+ */
 static bool manifest_fits(struct rebuild *rebuild)
 {
     struct download *download = &rebuild->download;
@@ -197,7 +219,8 @@ static bool manifest_fits(struct rebuild *rebuild)
         download->manifest.cluster_id != rebuild->identity.cluster_id) {
         return download_fail(download, "its state is of another cluster");
     }
-    /* A node that was removed would take itself for a newcomer, and join. */
+    /* Reject a state in which this node has been removed. With it, the node would consider itself
+     * new, and join again. */
     if (download->manifest.index >= rebuild->sources_index &&
         !lists(&download->manifest.configuration, rebuild->identity.raft_id)) {
         return download_fail(download, "its state does not list this node as a member");
@@ -208,6 +231,8 @@ static bool manifest_fits(struct rebuild *rebuild)
                          download->manifest.index);
 }
 
+/* Tries to download the state from one source. On failure it stores the reason in the source, and
+ * returns false. */
 static bool source_ask(struct rebuild *rebuild, struct rebuild_source *source)
 {
     struct download *download = &rebuild->download;
@@ -243,7 +268,7 @@ static bool source_ask(struct rebuild *rebuild, struct rebuild_source *source)
     return false;
 }
 
-/* The source that can resume a transfer, or else the first. */
+/* Returns the index of the source to ask first: the sender of an unfinished download, or else 0. */
 static size_t source_first(const struct rebuild *rebuild)
 {
     const raft_id sender = download_part(&rebuild->download).sender;

@@ -1,5 +1,12 @@
-/* See recent.h. Changes are numbered from 0. Each has a note, and the newest ones also have their versions. Both lie in
- * rings, as do the keys of the notes. */
+/* Keeps the latest changes of keys in memory, and answers queries from them: see recent.h.
+ *
+ * Changes are numbered from 0, and stored in three ring buffers. Each change has a "note" with its
+ * revision in the first ring, and its key in the second. The newest changes also have their
+ * "versions", the new and the replaced record, in the third.
+ *
+ * A query finds its first note by binary search, and then takes whole revisions. It ends at a size
+ * limit, or at a revision whose versions have been dropped.
+ */
 #include "cluster/replica/recent.h"
 
 #include "base/array.h"
@@ -15,9 +22,11 @@
 
 /* From this size on, the records of a change count as large. */
 #define LARGE_BYTES (16u << 10)
-/* A watcher's answer ends after so many notes. Many watchers may ask, and writes must get their turns. */
+/* A watcher's query ends after scanning this many notes. Many watchers may ask at once, and must
+ * not hold up writes. */
 #define WATCHER_NOTES_MAX 4096
-/* Old records have left the processor's cache. This many are prefetched together, so that their TLB misses overlap. */
+/* This many old records are prefetched together before they are dropped, so that their TLB misses
+ * overlap. They are no longer in the processor's cache. */
 #define DROP_AHEAD 16
 
 struct note {
@@ -28,32 +37,34 @@ struct note {
 };
 
 struct versions {
-    const struct tiers_record *record; /* NULL: dropped, and so is the rest */
-    const struct tiers_record *former; /* NULL: it was not in memory */
-    struct tiers_former before;        /* If the key has existed */
+    const struct tiers_record *record; /* The new version. NULL: the slot is empty */
+    const struct tiers_record *former; /* The replaced version; NULL if it was not in memory */
+    struct tiers_former before;        /* Metadata of the replaced version, if `existed` */
     bool existed, is_large;
 };
 
-/* The records of one size. */
+/* The memory used by one size class of records: small or large. */
 struct share {
-    uint64_t first; /* No earlier change has any */
+    uint64_t first; /* No change before this number holds records of this class */
     size_t bytes;
 };
 
 struct recent_changes {
     struct tiers *tiers;
-    uint64_t begin;                   /* It has the notes of all changes after this revision */
-    uint64_t first, end;              /* Numbers of the notes */
-    uint64_t notes_lap, versions_lap; /* The latest number at the start of each ring, up to `end` */
+    uint64_t begin;      /* All changes after this revision have a note */
+    uint64_t first, end; /* The changes in [first, end) have a note */
+    /* For each ring: the highest change number up to `end` that maps to slot 0. */
+    uint64_t notes_lap, versions_lap;
     struct note *notes;
     struct versions *versions;
     unsigned char *keys;
     size_t notes_max, versions_max, keys_bytes, keys_end, share_bytes_max;
-    struct share shares[2];            /* By is_large */
-    const struct tiers_record *former; /* Of the next change */
+    struct share shares[2];            /* Indexed by is_large */
+    const struct tiers_record *former; /* The version that the next added change replaces */
 };
 
-/* `number % n`. A number within `n` of the lap needs no slow division. */
+/* Returns `number % n`. `lap` is a multiple of `n`; a number within `n` of it needs no slow
+ * division. */
 static size_t ring_place(uint64_t number, uint64_t lap, size_t n)
 {
     const size_t place = number - lap + (number < lap ? n : 0);
@@ -70,7 +81,7 @@ static struct versions *versions_at(const struct recent_changes *recent, uint64_
     return &recent->versions[ring_place(number, recent->versions_lap, recent->versions_max)];
 }
 
-/* ---- Keeping ---- */
+/* ---- Storing changes ---- */
 
 struct recent_changes *recent_changes_new(struct tiers *tiers, size_t bytes_max)
 {
@@ -178,7 +189,8 @@ void recent_changes_replace(struct recent_changes *recent, const struct tiers_re
     recent->former = former;
 }
 
-/* Drops the oldest notes until there is room for one more. Returns the place of its key, which is in one piece. */
+/* Drops the oldest notes until there is room for one more. Returns the offset for its key in
+ * `keys`. A key never wraps around the end of the ring. */
 static size_t room_make(struct recent_changes *recent, size_t key_len)
 {
     const bool wraps = recent->keys_end + key_len > recent->keys_bytes;
@@ -231,19 +243,20 @@ void recent_changes_add(struct recent_changes *recent, const struct tiers_record
     }
 }
 
-/* ---- Answering ---- */
+/* ---- Answering queries ---- */
 
-/* What one revision has done to a key: its first change, and its last. */
+/* The net change of one key in one revision. A revision may change a key several times, so this has
+ * the first and the last change. */
 struct told {
     const struct versions *first, *last;
-    size_t number; /* Its place in the revision */
+    size_t number; /* Position of the change within the revision */
 };
 
 struct search {
     const struct recent_changes *recent;
     struct history_changes *changes;
     size_t capacity, bytes;
-    struct told *told; /* Of one revision */
+    struct told *told; /* The matching changes of the current revision */
     size_t n_told, told_capacity;
 };
 
@@ -269,7 +282,8 @@ static int by_number(const void *a, const void *b)
     return numbers_compare(a, b);
 }
 
-/* Leaves one for each key. */
+/* Merges the collected changes of the same key into one. They end up sorted by key if
+ * `is_unordered`, and otherwise in their original order. */
 static void told_order(struct search *search, bool is_unordered)
 {
     struct told *told = search->told;
@@ -287,7 +301,9 @@ static void told_order(struct search *search, bool is_unordered)
     }
 }
 
-/* Takes the revision that begins at *number, and moves behind it. False: versions are gone, or memory is short. */
+/* Collects the changes in the queried key range, from the revision that begins at change *number.
+ * Advances *number past that revision. Returns false if their versions were dropped, or if out of
+ * memory. */
 static bool told_collect(struct search *search, uint64_t *number)
 {
     const struct recent_changes *recent = search->recent;
@@ -325,14 +341,16 @@ static bool tells_previous(const struct history_changes *changes, const struct t
            (changes->detail != HISTORY_EXISTENCE || (changes->with_previous && !is_new));
 }
 
-/* The record whose value the version before gets. NULL: it gets none. */
+/* Returns the record with the previous value, or NULL if the query does not want that value or it
+ * is not in memory. */
 static const struct tiers_record *former_of(const struct history_changes *changes,
                                             const struct told *told)
 {
     return changes->with_previous || changes->detail == HISTORY_VALUES ? told->first->former : NULL;
 }
 
-/* Of the revision in the answer. SIZE_MAX: it lacks a value that is needed. */
+/* Returns how many bytes the collected changes add to the result, or SIZE_MAX if a required
+ * previous value is not in memory. */
 static size_t told_bytes(const struct search *search)
 {
     size_t bytes = 0;
@@ -351,7 +369,8 @@ static size_t told_bytes(const struct search *search)
     return bytes;
 }
 
-/* A version of the key of `named`. `valued` may be NULL. Its key is NULL if memory is short. */
+/* Builds a change with the key of `named`, the value of `valued`, which may be NULL, and the
+ * metadata of `version`. If out of memory, the result's key is NULL. */
 static struct history_change change_make(const struct tiers_record *named,
                                          const struct tiers_record *valued,
                                          const struct tiers_former *version)
@@ -376,7 +395,8 @@ static struct history_change change_make(const struct tiers_record *named,
                                    .claims = version->claims};
 }
 
-/* False: out of memory. */
+/* Appends a change to the result, with its previous version if the query wants that. Returns false
+ * if out of memory. */
 static bool told_add(struct search *search, const struct told *told)
 {
     struct history_changes *changes = search->changes;
@@ -419,7 +439,8 @@ static uint64_t number_after(const struct recent_changes *recent, uint64_t revis
     return low;
 }
 
-/* Takes whole revisions while it can. False: it lacks the first one of the range, or memory is short. */
+/* Adds whole revisions to the result, until a limit is reached or versions are missing. Returns
+ * false if they are missing for the first matching revision, or if out of memory. */
 static bool search_run(struct search *search, uint64_t applied)
 {
     const struct recent_changes *recent = search->recent;

@@ -111,8 +111,9 @@ static struct replica *replica_new(const struct replica_options *options)
     return replica;
 }
 
-/* If another node sent the state, the log must continue it. A crash after the switch to the state
- * and before this step leaves a log that does not know the state's index. */
+/* Makes the log continue a state that another node has sent. If the log does not have the state's
+ * last entry, it begins anew after that entry. Every start checks this, because a crash may come
+ * between the switch to the new state and this step. */
 static int log_continue_state(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const char *path = replica->options.manifest_path;
@@ -153,8 +154,9 @@ static bool is_restored(const struct replica *replica)
            state_cluster_id(replica->state) == source;
 }
 
-/* The node goes on as after the loss of all other members (members/recovery.c): once it leads, the
- * cluster gets a new id, and loses its old members. */
+/* If the state was restored from a backup, records in the identity file that a recovery has begun.
+ * The node then goes on as after the loss of all other members (members/recovery.c): once it leads,
+ * the cluster gets a new id, and loses its old members. */
 static int restored_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const char *path = replica->options.identity_path;
@@ -166,7 +168,8 @@ static int restored_identity_open(struct replica *replica, char *error_text, siz
     return 0;
 }
 
-/* This node is its only voter. The caller closes it, also after a failure. */
+/* Builds a configuration with this node as the only voter. The caller closes it, also after a
+ * failure. */
 static int first_configuration_make(const struct replica *replica, unsigned initial_voters,
                                     struct raft_configuration *ret_configuration)
 {
@@ -176,7 +179,7 @@ static int first_configuration_make(const struct replica *replica, unsigned init
     return rv != 0 ? rv : forming_mark_add(ret_configuration, initial_voters);
 }
 
-/* The log begins after the restored state, with this node as the only voter. */
+/* Begins the log after the restored state, with this node as the only voter. */
 static int restored_log_begin(struct replica *replica, raft_index applied)
 {
     struct segment_base base = {.index = applied,
@@ -210,6 +213,8 @@ static int configure_alone(struct replica *replica, raft_index applied)
     return rv;
 }
 
+/* Opens the log, prepares it for a received, restored or new state if necessary, and initializes
+ * the Raft driver. Returns 0, or -1 and sets error_text. */
 static int driver_open(struct replica *replica, raft_index applied, char *error_text,
                        size_t error_text_size)
 {
@@ -248,8 +253,8 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
     return 0;
 }
 
-/* Data of release 0.1 gets the present formats. That release refuses the directory before the new
- * log counts. */
+/* Converts the log and the identity file of release 0.1 to the current formats. The identity is
+ * converted before the new log takes effect, so by then release 0.1 refuses the directory. */
 static int former_log_open(struct replica *replica, raft_index applied, char *error_text,
                            size_t error_text_size)
 {
@@ -269,6 +274,8 @@ static int former_log_open(struct replica *replica, raft_index applied, char *er
                : takeover_finish(former, options->directory, error_text, error_text_size);
 }
 
+/* Opens the log and the history, and starts the Raft driver. If the data directory is fit to act as
+ * this member, it then accepts peers. Returns 0, or -1 and sets error_text. */
 static int raft_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     struct tiers_position position;
@@ -281,7 +288,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     }
     timekeeper_publish(replica);
     transfer_fetch_open(replica);
-    /* The driver applies entries when it starts, and the history needs what they do. */
+    /* Open the history before the driver starts. The driver applies entries at once, and the
+     * history needs their outcomes. */
     if (history_feed_open(replica) != 0) {
         snprintf(error_text, error_text_size, "the history's thread cannot be started");
         return -1;
@@ -293,8 +301,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return -1;
     }
     replica_loop_hooks_set(replica);
-    replica->loop.replayed_index = replica->loop.replayed_term =
-        UINT64_MAX; /* The start may apply entries */
+    /* All entries that driver_start applies are replays. */
+    replica->loop.replayed_index = replica->loop.replayed_term = UINT64_MAX;
     uv_update_time(&replica->loop.uv);
     char reason[400];
     if (driver_start(&replica->driver, reason, sizeof(reason)) != 0) {
@@ -302,7 +310,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return -1;
     }
     if (replica->has_wrong_data) {
-        replica->options.on_failed = NULL; /* The node stays, so that it can be asked why */
+        /* Keep the process running, so that operators can ask it what is wrong. */
+        replica->options.on_failed = NULL;
         driver_fail(&replica->driver, "the data directory is not the member's");
         return 0;
     }
@@ -332,7 +341,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     return 0;
 }
 
-/* Peers would refuse a node whose certificate does not name it. */
+/* Checks that the certificate for peers names this node, because they would refuse the node
+ * otherwise. Returns 0, or -1 and sets error_text. */
 static int certificate_check(struct tls *tls, const char *name, char *error_text,
                              size_t error_text_size)
 {
@@ -347,7 +357,8 @@ static int certificate_check(struct tls *tls, const char *name, char *error_text
     return -1;
 }
 
-/* A new directory does not get a name that the certificate lacks, since the name can never change. */
+/* Opens or creates the identity file. For a new directory, the name is checked against the
+ * certificate before it is stored, because it can never change. */
 static int own_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
@@ -372,7 +383,7 @@ static int own_identity_open(struct replica *replica, char *error_text, size_t e
     return certificate_check(options->tls, replica->identity.name, error_text, error_text_size);
 }
 
-/* Opens the files, which need no loop. */
+/* Opens the identity and the state, which need no event loop. */
 static int files_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
@@ -485,7 +496,8 @@ fail:
 
 void replica_stop(struct replica *replica)
 {
-    /* One entry that is applied after the history has ended would keep the engine from its last flush. */
+    /* Stop applying first. An entry that is applied after the history has stopped would prevent the
+     * engine's last flush. */
     replica_loop_freeze(replica);
     history_feed_stop(replica, HISTORY_FEED_STOP_MS);
     replica_loop_stop(replica);
@@ -495,9 +507,10 @@ void replica_stop(struct replica *replica)
     replica_free(replica);
 }
 
-/* ---- What other threads call ---- */
+/* ---- Called by other threads ---- */
 
-/* With or without the lease: a handover that is under way may fail. */
+/* Whether this node has the role of leader, even if it has given up the leader lease for a
+ * handover. That handover may still fail. */
 static bool has_leader_role(const struct replica *replica)
 {
     struct replica_status status;
@@ -545,7 +558,7 @@ bool replica_hand_over(struct replica *replica)
 
 void replica_on_tiers_ready(struct replica *replica)
 {
-    replica_loop_wake(replica); /* The loop's next turn applies entries */
+    replica_loop_wake(replica); /* The loop then resumes applying entries */
 }
 
 const char *replica_name(const struct replica *replica)

@@ -1,6 +1,6 @@
-/* The parts of the replica. Each has a header of its own. Only its own file writes its struct;
- * others call its functions, or read the members that its header documents. Everything belongs to
- * the Raft loop unless marked otherwise. */
+/* Defines struct replica, which holds all parts of the replica. Each part has its own header, and
+ * only the part's own file writes its struct. Other files call its functions, or read the fields
+ * that its header documents. Everything belongs to the Raft loop unless marked otherwise. */
 #ifndef TIERKV_CLUSTER_REPLICA_REPLICA_PRIVATE_H
 #define TIERKV_CLUSTER_REPLICA_REPLICA_PRIVATE_H
 
@@ -62,75 +62,76 @@
 /* How far the start has come. After a failure, each stage tells what has to be closed. */
 enum replica_stage {
     REPLICA_STAGE_NONE,
-    REPLICA_STAGE_LOOP,    /* uv_loop_init */
-    REPLICA_STAGE_HANDLES, /* replica_loop_open */
-    REPLICA_STAGE_WIRE,    /* wire_open */
-    REPLICA_STAGE_BACKEND, /* backend_open */
-    REPLICA_STAGE_DRIVER,  /* driver_init */
-    REPLICA_STAGE_RUNNING, /* raft_io.init: from here on raft_io.close closes everything */
+    REPLICA_STAGE_LOOP,    /* After uv_loop_init */
+    REPLICA_STAGE_HANDLES, /* After replica_loop_open */
+    REPLICA_STAGE_WIRE,    /* After wire_open */
+    REPLICA_STAGE_BACKEND, /* After backend_open_around */
+    REPLICA_STAGE_DRIVER,  /* After driver_init */
+    REPLICA_STAGE_RUNNING, /* Not used */
 };
 
 struct replica {
     /* Set by replica.c at the start. Any thread may read them. */
     enum replica_stage stage;
-    struct replica_options options; /* With copies of its texts */
+    struct replica_options options; /* Owns copies of the strings */
     struct tiers *tiers;
     struct state *state;
     struct wire *wire; /* The network between nodes */
     struct thread thread;
-    uint64_t run;         /* Random number of this start */
-    bool was_member;      /* See replica_was_member */
-    bool has_wrong_data;  /* See replica_has_wrong_data */
-    bool has_other_state; /* The data is wrong because its state differs */
+    uint64_t run;        /* Random id, new for each start of the replica */
+    bool was_member;     /* The data directory belonged to a member at the start */
+    bool has_wrong_data; /* The data directory is not the member's current one */
+    /* The cause of has_wrong_data is a state that differs from the cluster's. */
+    bool has_other_state;
 
     struct identity identity; /* Who this node is */
     struct replica_loop loop; /* The Raft loop and its handles */
     struct queue queue;       /* The operations in the replica */
     struct status status;     /* The status for other threads */
 
-    struct driver driver;                 /* Steps libraft's core */
-    struct leader_lease leader_lease;     /* How long leadership holds */
+    struct driver driver;                 /* Feeds libraft with events */
+    struct leader_lease leader_lease;     /* How long this node may trust that it leads */
     struct backend backend;               /* The log's files */
     struct truncation truncation;         /* Keeps the log short */
-    struct recent_changes *recent;        /* Answers before the history */
-    struct history_memory history_memory; /* Questions that those can answer */
-    struct history_feed history_feed;     /* Feeds the history */
-    struct history_sharing sharing;       /* The histories of the other members */
-    struct repair *repair;                /* Damaged values, here and on other members */
+    struct recent_changes *recent;        /* The latest changes of keys, in memory */
+    struct history_memory history_memory; /* Queries that `recent` may be able to answer */
+    struct history_feed history_feed;     /* Passes applied entries to the history */
+    struct history_sharing sharing;       /* Access to the histories of other members */
+    struct repair *repair;                /* Repairs damaged values from other members */
     struct eraser eraser;                 /* Removes erased versions from the files */
-    struct operation_queue released;      /* Writes between two stages */
-    struct batcher batcher;               /* Writes into log entries, and results back */
+    struct operation_queue released;      /* Writes that go on after a wait (write/stage.h) */
+    struct batcher batcher;               /* Packs writes into log entries */
     struct throttle throttle;             /* Slows writes down when flushes fall behind */
-    struct forward_client client;         /* Operations passed on to the leader */
-    struct forward_server server;         /* The same as the leader gets them */
+    struct forward_client client;         /* Forwards operations to the leader */
+    struct forward_server server;         /* Serves operations that followers forward */
     struct mail mail;                     /* Requests to one particular member */
-    struct confirm confirm;         /* Changes of users and roles, until all members have them */
-    struct catch_up catch_up;       /* Whether this node has applied what was committed */
-    struct health health;           /* Whether this node can take writes */
-    struct roll_call roll_call;     /* Which peers do not answer the leader */
-    struct pulse pulse;             /* Whether this node is heard, and agrees with the others */
-    struct agreement agreement;     /* Whether its state is the cluster's */
-    struct rival rival;             /* Another cluster with the same ancestor */
-    struct leases leases;           /* How long the leases of keys still last */
-    struct timekeeper timekeeper;   /* The clock by which keys end */
-    struct locks locks;             /* Writes that wait for a lock */
-    struct precedence precedence;   /* Writes that wait for a contender */
-    struct quotas quotas;           /* The room of the rules */
+    struct confirm confirm;     /* Waits until all members have a change of users, roles or rules */
+    struct catch_up catch_up;   /* Whether this node has applied what was committed */
+    struct health health;       /* Whether this node can take writes */
+    struct roll_call roll_call; /* Which peers do not answer the leader */
+    struct pulse pulse; /* Checks that the leader hears this node, and that their states agree */
+    struct agreement agreement;   /* Whether this node's state matches the cluster's */
+    struct rival rival;           /* Another cluster that descends from the same original cluster */
+    struct leases leases;         /* How long the leases of keys still last */
+    struct timekeeper timekeeper; /* The cluster's clock, by which keys expire */
+    struct locks locks;           /* Writes that wait for a lock */
+    struct precedence precedence; /* Writes that wait for a reserved key */
+    struct quotas quotas;         /* Enforces the quotas of the rules */
     struct session_orphans orphans; /* Keys of sessions that have ended */
-    struct hint_relay hint_relay;   /* The leader's heat on its way to the other members */
+    struct hint_relay hint_relay;   /* Tells followers which keys are read often */
 
     struct changes changes;                 /* Changes of the membership */
     struct own_member own_member;           /* This node's row in the member table */
     struct cluster_version cluster_version; /* Which commands the cluster may use */
     struct releases releases;               /* Which release each member runs */
-    struct claims claims;                   /* Who gets an address */
+    struct claims claims;                   /* Settles members' claims to the same address */
     struct admission admission;             /* Which peers may connect */
     struct moved moved;                     /* Members found at new addresses */
-    struct forming forming;                 /* Until enough nodes have joined the founder */
-    struct recovery recovery;               /* From a lost majority */
+    struct forming forming;   /* Refuses writes until a new cluster has enough nodes */
+    struct recovery recovery; /* Recovery from the loss of a majority */
 
-    struct transfer_serving servings[TRANSFERS_MAX]; /* The state on its way to other nodes */
-    struct transfer_fetching fetching;               /* The state on its way to this node */
+    struct transfer_serving servings[TRANSFERS_MAX]; /* State transfers to other nodes */
+    struct transfer_fetching fetching;               /* The state transfer to this node */
 };
 
 #endif

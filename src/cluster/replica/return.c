@@ -1,11 +1,13 @@
-/* See return.h. */
+/* Finishes an operation that needs the leader: forwards it, lets it wait for all members, or
+ * returns it to its requester. */
 #include "cluster/replica/return.h"
 
 #include "cluster/replica/replica_private.h"
 
 void operation_return(struct replica *replica, struct replica_operation *operation, int status)
 {
-    /* A node that was removed finds no leader, unless it is added again. */
+    /* Do not wait for a leader on a node that was removed. It finds none unless it is added again.
+     */
     const bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);
     if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
         return;

@@ -1,5 +1,6 @@
-/* Looks into a write before it is proposed, and makes the writes that stand in for it: see operation.h. Runs on the
- * requester's thread. */
+/* Inspects a write before it is proposed, and creates substitutes for it that change nothing. A
+ * substitute only checks the write's conditions (guards), or fetches the result of an earlier
+ * request: see operation.h. Runs on the requester's thread. */
 #include "cluster/replica/operation.h"
 
 #include "state/command/signature.h"
@@ -36,7 +37,8 @@ static bool is_delete(const struct command_op *op)
     return op->type == COMMAND_OP_DELETE || op->type == COMMAND_OP_DELETE_RANGE;
 }
 
-/* No key has that version. */
+/* Returns a guard that always holds, or that always fails. It compares with the version UINT64_MAX,
+ * which no key has. */
 static struct command_op constant_guard(bool holds)
 {
     return (struct command_op){
@@ -47,7 +49,9 @@ static struct command_op constant_guard(bool holds)
         .flags = UINT64_MAX};
 }
 
-/* From malloc, or NULL. The changes begin at *ret_n_before. */
+/* Decodes the operations of a write into an array from malloc. *ret_n_before gets the number of
+ * operations before the first change. Returns NULL if out of memory, or if the write is not about
+ * user keys. */
 static struct command_op *ops_read(const struct replica_operation *write,
                                    struct command_view *ret_view, size_t *ret_n_before)
 {
@@ -62,7 +66,8 @@ static struct command_op *ops_read(const struct replica_operation *write,
     return ops;
 }
 
-/* Frees `ops`. */
+/* Creates a transaction from `ops`, with the same user and address as the command `view`. Frees
+ * `ops`. Returns NULL on failure. */
 static struct replica_operation *stand_in_new(const struct command_view *view,
                                               struct command_op *ops, size_t n)
 {
@@ -98,7 +103,10 @@ struct replica_operation *replica_guards_new(const struct replica_operation *wri
     return stand_in_new(&view, ops, n);
 }
 
-/* A kept result fits a command with as many operations, and has counts only for one that deletes. */
+/* Builds the substitute by replacing guards with guards that hold, and changes with guards that
+ * fail. It keeps the number of operations, because a stored result only matches a command with that
+ * number. If the write deletes, the last of several changes becomes a delete: only a command that
+ * deletes gets `counts`. */
 struct replica_operation *replica_recall_new(const struct replica_operation *write,
                                              uint32_t *ret_place)
 {

@@ -9,9 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The loop publishes the status ten times a second, and later on a busy machine. */
+/* The Raft loop counts as hung only if its status is older than this. It normally publishes ten
+ * times a second, but may be late on a busy machine. */
 #define SILENT_MS_LEAST 500
-/* By then the writes and reads that this node passes on to the leader fail. */
+/* A follower lags if it has not been up to date for this many election timeouts. By then the writes
+ * and reads that it forwards to the leader fail. */
 #define LAG_TIMEOUTS 10
 
 void status_open(struct status *status)
@@ -128,7 +130,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->leader_id = leadership_leader(replica);
     const struct command_member *leader =
         status->leader_id != 0 ? state_member_find(replica->state, status->leader_id) : NULL;
-    /* A leader's row may still have the address that this node has now. A redirect there would circle. */
+    /* The member table may still list the leader at the address that this node has now. Leave that
+     * address out, because a redirect to it would loop. */
     if (leader != NULL && (leader->raft_id == driver->raft.id ||
                            strcmp(leader->http_address, replica->options.http_address) != 0)) {
         snprintf(status->leader_http_address, sizeof(status->leader_http_address), "%s",
@@ -171,7 +174,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
              replica->options.raft_address);
     snprintf(status->founder, sizeof(status->founder), "%s", replica->options.founder);
     status->run = replica->run;
-    /* The state may contain the id only after more entries are applied. */
+    /* Prefer the id from the identity file. The state may get it only after more entries are
+     * applied. */
     status->cluster_id = replica->identity.cluster_id != 0 ? replica->identity.cluster_id
                                                            : state_cluster_id(replica->state);
     status->entries_appended = replica->batcher.entries_appended;
@@ -199,7 +203,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     }
 }
 
-/* Renews the lease for other threads. True: leadership began or ended. */
+/* Publishes the expiry of the leader lease to other threads. Returns true if this node has gained
+ * or given up the lease. */
 static bool leadership_renew(struct replica *replica)
 {
     uint64_t until_ms = leadership_lease_until_ms(replica);
@@ -225,7 +230,8 @@ void status_publish(struct replica *replica)
                    latest.unheard != status->published.unheard ||
                    latest.cluster_version != status->published.cluster_version ||
                    strcmp(latest.leader_http_address, status->published.leader_http_address) != 0;
-    /* A leader that does not hear this node is neither found nor lost. */
+    /* Record when this node found or lost its leader. A leader that does not hear this node counts
+     * as neither. */
     if (status->settled_ms == 0 ||
         (is_led(&status->published) ? latest.leader_id == 0 : is_led(&latest))) {
         status->settled_ms = replica_now_ms(replica);
@@ -234,8 +240,8 @@ void status_publish(struct replica *replica)
     status->published = latest;
     const struct state_copies *copies = state_copies(replica->state);
     if (copies->n_changes != status->copies.n_changes ||
-        (copies->n > 0 &&
-         copies->list[0].time_ms != status->copies.list[0].time_ms)) { /* A snapshot counts anew */
+        (copies->n > 0 && copies->list[0].time_ms != status->copies.list[0].time_ms)) {
+        /* The time is compared too, because n_changes starts anew after a snapshot. */
         status->copies = *copies;
     }
     status->published_ms = replica_now_ms(replica);
@@ -264,7 +270,7 @@ void status_refresh(struct replica *replica)
     }
 }
 
-/* ---- What other threads call ---- */
+/* ---- Called by other threads ---- */
 
 void replica_copies(struct replica *replica, replica_copy_visit visit, void *context)
 {
@@ -278,14 +284,15 @@ void replica_copies(struct replica *replica, replica_copy_visit visit, void *con
     }
 }
 
-/* This node led, but its lease has run out. */
+/* Whether this node had a leader lease that has expired by `now_ms`. */
 static bool has_lapsed(const struct replica *replica, uint64_t now_ms)
 {
     uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
     return until_ms != 0 && until_ms != LEADER_LEASE_FOR_EVER && now_ms >= until_ms;
 }
 
-/* The version must change when the lease runs out, although no thread increments it then. */
+/* Returns the version of the status. Its lowest bit is set once the leader lease has expired: the
+ * version must change then, although no thread increments the counter. */
 static uint64_t version_at(const struct replica *replica, uint64_t now_ms)
 {
     uint64_t version = atomic_load_explicit(&replica->status.version, memory_order_acquire);
@@ -354,7 +361,8 @@ uint64_t replica_status_version(const struct replica *replica)
     return version_at(replica, leader_lease_clock_ms());
 }
 
-/* Brings the copy up to date: time has passed since the Raft loop published it. */
+/* Adjusts a copy of the status for the `age_ms` since the Raft loop published it. A leader whose
+ * lease has `lapsed` is reported as a follower. */
 static void grow_old(struct replica_status *status, uint64_t age_ms, bool lapsed)
 {
     if (status->role != REPLICA_LEADER) {
@@ -372,7 +380,8 @@ static void grow_old(struct replica_status *status, uint64_t age_ms, bool lapsed
     status->last_contact_ms = age_ms;
 }
 
-/* By the exact clock: an age must never be too low. */
+/* Sets the fields that tell how stale this node's state is. Uses the precise clock, because an age
+ * must never be too low. */
 static void age_fill(const struct replica *replica, uint64_t settled_ms,
                      struct replica_status *status)
 {

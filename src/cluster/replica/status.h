@@ -26,15 +26,18 @@ struct replica_member {
     char name[65];
     char http_address[256];
     char raft_address[256];
-    char etcd_address[256]; /* Empty: it serves no gRPC */
+    char etcd_address[256]; /* Empty if the member serves no gRPC */
     enum { REPLICA_MEMBER_VOTER, REPLICA_MEMBER_OBSERVER, REPLICA_MEMBER_SPARE } role;
-    char version[33]; /* Of its program, as last reported; empty: never reported */
-    /* Only the leader knows the following; elsewhere 0: */
+    char version[33]; /* The member's release, as last reported; empty: never reported */
+    /* Only the leader knows the following fields. On other nodes they are 0. */
     uint64_t match_index;
-    uint64_t last_contact_ms; /* Time since its last message; UINT64_MAX: none yet */
-    uint64_t last_return_ms;  /* See claims_return_age_ms() */
-    bool answers;             /* It is the leader, or was heard within an election timeout */
-    bool too_far_behind;      /* Needs a state transfer. The leader and the node itself know this */
+    uint64_t last_contact_ms; /* Time since the member's last message; UINT64_MAX: none yet */
+    /* Time since a node with this member's name and addresses, but without its data, asked to join.
+     * UINT64_MAX: never. */
+    uint64_t last_return_ms;
+    bool answers; /* The member is the leader, or was heard within an election timeout */
+    /* The member needs a state transfer. Known to the leader, and to the member itself. */
+    bool too_far_behind;
 };
 
 #define REPLICA_REFUSAL_BYTES    512
@@ -42,13 +45,14 @@ struct replica_member {
 
 struct replica_cold_disk {
     enum { REPLICA_COLD_WORKS, REPLICA_COLD_HANGS, REPLICA_COLD_FAILS, REPLICA_COLD_GONE } state;
-    char cause[REPLICA_COLD_CAUSE_BYTES]; /* One sentence; empty while it works */
+    char cause[REPLICA_COLD_CAUSE_BYTES]; /* One sentence; empty while the disk works */
 };
 
-/* Another cluster with the same ancestor: see health/rival.h. */
+/* Another running cluster that descends from the same original cluster, for example by a restore:
+ * see health/rival.h. */
 struct replica_rival {
-    uint64_t cluster_id; /* 0: none is known to run */
-    char address[256];   /* Of one of its nodes; printable ASCII */
+    uint64_t cluster_id; /* 0: no such cluster is known */
+    char address[256];   /* The address of one of its nodes, in printable ASCII */
 };
 
 /* A clock that differs by more than this from those of most members is wrong. */
@@ -56,8 +60,8 @@ struct replica_rival {
 
 /* The status that the Raft loop published last. A plain copy: using it needs no lock. */
 struct replica_status {
-    uint64_t version;         /* See replica_status_version */
-    uint64_t cluster_version; /* See COMMAND_CLUSTER_VERSION */
+    uint64_t version;         /* The value of replica_status_version() for this copy */
+    uint64_t cluster_version; /* Tells which commands all members know */
     enum replica_role role;
     bool leads; /* This node may answer `default` reads */
     uint64_t term;
@@ -69,60 +73,72 @@ struct replica_status {
     uint64_t first_log_index;
     uint64_t log_bytes;       /* Memory of the log cache */
     uint64_t last_contact_ms; /* Time since the leader's last message; 0 on the leader */
-    /* The state has all that was committed this long ago. A leader counts from a majority's last answer.
-     * UINT64_MAX: the node has not caught up since its start */
+    /* This node's state has everything that was committed this long ago. A leader counts from a
+     * majority's last answer. UINT64_MAX: the node has not caught up since its start. */
     uint64_t state_age_ms;
-    /* The same, but counted at most from when the node started, lost its leader, or was heard by a new one */
+    /* Like state_age_ms, but at most the time since the node started, lost its leader, or was first
+     * heard by a new leader. */
     uint64_t adrift_ms;
     /* This node's messages have not reached its leader for three election timeouts, or ever. It may still hear
      * the leader */
     bool unheard;
-    bool lags;             /* adrift_ms is too high for any client to wait */
-    int64_t clock_skew_ms; /* This node's wall clock is at least so far ahead of most members' */
-    bool state_differs;    /* From that of most members, at the same log index */
+    bool lags; /* adrift_ms is higher than any client would wait */
+    /* How far this node's wall clock is at least ahead of the clocks of most members. */
+    int64_t clock_skew_ms;
+    /* This node's state differs from that of most members at the same log index. */
+    bool state_differs;
     struct replica_rival rival;
     uint64_t proposals_waiting;
-    bool caught_up;  /* Has applied all that was committed when it started or was elected */
-    bool removed;    /* See replica_removed */
-    bool wrong_data; /* See replica_has_wrong_data */
-    char join_refusal[REPLICA_REFUSAL_BYTES]; /* See replica_join_refused */
+    bool caught_up; /* The node has applied all that was committed when it started or was elected */
+    bool removed;   /* The leader no longer lists this node */
+    bool wrong_data; /* The data directory is not the member's current one */
+    /* Why the cluster refused to let this node join; or empty. */
+    char join_refusal[REPLICA_REFUSAL_BYTES];
     bool too_far_behind;
-    bool no_space;       /* Writes are refused for want of disk space */
-    bool followers_full; /* The same, although this leader has space */
-    /* Which node lacks space, where, and how much; may be empty */
+    bool no_space;       /* Writes are refused for lack of disk space */
+    bool followers_full; /* no_space is caused by the followers; this leader has space */
+    /* A message that says which node lacks space, on which disk, and how much. May be empty. */
     char refusal[REPLICA_REFUSAL_BYTES];
     bool
         disk_hangs; /* A write to the log or a read of the index has waited for several election timeouts */
     bool raft_silent; /* The Raft loop has published nothing for longer than an election timeout */
-    bool registered;  /* A voter or an observer whose row in the member table is up to date */
-    bool empty;       /* In no cluster and without data: waits to join one */
-    bool joins_as_observer; /* It is empty, and will ask for no vote */
-    bool forming;           /* See members/forming.h */
+    /* The node is a voter or an observer, and its row in the member table is up to date. */
+    bool registered;
+    bool empty;             /* The node has no data, and waits to join a cluster */
+    bool joins_as_observer; /* The node is empty, and will join without a vote */
+    bool forming;           /* The new cluster refuses writes until more nodes have joined */
     struct replica_cold_disk cold_disk;
     char raft_address[256]; /* The address that peers use */
-    char founder[256];      /* replica_options.founder */
-    uint64_t run;           /* Random number of this start */
+    char founder[256];      /* Client address of the node that founds the cluster */
+    uint64_t run;           /* Random id, new for each start of the replica */
     uint64_t cluster_id;
     uint64_t origin_id; /* The cluster from which this one was recovered or restored; 0: none */
     uint64_t entries_appended, batches_appended, read_rounds, elections; /* Counters */
     uint64_t damaged_connections;
     uint64_t proposed_bytes,
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
-    uint64_t history_bytes, history_oldest; /* 0: this node keeps no history */
-    uint64_t history_oldest_ms;             /* 0: not known */
-    bool history_copying;            /* It has yet to get older changes from the other members */
-    uint64_t history_copied_bytes;   /* Since the start */
-    uint64_t history_received_bytes; /* The same with the answers of other members */
-    bool history_failing;            /* It cannot be read and written; the log says why */
-    uint64_t history_damaged_files;  /* Known damage that is not repaired */
+    /* The history's size on disk, and the revision from which it has all changes. 0 if this node
+     * keeps no history. */
+    uint64_t history_bytes, history_oldest;
+    uint64_t history_oldest_ms; /* The time of history_oldest; 0: not known */
+    bool history_copying;       /* The history has yet to copy older changes from other members */
+    uint64_t history_copied_bytes; /* History copied from other members since the start */
+    /* All history data received from members: copies, and answers to queries. */
+    uint64_t history_received_bytes;
+    bool history_failing; /* The history cannot be read and written; a log line says why */
+    uint64_t history_damaged_files; /* Files with known damage that is not repaired */
     uint64_t history_damages, history_scrubbed_bytes; /* Counters */
-    uint64_t log_damaged_files, log_damages;          /* See log_faults */
-    uint64_t copies_received, copies_sent; /* Counters: values for repairs, from and to members */
-    uint64_t rebuilds;                     /* replica_options.rebuilds */
-    size_t n_voters, n_voters_answering;   /* Only the leader knows who answers */
-    uint64_t erasures;                     /* The serial of the last one that is applied */
-    uint64_t erasures_pending; /* So many of the last ones have yet to leave the files */
-    struct { /* The last one that kept revisions: see state_import. No source: there was none */
+    /* Files of the Raft log that are damaged now, and a counter of all damage found there. */
+    uint64_t log_damaged_files, log_damages;
+    /* Counters of the values received from and sent to members for repairs. */
+    uint64_t copies_received, copies_sent;
+    uint64_t rebuilds;                   /* How often this process has replaced a damaged state */
+    size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
+    uint64_t erasures;                   /* The serial number of the last applied erasure */
+    uint64_t erasures_pending; /* Number of erasures whose data is not yet gone from the files */
+    /* The last import that kept the revisions of its source: see struct state_import. `source` is
+     * empty if there was none. */
+    struct {
         bool is_running, is_aborted;
         uint64_t began_ms, ended;
         char source[129];
@@ -131,54 +147,61 @@ struct replica_status {
     struct replica_member members[REPLICA_MEMBERS_MAX];
 };
 
-/* A finished copy from or to another store: see state_copy. */
+/* A finished import from another store, or export to one: see struct state_copy. */
 struct replica_copy {
     const char *name;
     uint64_t revision, other_revision, time_ms;
 };
 typedef void (*replica_copy_visit)(void *context, const struct replica_copy *copy);
-/* Any thread. The newest comes first. They are large and seldom asked for, and so no part of the status. */
+/* Calls `visit` for each recorded import or export, newest first. The list is not part of the
+ * status, because it is large and seldom needed. Any thread may call this. */
 void replica_copies(struct replica *replica, replica_copy_visit visit, void *context);
 
-/* Any thread. The version changes with the role, the term, the leader or its address, so compare it
- * before you copy the status. It also changes when a leader's lease runs out: for an election timeout
- * no majority has confirmed that it still leads. The status then shows a follower that knows no
- * leader. */
+/* Returns a number that changes with the role, the term, the leader or its address. Compare it to
+ * avoid copying the status. Any thread may call this.
+ *
+ * The number also changes when the leader lease expires, because no majority has confirmed this
+ * leader for an election timeout. The status then shows a follower that knows no leader.
+ */
 uint64_t replica_status_version(const struct replica *replica);
-/* Any thread. Holds a mutex while it copies. */
+/* Copies the current status, under a mutex. Any thread may call this. */
 void replica_status(const struct replica *replica, struct replica_status *ret_status);
-/* Any thread, cheap. Whether this node may answer a `default` read. Ask again for each read, after
- * the request has arrived: the process may have been paused since the last call. */
+/* Whether this node may answer a `default` read. Ask again for each read, after the request has
+ * arrived: the process may have been paused since the last call. Cheap, and safe on any thread. */
 bool replica_is_leader(const struct replica *replica);
-/* Any thread, cheap. Whether an import keeps other writers and watchers out. */
+/* Whether an import is running that locks out other writers and watchers. Cheap, and safe on any
+ * thread. */
 bool replica_is_importing(const struct replica *replica);
-/* Any thread, cheap. Where an import has ended whose keys have the revisions of their source. 0: there was none, it was
- * aborted, or a raise or a restore has followed. */
+/* Returns the final revision of an import that kept the revisions of its source. Returns 0 if there
+ * was none, if it was aborted, or if the revision was raised or a backup was restored since. Cheap,
+ * and safe on any thread. */
 uint64_t replica_kept_revision(const struct replica *replica);
 
 #define REPLICA_QUOTAS_MAX 256
 
-/* A rule about room, and what its keys take as far as this node has applied. */
+/* A rule with a quota, and the usage of its keys in this node's state. */
 struct replica_quota {
     const struct rule *rule;
-    bool is_counted; /* Otherwise the next three mean nothing yet */
+    bool is_counted; /* False while `bytes`, `keys` and `share` are not known yet */
     uint64_t bytes, keys;
-    double share; /* The larger of the used fractions of the two limits */
+    double share; /* The used fraction of the byte limit or of the key limit, whichever is larger */
     /* Counters: writes that this node has refused as the leader */
     uint64_t refused_bytes, refused_keys, refused_rate;
-    uint64_t refused_ms; /* Of the last one, by clock_now_ms(); 0: none */
+    uint64_t refused_ms; /* Time of the last refusal, by clock_now_ms(); 0: none */
 };
 
 struct replica_quotas {
-    const struct rules *rules; /* They own the rules of the items */
+    const struct rules *rules; /* Keeps the `rule` of each item alive */
     size_t n;
     struct replica_quota items[REPLICA_QUOTAS_MAX];
 };
 
-/* Any thread. Holds a mutex while it copies. The caller passes `rules` to rules_release. */
+/* Copies the usage of all quotas, under a mutex. The caller must pass `rules` to rules_release. Any
+ * thread may call this. */
 void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas);
 
-/* Any thread. A node of another cluster with the same ancestor has just shown itself at this address. */
+/* Reports that a node of a rival cluster (struct replica_rival) was just seen at `address`. Any
+ * thread may call this. */
 void replica_rival_seen(struct replica *replica, uint64_t cluster_id, const char *address);
 
 /* Why a node is not ready, the most serious first. X(identifier, name in metrics, sentence) */
@@ -219,11 +242,12 @@ enum replica_obstacle {
         REPLICA_OBSTACLES_N
 };
 
-/* Any thread. Whether this obstacle keeps the node from being ready. */
+/* Whether this obstacle keeps the node from being ready. Any thread may call this. */
 bool replica_is_held_up(const struct replica_status *status, enum replica_obstacle obstacle);
 const char *replica_obstacle_name(enum replica_obstacle obstacle);
 const char *replica_obstacle_sentence(enum replica_obstacle obstacle);
-/* The same with the details that the status has. Valid as long as the status. */
+/* Like replica_obstacle_sentence, but with the details from `status`. The string is valid as long
+ * as `status`. */
 const char *replica_obstacle_cause(const struct replica_status *status,
                                    enum replica_obstacle obstacle);
 

@@ -10,33 +10,36 @@
 #include <raft.h>
 #include <stdatomic.h>
 
-/* Only status.c writes it. */
+/* The data that the Raft loop shares with other threads. Only status.c writes it. */
 struct status {
     _Atomic uint64_t version;
-    _Atomic uint64_t leads_until_ms; /* See leader_lease_until_ms */
+    _Atomic uint64_t leads_until_ms; /* When the leader lease expires; 0: this node has none */
     _Atomic bool removed;            /* The cluster no longer lists this node */
     _Atomic bool is_importing;
     _Atomic uint64_t kept_revision;
-    pthread_mutex_t mutex; /* Guards the members below */
+    pthread_mutex_t mutex; /* Guards the fields below */
     struct state_copies copies;
     struct replica_status published;
     uint64_t published_ms;
-    struct replica_cold_disk cold_disk; /* See replica_on_cold_disk */
+    struct replica_cold_disk cold_disk; /* The last reported state of the cold disk */
     char join_refusal[REPLICA_REFUSAL_BYTES];
-    struct replica_rival rival_seen; /* See replica_rival_seen */
-    uint64_t settled_ms;             /* Since when a leader is known, or none */
+    struct replica_rival rival_seen; /* The last report to replica_rival_seen */
+    uint64_t settled_ms;             /* When this node started, or last found or lost its leader */
 };
 
 void status_open(struct status *status);
 void status_close(struct status *status);
 
-/* Raft loop, or the thread that starts it. */
+/* Publishes a new copy of the status. Call it on the Raft loop, or on the thread that starts the
+ * loop. */
 void status_publish(struct replica *replica);
-/* Raft loop. Publishes if the role, the term or the leader has changed. */
+/* Publishes the status if an important field has changed, such as role, term or leader. Otherwise
+ * it only updates the leader lease. Call it on the Raft loop. */
 void status_refresh(struct replica *replica);
-/* What replica_on_cold_disk was told last. */
+/* Copies the state of the cold disk that was last passed to replica_on_cold_disk. */
 void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk);
-/* Whether replica_rival_seen was called since the last time, and with what. */
+/* Takes the last report that was passed to replica_rival_seen. Returns false if there was none
+ * since the previous call. */
 bool status_rival_take(struct status *status, struct replica_rival *ret_rival);
 
 #endif

@@ -1,4 +1,5 @@
-/* A node's files while no replica has them open: tells whose they are, and restores the history. */
+/* Works on a node's files while no replica has them open: reads which node and cluster they belong
+ * to, and restores the history from a backup. */
 #include "cluster/replica/replica.h"
 
 #include "base/file.h"

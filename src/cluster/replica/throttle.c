@@ -1,25 +1,34 @@
-/* A write takes memory until it is flushed: as dirty records in the engine, and as an entry of the log. The
- * fuller of the two is a node's pressure. Followers report theirs with each answer.
+/* Back-pressure: slows writes down when flushes fall behind.
  *
- * The leader brakes its proposals by its own pressure, or by that of the quickest majority. A slower follower
- * holds nobody up. It brakes its own applying instead, so that its clients and watchers see no stop either.
+ * A write takes memory until it is flushed: as dirty records in the engine, and as an entry in the
+ * log's cache. A node's "pressure" measures the fuller of the two. Followers report their pressure
+ * with each answer.
  *
- * The limits themselves stop writes only if flushes hang, or if single writes are very large. */
+ * The leader limits the rate of its proposals (brake.h) by its own pressure, or by that of the
+ * quickest majority. A slower follower holds nobody up. It limits the rate at which it applies
+ * entries instead, so that its clients and watchers see no standstill either.
+ *
+ * The hard memory limits stop writes only if flushes hang, or if single writes are very large.
+ */
 #include "cluster/replica/throttle.h"
 
 #include "cluster/replica/replica_private.h"
 
 #include "tiers/backlog.h"
 
-/* A follower is part of no majority if it lacks an entry that was committed this long ago. */
+/* A follower does not count for the quickest majority if it lacks an entry that was committed this
+ * long ago. */
 #define CURRENT_MS 250
 /* From this cluster version on, followers report their pressure. */
 #define VERSION_OF_PRESSURE 3
-/* A follower that the leader waits for must not fall behind: its own brake is the weaker one. */
+/* At the same pressure, a follower may apply this many times faster than the leader proposes. So a
+ * follower that already slows the leader does not fall behind. */
 #define APPLYING_FACTOR 2
 #define SHORT_PRESSURE  0.75
 
-/* A leader counts what it has proposed: those entries will be applied whatever the brake says. */
+/* Returns the pressure of the engine's unflushed data, and the limit for that data in
+ * *ret_bytes_max. A leader also counts the entries that it has proposed, because it applies them
+ * without a rate limit. */
 static double engine_pressure(const struct replica *replica, uint64_t *ret_bytes_max)
 {
     struct tiers_backlog backlog;
@@ -52,7 +61,8 @@ void throttle_update(struct replica *replica)
     uint64_t dirty_bytes_max;
     double engine = engine_pressure(replica, &dirty_bytes_max);
     double log = brake_pressure(truncate_unflushed_bytes(replica), log_bytes_max);
-    /* Waiting makes no room on a full disk. Deletes do, and must not be slowed. */
+    /* Report no pressure if the disk is full. Waiting frees no space; deletes do, and must not be
+     * slowed. */
     if (replica->driver.health == DRIVER_SHORT_OF_SPACE) {
         engine = log = 0;
     }

@@ -1,4 +1,5 @@
-/* Back-pressure: slows writes down to the rate at which the engines flush them. Raft loop. */
+/* Back-pressure: slows writes down to the rate at which the engines flush them. Runs on the Raft
+ * loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_THROTTLE_H
 #define TIERKV_CLUSTER_REPLICA_THROTTLE_H
 
@@ -9,19 +10,21 @@
 
 struct replica;
 
-/* Only throttle.c updates the brakes. Those who do the work ask and charge them. */
+/* The rate limiters ("brakes") of a node. Only throttle.c sets their rates. The code that proposes
+ * or applies entries checks them, and charges its bytes to them. */
 struct throttle {
-    struct brake proposals; /* Of a leader */
-    struct brake applying;  /* Of a follower */
-    double pressure;        /* This node's own */
+    struct brake proposals; /* Limits how fast a leader proposes entries */
+    struct brake applying;  /* Limits how fast a follower applies entries */
+    double pressure;        /* How short this node is of memory for unflushed writes, from 0 to 1 */
     /* The commit index at sampled_ms, and at the sample before */
     raft_index commit_sampled, commit_before;
     uint64_t sampled_ms;
 };
 
-/* Measures the pressure, and sets the brakes. In each turn, and after each proposal. */
+/* Measures the pressure, and sets the rate limits. Call it in each iteration of the loop, and after
+ * each proposal. */
 void throttle_update(struct replica *replica);
-/* When a turn is due for work that a brake holds back. 0: there is none. */
+/* Returns the time at which rate-limited work may go on, or 0 if no work is held back. */
 uint64_t throttle_until_ms(const struct replica *replica);
 /* Whether the log in memory or the engine is full, so that a leader proposes nothing. */
 bool throttle_is_full(struct replica *replica);

@@ -1,7 +1,14 @@
-/* Keeps the log short. The log can forget entries that the engine holds durably. A manifest
- * snapshot at such an index tells the core and the backend so. Some of those entries stay
- * in memory for followers that are a little behind. Older entries stay on disk for members that
- * were away, and for nodes that received a copy of the state. */
+/* Keeps the Raft log short. The log can drop entries that the engine has flushed:
+ *
+ * 1. When many entries are unflushed, ask the engine to flush.
+ * 2. Once a truncation would free enough, take a snapshot at the flushed index. The snapshot is
+ *    only a small manifest, which tells libraft and the log's files that earlier entries may go.
+ * 3. Keep some of these entries in memory, for followers that are a little behind.
+ * 4. Keep older entries on disk for the history. If there is room, also keep them for members that
+ *    are away, and for nodes that receive a copy of the state.
+ *
+ * A truncation that is not possible now is tried again at the next call.
+ */
 #include "cluster/replica/truncate.h"
 
 #include "cluster/replica/replica_private.h"
@@ -11,14 +18,17 @@
 #include <sys/statvfs.h>
 
 #define ABSENT_MS_MAX 600000
-/* Up to this log_cache_bytes, half of it is for flushed entries. More memory is mostly for larger flushes. */
+/* Up to this value of log_cache_bytes, half of the cache keeps flushed entries. Memory beyond it
+ * mostly serves to allow larger flushes. */
 #define SMALL_CACHE_BYTES (16u << 20)
-/* A start applies this much in about a second, even if it is all tiny writes. Compression hides it in the log. */
+/* Bounds the decompressed size of the entries that a restart must replay. A start applies this much
+ * in about a second, even if all writes are tiny. The log's size is no such bound, because entries
+ * are compressed. */
 #define REPLAY_BYTES (32u << 20)
-/* What the files may take beyond the entries that are worth a truncation. */
+/* How much padding the log's files may have before it causes a truncation: see first_by_files. */
 #define PADDING_BYTES (24u << 20)
 
-/* Flushed entries that stay in memory. */
+/* Returns how many bytes of flushed entries stay in memory after a truncation. */
 static size_t kept_bytes(const struct replica *replica)
 {
     const size_t bytes = replica->options.log_cache_bytes;
@@ -51,8 +61,8 @@ size_t truncate_follower_bytes_max(const struct replica_options *options)
     return 2 * (bytes + (bytes < SMALL_CACHE_BYTES ? bytes : SMALL_CACHE_BYTES));
 }
 
-/* How many entries up to `index` fit into keep_bytes; at least 1. An entry that is too large must
- * not stay because of later ones: it would fill the log. */
+/* Returns how many entries, counting back from `index`, fit into keep_bytes; at least 1. The first
+ * entry that does not fit is left out, because a large one would keep the log full. */
 static unsigned trailing_entries(const struct log_cache *log, raft_index index, size_t keep_bytes)
 {
     size_t bytes = entry_bytes(log, index);
@@ -67,8 +77,8 @@ static unsigned trailing_entries(const struct log_cache *log, raft_index index, 
     return n;
 }
 
-/* The first index at which a truncation frees enough.
- * Computed once for each first entry of the log. */
+/* Returns the lowest index at which a truncation frees enough memory. The result is cached until
+ * the log's first entry changes. */
 static raft_index index_worth_it(struct replica *replica)
 {
     struct truncation *truncation = &replica->truncation;
@@ -89,8 +99,9 @@ static raft_index index_worth_it(struct replica *replica)
     return truncation->worth_it;
 }
 
-/* A write takes a whole block, so the files of few small entries can be large. Returns the first entry that is to
- * stay then; 0: they are small enough. */
+/* Checks whether the log's files are too large although its cache is small. This happens with small
+ * entries, because each write takes a whole block. Returns the first entry to keep, or 0 if the
+ * files are small enough. */
 static raft_index first_by_files(const struct replica *replica)
 {
     const uint64_t bytes_max = 2 * kept_bytes(replica) + PADDING_BYTES;
@@ -125,8 +136,8 @@ void truncate_keep_for_absent(struct replica *replica, raft_index index)
     replica->truncation.absent_until_ms = replica_now_ms(replica) + ABSENT_MS_MAX;
 }
 
-/* The last confirmed entry of the member that is furthest behind, among those that the log can
- * continue. */
+/* Returns the last confirmed entry of the member that is furthest behind, or UINT64_MAX. Members
+ * that need entries from before the log's start do not count. */
 static raft_index wanted_by_members(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
@@ -179,8 +190,12 @@ void truncate_flush_ask(const struct replica *replica, raft_index *asked)
     }
 }
 
-/* Early enough for a flush to end before writes are slowed, at half of the limit. Overwriting one key makes the log longer
- * without more dirty records, so the engine might wait for its interval. */
+/* Whether to ask the engine for a flush. The threshold, 3/8 of the limit, lets the flush end before
+ * writes are slowed at 1/2.
+ *
+ * The engine alone might wait for its flush interval: overwriting one key makes the log longer, but
+ * adds no dirty records.
+ */
 static bool needs_flush(const struct replica *replica)
 {
     const struct truncation *truncation = &replica->truncation;
@@ -204,8 +219,11 @@ void truncate_applied(struct replica *replica, size_t bytes)
     truncation->applied_bytes += bytes;
 }
 
-/* The last entry that a snapshot can have; 0: none. When a received state is complete, it may be older than the durable
- * state here. It then needs the log from its own index on. */
+/* Returns the highest index for a snapshot: the last entry that is flushed, committed and stored.
+ *
+ * Returns 0 while this node receives a state. That state may turn out older than the flushed state
+ * here, and then needs the log from its own index on.
+ */
 static raft_index index_settled(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
@@ -223,12 +241,14 @@ static void snapshot_take(struct replica *replica, raft_index index, unsigned tr
     driver_snapshot(&replica->driver, index, trailing, wanted, contents, sizeof(contents));
 }
 
+/* Truncates the log if its cache or its files have grown large, and enough entries are flushed. */
 static void log_shorten(struct replica *replica)
 {
     struct driver *driver = &replica->driver;
     const raft_index index = index_settled(replica);
     raft_index wanted = wanted_by_others(replica);
-    /* What a transfer needed goes once it has ended, even if no write follows. */
+    /* Drop the entries that were kept for a state transfer once it has ended, even if no write
+     * follows. */
     if (wanted == UINT64_MAX &&
         log_bytes(replica->backend.log) > replica->options.log_retained_bytes) {
         raft_index history = history_feed_wants(replica, false);
@@ -247,7 +267,7 @@ static void log_shorten(struct replica *replica)
     const unsigned trailing = is_small ? (unsigned)(index - first + 1)
                                        : trailing_entries(&driver->log, index, kept_bytes(replica));
     if (index - driver->log.first < trailing) {
-        return; /* It would free nothing */
+        return; /* A truncation would free nothing */
     }
     wanted = disk_has_room(replica) ? wanted : UINT64_MAX;
     raft_index history = history_feed_wants(replica, true);
@@ -298,7 +318,9 @@ void truncate_scrub_turn(struct replica *replica)
     if (last_old == 0 || last_old > log_last(replica->backend.log)) {
         return;
     }
-    if (history_fails) { /* It would try the damaged entry for ever. A gap is filled by other members */
+    if (history_fails) {
+        /* Hide the damaged entries from the history, which would retry them for ever. Other members
+         * fill the resulting gap. */
         log_hide(replica->backend.log, last_old);
     }
     truncate_up_to(replica, last_old);
@@ -306,12 +328,14 @@ void truncate_scrub_turn(struct replica *replica)
 
 void truncate_log_if_long(struct replica *replica)
 {
-    /* Read first: a flush that ends during the truncation has made room that is not free yet. */
+    /* Read the durable index before truncating. If a flush ends meanwhile, the next truncation will
+     * free memory, so no new flush is needed yet. */
     const raft_index durable = atomic_load(&replica->truncation.durable_index);
     log_shorten(replica);
     if (!replica->driver.failed && !replica->driver.closing && needs_flush(replica) &&
         durable == atomic_load(&replica->truncation.durable_index)) {
-        (void)history_feed_wants(replica, true); /* The engine may wait for the history */
+        /* Make the history sync soon, because the flush may wait for it. */
+        (void)history_feed_wants(replica, true);
         truncate_flush_ask(replica, &replica->truncation.flush_asked);
     }
 }
@@ -326,7 +350,8 @@ void truncate_turn(struct replica *replica)
 
 void replica_on_durable(struct replica *replica, uint64_t index)
 {
-    /* Two threads may report at once, the older index last. */
+    /* Only ever raise the index: two threads may report at once, and the older index may come last.
+     */
     uint64_t known = atomic_load(&replica->truncation.durable_index);
     while (known < index &&
            !atomic_compare_exchange_weak(&replica->truncation.durable_index, &known, index)) {

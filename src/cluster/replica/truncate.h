@@ -1,4 +1,5 @@
-/* Keeps the log short. Raft loop. */
+/* Keeps the Raft log short, by dropping entries that the engine has flushed. Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_TRUNCATE_H
 #define TIERKV_CLUSTER_REPLICA_TRUNCATE_H
 
@@ -11,46 +12,53 @@
 struct replica;
 struct replica_options;
 
-/* Only truncate.c writes it. */
+/* The state of the log's truncation. Only truncate.c writes it. */
 struct truncation {
-    _Atomic uint64_t
-        durable_index;       /* Any thread. The engine holds the entries up to here durably */
-    raft_index flush_asked;  /* See truncate_flush_ask */
+    /* The engine has flushed the entries up to here. Used by all threads. */
+    _Atomic uint64_t durable_index;
+    raft_index flush_asked;  /* The argument `asked` of truncate_flush_ask */
     raft_index first_seen;   /* The log's first index when worth_it was computed */
-    raft_index worth_it;     /* See index_worth_it */
-    raft_index absent_index; /* See truncate_keep_for_absent */
+    raft_index worth_it;     /* The lowest index at which a truncation frees enough */
+    raft_index absent_index; /* The log is kept from here on for a node that has left */
     uint64_t absent_until_ms;
-    uint64_t applied_bytes; /* Since the durable index became applied_after */
+    /* Decompressed size of the entries applied since durable_index became applied_after. */
+    uint64_t applied_bytes;
     raft_index applied_after;
 };
 
-/* Also asks for a flush if the log stays long. */
+/* Truncates the log if it is long. If it stays long, asks the engine for a flush. */
 void truncate_log_if_long(struct replica *replica);
-/* The same if that flush is due; otherwise cheap enough for each turn. */
+/* Calls truncate_log_if_long if a flush is due. Cheap enough for each iteration of the loop. */
 void truncate_turn(struct replica *replica);
-/* An entry was applied that has this size without compression. */
+/* Counts an applied entry. `bytes` is its decompressed size. */
 void truncate_applied(struct replica *replica, size_t bytes);
-/* A node leaves that has the log up to `index`. It may only restart, so it counts as a member for a while. */
+/* Keeps the log from `index` on for a while, for a node that leaves the cluster with the entries up
+ * to there. The node may just be restarting. */
 void truncate_keep_for_absent(struct replica *replica, raft_index index);
-/* The last entry of the member that is furthest behind, if the log is kept for it. UINT64_MAX: for none. */
+/* Returns the last entry of the member that is furthest behind, or UINT64_MAX if the log is kept
+ * for no member. */
 raft_index truncate_wanted_by_members(const struct replica *replica);
-/* Works towards a log that begins after that entry, however short it is, and whichever members lack the entry. Call it
- * again until then: it waits for the engine, the history and state transfers. */
+/* Takes the next step to drop all entries up to `index`, even if the log is short or members lack
+ * them. Call it repeatedly until they are gone: it waits for the engine, the history and state
+ * transfers. */
 void truncate_up_to(struct replica *replica, raft_index index);
-/* Whether the log still has entries from before a salvage. A new member that applied them would get another state. The turn
- * gives them up; call it every REPLICA_HOUSEKEEPING_MS. */
+/* Whether the log still has entries from before a salvage, which has dropped unreadable keys. A new
+ * member that applied them would get a different state. truncate_salvage_turn drops these entries;
+ * call it every REPLICA_HOUSEKEEPING_MS. */
 bool truncate_salvage_is_due(const struct replica *replica);
 void truncate_salvage_turn(struct replica *replica);
-/* Lets the log check its files, and gives up damaged ones. Call it every REPLICA_HOUSEKEEPING_MS. */
+/* Lets the log verify its files, and drops damaged ones. Call it every REPLICA_HOUSEKEEPING_MS. */
 void truncate_scrub_turn(struct replica *replica);
-/* Bytes of the log in memory that a flush and a truncation can free, and a leader's limit for them. The
- * log then takes twice log_cache_bytes. */
+/* The first function returns how many bytes of the log's cache a flush and a truncation could free.
+ * The second returns a leader's limit for that number. At the limit, the cache takes twice
+ * log_cache_bytes. */
 size_t truncate_unflushed_bytes(const struct replica *replica);
 size_t truncate_unflushed_bytes_max(const struct replica *replica);
-/* A follower's limit for all committed entries in memory. */
+/* Returns how many bytes of committed entries a follower may hold in memory. */
 size_t truncate_follower_bytes_max(const struct replica_options *options);
-/* Asks the engine for a flush, once for each of its flushes. *asked belongs to the caller: 1 + the
- * durable index at its last request; 0: none yet. */
+/* Asks the engine for a flush, unless the caller has already asked since the last flush. The caller
+ * keeps *asked between calls. It starts as 0, and becomes 1 + the durable index at the last
+ * request. */
 void truncate_flush_ask(const struct replica *replica, raft_index *asked);
 
 #endif

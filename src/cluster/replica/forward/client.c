@@ -1,16 +1,19 @@
-/* Sends requests to the leader in the place of clients.
+/* Forwards clients' requests to the leader.
  *
- * The leader proposes the command, and answers with its result and log index. This node returns the
- * operation once it has applied that index itself. So whoever got the response finds the write in a
- * `stale` read here. Answers about a lease return at once: it would end while a slow node catches up.
+ * The leader proposes the command, and responds with its result and log index. This node returns
+ * the operation once it has applied that index itself. So the client then finds its write in a
+ * `stale` read here. Responses about a lease return at once, because the lease could expire while a
+ * slow node catches up.
  *
- * Each write carries a request id. After a loss of the leader or of a message the request is sent
- * again, and a command that is in the log twice is carried out once. The id names this node's commit
- * index, so the state machine knows whether it may have forgotten the first try: the outcome is then
- * unknown. Commands that cannot carry an id are not repeated, and return with an unknown outcome.
+ * Each write carries a request id. If the leader or a message is lost, the request is sent again,
+ * and a command that is in the log twice is carried out once. The id includes this node's commit
+ * index, so the state machine knows whether it may have forgotten the first attempt: the outcome is
+ * then unknown. Commands that cannot carry an id are not repeated, and return with an unknown
+ * outcome.
  *
- * Failure: after REQUEST_TIMEOUTS a request returns as REPLICA_NO_LEADER if the leader surely does not
- * have it, and as REPLICA_UNKNOWN otherwise. */
+ * After REQUEST_TIMEOUTS election timeouts a request fails: with REPLICA_NO_LEADER if the leader
+ * certainly does not have it, and with REPLICA_UNKNOWN otherwise.
+ */
 #include "cluster/replica/forward/client.h"
 
 #include "base/bytes.h"
@@ -24,14 +27,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* How long a request waits for a response, in election timeouts. By default that is less than
- * request-timeout, after which the client would not learn that nothing has happened. */
+/* How long a request waits for a response, in election timeouts. By default this is shorter than
+ * the setting request-timeout, so the client can still be told that nothing was changed. */
 #define REQUEST_TIMEOUTS 8
 /* The pause before the same leader is asked again. */
 #define AGAIN_MS 50
-/* There and back at 1 Mbit/s. */
+/* The assumed speed of a slow link: 1 Mbit/s, halved because a write travels to the leader and
+ * back. */
 #define NARROW_BYTES_PER_MS 60
-/* Writes fill a batch with reads or renewals only up to this size, so that it overtakes others (peer/backlog.h). */
+/* A batch that has reads or lease renewals takes writes only up to this size. It must stay small to
+ * overtake large messages (peer/backlog.h). */
 #define MIXED_BYTES_MAX     2048
 #define VERSION_OF_DRY_RUNS 3
 
@@ -40,19 +45,20 @@ struct request {
     struct replica_operation *operation;
     uint64_t number;
     uint64_t began_ms, sent_ms;
-    uint64_t travel_ms; /* What it and the messages before it would take on a narrow link */
-    bool added;         /* The id was added to the command, as its first operation */
-    bool may_be;        /* The leader may have it in the log */
-    bool is_final;      /* It cannot be sent twice */
+    /* How long this request and the messages before it would take on a slow link. */
+    uint64_t travel_ms;
+    bool added;    /* This node has added a request id as the command's first operation */
+    bool may_be;   /* An earlier attempt may be in the leader's log */
+    bool is_final; /* A write without an id: it must not reach the log twice */
 };
 
-/* Whether the leader may put it into the log. */
+/* Whether the operation needs a log entry: it is a write, and not a dry run. */
 static bool is_proposed(const struct replica_operation *operation)
 {
     return operation->type == REPLICA_WRITE && !operation->is_dry;
 }
 
-/* How long the leader may still hold the request back by its requester's wish, if it is sent then. */
+/* Returns how much of the request's time to wait for a lock is left at the time `then_ms`. */
 static uint64_t wait_ms(const struct request *request, uint64_t then_ms)
 {
     const struct replica_operation *operation = request->operation;
@@ -81,7 +87,7 @@ static void request_append(struct request_list *requests, struct request *reques
     requests->end = &request->next;
 }
 
-/* Reads and renewals go before writes, which may be large. */
+/* Queues a request for sending. Reads and lease renewals go before writes, which may be large. */
 static void request_wait(struct request_list *waiting, struct request *request)
 {
     if (request->operation->type == REPLICA_WRITE || waiting->first == NULL) {
@@ -129,7 +135,8 @@ static void request_return(struct replica *replica, struct request *request, int
     operation_return(replica, operation, status);
 }
 
-/* The first half of the id differs between requests; the state machine relies on that. */
+/* Adds a new request id to the command, or returns false if out of memory. The first half of the id
+ * differs between requests; the state machine relies on that. */
 static bool request_id_add(struct replica *replica, struct request *request)
 {
     struct replica_operation *operation = request->operation;
@@ -156,7 +163,8 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     bool write = is_proposed(operation);
     bool open = status == REPLICA_UNKNOWN;
     bool elsewhere = status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER;
-    /* An older leader would propose it. Its cluster has no quotas. */
+    /* Let a dry run succeed without forwarding if the cluster version is too old. An older leader
+     * would carry the write out, and its cluster has no quotas to check. */
     if (elsewhere && operation->type == REPLICA_WRITE && operation->is_dry &&
         state_cluster_version(replica->state) < VERSION_OF_DRY_RUNS) {
         operation->forward = false;
@@ -178,8 +186,8 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     request->number = ++client->number;
     request->began_ms = replica_now_ms(replica);
     request->may_be = write && open;
-    /* A write that waits for a lock is proposed several times. With an id it would get the first response
-     * each time: the lock is held. */
+    /* Add a request id, unless the write waits for a lock. Such a write is proposed several times,
+     * and with an id each attempt would get the first result, "the lock is held". */
     if (write && operation->wait_ms == 0 && command_takes_request(operation->command) &&
         !request_id_add(replica, request)) {
         free(request);
@@ -193,7 +201,8 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
 
 /* ---- Sending ---- */
 
-/* The request is to be sent again, unless that could do harm or takes too long. */
+/* Queues the request to be sent again. Fails it instead if it has timed out, or if it could be
+ * carried out twice. */
 static void request_repeat(struct replica *replica, struct request *request)
 {
     bool late = is_late(replica, request, 0);
@@ -206,7 +215,8 @@ static void request_repeat(struct replica *replica, struct request *request)
     }
 }
 
-/* Whether the write or its response can only be slow, not lost. On a narrow link another copy would be slower still. */
+/* Whether a write or its response can only be delayed, not lost, because the connections have not
+ * broken. On a slow link, sending it again would only add to the delay. */
 static bool is_under_way(struct replica *replica, const struct request *request)
 {
     return request->operation->type == REPLICA_WRITE &&
@@ -254,7 +264,8 @@ static bool batch_takes(const struct forward_client *client, const struct reques
             client->batch.bytes + operation->command_bytes <= MIXED_BYTES_MAX);
 }
 
-/* Sends the next requests. False: they have to wait. */
+/* Sends one batch of waiting requests. If this node leads, they stay in client->batch for the
+ * caller. Returns false if none could be sent. */
 static bool requests_send(struct replica *replica)
 {
     struct forward_client *client = &replica->client;
@@ -285,7 +296,9 @@ static bool requests_send(struct replica *replica)
     return true;
 }
 
-/* A response may wait for an earlier one with a higher index. Both are committed, so this is short. */
+/* Returns the answered operations whose log index this node has applied, in the order of the
+ * responses. A response may have to wait behind one with a higher index. Both are committed, so
+ * that wait is short. */
 static void answered_return(struct replica *replica)
 {
     struct request_list *answered = &replica->client.answered;
@@ -298,7 +311,8 @@ static void answered_return(struct replica *replica)
             request_return(replica, request, operation->status);
             continue;
         }
-        /* The leader may be the wrong one, and soon have a successor. */
+        /* The states of this node and the leader are in dispute, so retry the read. The leader's
+         * state may be the wrong one, and then another node will soon lead. */
         operation->index = 0;
         replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
         request_repeat(replica, request);
@@ -337,7 +351,8 @@ bool forward_client_turn(struct replica *replica)
 
 /* ---- Responses ---- */
 
-/* The leader has not carried the command out. */
+/* Handles a response without a log index: the leader has refused the request, or does not know its
+ * outcome. Either fails the request or retries it. */
 static void request_refused(struct replica *replica, struct request *request)
 {
     int status = request->operation->status;
@@ -348,7 +363,8 @@ static void request_refused(struct replica *replica, struct request *request)
         request_return(replica, request, status);
         return;
     }
-    /* An earlier try may have been carried out, but further ones would meet the same quota. */
+    /* Give up with an unknown outcome. An earlier attempt may have been carried out, but the quota
+     * would refuse every retry. */
     if (status == REPLICA_OVER_QUOTA && request->operation->refusal->cause != RULE_OVER_RATE) {
         request_return(replica, request, REPLICA_UNKNOWN);
         return;
@@ -358,7 +374,8 @@ static void request_refused(struct replica *replica, struct request *request)
     request_repeat(replica, request);
 }
 
-/* The state machine has not carried this try out, because of its id. False: the response is final as it is. */
+/* Handles a write that the state machine has refused because of its request id, by failing or
+ * retrying it. Returns false, and does nothing, if the response is final as it is. */
 static bool request_id_refused(struct replica *replica, struct request *request)
 {
     struct replica_operation *operation = request->operation;
@@ -370,7 +387,8 @@ static bool request_id_refused(struct replica *replica, struct request *request)
         request_return(replica, request, REPLICA_UNKNOWN);
         return true;
     }
-    /* There was no other try: this node only lags. */
+    /* No earlier attempt can be in the log, so the id was too old only because this node lags.
+     * Retry with a newer index. */
     command_request_since_set(operation->command, operation->index);
     operation->index = 0;
     request_repeat(replica, request);
@@ -385,7 +403,9 @@ void forward_client_receive(struct replica *replica, const struct forward_frame 
         link = &(*link)->next;
     }
     if (*link == NULL || frame->run != replica->run) {
-        return; /* The second response to a repeated request, or one to an earlier process */
+        /* Ignore a second response to a repeated request, or a response to an earlier run of this
+         * node. */
+        return;
     }
     struct request *request = request_remove(&client->sent, link);
     if (!forward_response_decode(frame->payload, frame->bytes, request->added,

@@ -1,5 +1,5 @@
-/* Operations that this node passes on to the leader, because their requester does not follow
- * redirects (replica_operation.forward). Raft loop. */
+/* Forwards operations to the leader, for clients that do not follow redirects
+ * (replica_operation.forward). Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_CLIENT_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_CLIENT_H
 
@@ -13,30 +13,32 @@ struct request_list {
     struct request *first, **end;
 };
 
-/* Only client.c writes it. */
+/* The requests that this node is forwarding. Only client.c writes the fields. */
 struct forward_client {
-    struct request_list waiting;  /* To be sent */
-    struct request_list sent;     /* The oldest first */
-    struct request_list answered; /* Until this node has applied their index */
-    uint64_t number;              /* Of the last request */
-    raft_id leader;               /* Who was last asked, and in which term */
+    struct request_list waiting;  /* Requests that are yet to be sent */
+    struct request_list sent;     /* Requests without a response, oldest first */
+    struct request_list answered; /* Answered requests whose log index is not applied here yet */
+    uint64_t number;              /* The sequence number of the latest request */
+    raft_id leader;               /* The leader that was last asked; `term` is its term */
     raft_term term;
     uint64_t again_ms;  /* When to ask again after the leader could not answer */
-    uint64_t looked_ms; /* When requests were last looked through for late ones */
+    uint64_t looked_ms; /* When the requests were last checked for timeouts */
     struct forward_batch batch;
 };
 
 void forward_client_open(struct replica *replica);
 void forward_client_close(struct replica *replica);
-/* Takes an operation that needs the leader and returned with this status. False: it cannot be passed
- * on, and the status is final. */
+/* Takes over an operation that has failed on this node with `status`, to forward it to the leader.
+ * Returns false if it cannot be forwarded; `status` is then final. */
 bool forward_client_take(struct replica *replica, struct replica_operation *operation, int status);
-/* In each turn of the loop: sends requests and returns what is done. True: this node leads, and `batch` holds requests
- * for itself. The caller opens them, and calls again. */
+/* Sends requests, and returns finished operations. Call it in each iteration of the loop. Returns
+ * true if this node itself leads and `batch` holds requests for it. The caller then delivers them
+ * locally, and calls again. */
 bool forward_client_turn(struct replica *replica);
-/* A response of the leader. */
+/* Handles a response from the leader. */
 void forward_client_receive(struct replica *replica, const struct forward_frame *frame);
-/* Returns all operations, for a node that ends. */
+/* Fails all forwarded operations when the node stops. Writes that may be in the log get
+ * REPLICA_UNKNOWN, and all others `status`. */
 void forward_client_abandon(struct replica *replica, int status);
 
 #endif

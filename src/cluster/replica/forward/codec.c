@@ -1,4 +1,4 @@
-/* See codec.h. */
+/* Encodes and decodes forwarded requests and their responses. codec.h has the format. */
 #include "cluster/replica/forward/codec.h"
 
 #include "base/bytes.h"
@@ -9,14 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REQUEST_BYTES  24 /* Without the command */
+#define REQUEST_BYTES  24 /* A request's header, before the command */
 #define WAITED_BYTES   8
-#define CONTENDS_BYTES 16 /* With the former */
-#define RESPONSE_BYTES 36 /* Without what follows the number of counts */
-#define REFUSAL_BYTES  24 /* Without its three texts */
+#define CONTENDS_BYTES 16 /* The fields waited_ms and contender together */
+#define RESPONSE_BYTES 36 /* A response's header, up to and including the number of counts */
+#define REFUSAL_BYTES  24 /* A quota's refusal, without the bytes of its three strings */
 
 enum request_type {
-    REQUEST_WRITE,   /* Or a read index, if there is no command */
+    REQUEST_WRITE,   /* A write; or a read index, if there is no command */
     REQUEST_DELETES, /* A write that only deletes */
     REQUEST_LEASE_RENEW,
     REQUEST_LEASE_GET,
@@ -77,7 +77,8 @@ bool forward_request_encode(struct forward_batch *batch, uint64_t number,
     return true;
 }
 
-/* A damaged command in the log would stop all nodes. */
+/* Whether the command is valid, and of a type that clients may send. A malformed command in the log
+ * would stop all nodes. */
 static bool is_for_clients(const void *command, size_t bytes)
 {
     struct command_view view;
@@ -237,7 +238,8 @@ bool forward_response_encode(struct forward_batch *batch, uint64_t number,
     return true;
 }
 
-/* A copy with a zero byte behind it, from malloc. NULL: the frame is damaged, or memory is short. */
+/* Reads a string that follows its length, and returns a NUL-terminated copy from malloc. Returns
+ * NULL if the frame is malformed, or if out of memory. */
 static char *text_read(struct bytes_reader *rest, size_t *ret_n)
 {
     const size_t n = bytes_get(rest, 4);
@@ -292,7 +294,8 @@ static bool counts_read(const unsigned char *frame, size_t bytes, bool added,
     return operation->counts != NULL;
 }
 
-/* From malloc. NULL: the frame is damaged, or memory is short. */
+/* Decodes the details of a quota's refusal into memory from malloc. Returns NULL if the frame is
+ * malformed, or if out of memory. */
 static struct rule_refusal *refusal_read(const unsigned char *frame, size_t bytes)
 {
     struct bytes_reader rest = bytes_reader_of(frame + RESPONSE_BYTES, bytes - RESPONSE_BYTES);
@@ -329,10 +332,11 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
     operation->status = -(int)little_endian_get(frame, 4);
     operation->index = little_endian_get(frame + 8, 8);
     if (is_lease(operation->type)) {
-        const bool is_refusal =
-            operation->status != 0 && operation->index == 0; /* May be repeated */
+        /* A refused request may be retried, so its `lease` is left untouched. */
+        const bool is_refusal = operation->status != 0 && operation->index == 0;
         if (!is_refusal && !lease_read(frame, bytes, operation->lease)) {
-            operation->status = REPLICA_NO_MEMORY; /* Final, since the lease has a part of them */
+            /* Fail without a retry, because `lease` already holds a part of the results. */
+            operation->status = REPLICA_NO_MEMORY;
         }
         return true;
     }
@@ -340,7 +344,7 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
     if (operation->type == REPLICA_READ_INDEX) {
         return true;
     }
-    free(operation->refusal); /* Of an earlier try */
+    free(operation->refusal); /* Left over from an earlier attempt */
     operation->refusal = NULL;
     if (operation->status == REPLICA_OVER_QUOTA) {
         operation->refusal = refusal_read(frame, bytes);

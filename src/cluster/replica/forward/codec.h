@@ -1,46 +1,54 @@
-/* Operations and their results as frames of a batch. Integers are little-endian.
+/* The wire format of forwarded operations and their results. Each is one frame of a batch
+ * (transport.h). Integers are little-endian.
  *
  *   request                                   response
  *   u32 size of the command, or 0             u32 status (of REPLICA_ERRORS, positive)
- *   u32 what is asked: enum request_type      u32 refused_at
+ *   u32 enum request_type                     u32 refused_at
  *   u64 wait_ms, or the id of a lease         u64 index, revision, present
- *   u64 allowed_by                            u32 number of counts; counts, u32 each
- *   command
- *   u64 waited_ms, if it waits or contends. Optional: 0.2.0 neither writes nor reads it
- *   u64 contender, if it is one. Optional: releases before 0.4 neither write nor read it
+ *   u64 allowed_by                            u32 number of counts
+ *   the command                               the counts, u32 each
+ *   u64 waited_ms (optional)
+ *   u64 contender (optional)
  *
- * With a read index, `present` is the fingerprint of the leader's state at that index (health/agreement.h), or 0.
+ * A request has `waited_ms` if the operation's wait_ms or contender is not 0, and `contender` if
+ * that is not 0. Release 0.2.0 neither writes nor reads `waited_ms`. The same holds for `contender`
+ * before release 0.4.
  *
- * About a lease, the response has ttl_ms and left_ms in the places of revision and present, and in place of
- * the counts the owner's text and the keys. Before each of these stands its size, u32. refused_at tells
- * whether there are more keys.
+ * Some responses use the fields differently. Each string in them follows its size, a u32.
  *
- * With REPLICA_OVER_QUOTA the counts are followed by the refusal: u32 cause, u64 retry_after_ms, and in the same way
- * the rule's name, the message and the key. That status, and a request for a dry run, need cluster version 3.
+ * - Read index: `present` is the fingerprint of the leader's state at that index
+ *   (health/agreement.h), or 0.
+ * - Lease: ttl_ms and left_ms replace `revision` and `present`. The owner's text and the keys
+ *   replace the counts. `refused_at` tells whether there are more keys.
+ * - REPLICA_OVER_QUOTA: the counts are followed by u32 cause, u64 retry_after_ms, the rule's name,
+ *   the message and the key. This status, and a request for a dry run, need cluster version 3.
  *
- * A response with an index is final. Pure except for memory. */
+ * A response with an index other than 0 is final. The functions allocate memory, but have no other
+ * side effects.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_CODEC_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_CODEC_H
 
 #include "cluster/replica/forward/transport.h"
 #include "cluster/replica/replica.h"
 
-/* Whether operations of this type can be passed on. */
+/* Whether operations of this type can be forwarded. */
 bool forward_is_possible(enum replica_operation_type type);
 
-/* These write a frame into the batch. `wait_ms`: how long a write may wait for its lock. False: out of
- * memory. */
+/* Both functions append a frame to the batch, and return false if out of memory. `wait_ms` is how
+ * long a write may still wait for its lock. */
 bool forward_request_encode(struct forward_batch *batch, uint64_t number,
                             const struct replica_operation *operation, uint64_t wait_ms);
 bool forward_response_encode(struct forward_batch *batch, uint64_t number,
                              const struct replica_operation *operation);
 
-/* Makes the operation that is asked for. False: the frame is damaged, or memory is short. The
- * operation is then to be freed as usual. */
+/* Decodes a request into `operation`. Returns false if the frame is malformed, or if out of memory.
+ * The caller must then still free the operation as usual. */
 bool forward_request_decode(const unsigned char *frame, size_t bytes,
                             struct replica_operation *operation);
-/* Sets the results of the operation, with its status. `added`: the command began with an operation that
- * its requester does not know of. False: as above. */
+/* Decodes a response into the status and the results of `operation`. `added` means that this node
+ * has put a request id at the front of the command; positions in the results are corrected for it.
+ * Returns false if the frame is malformed, or if out of memory. */
 bool forward_response_decode(const unsigned char *frame, size_t bytes, bool added,
                              struct replica_operation *operation);
 

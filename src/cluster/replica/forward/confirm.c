@@ -1,4 +1,12 @@
-/* See confirm.h. Frames may get lost, so that the request is repeated. */
+/* Holds a write back until all members have flushed it: see confirm.h.
+ *
+ * 1. The node that has the write sends FORWARD_WANTED, with the write's log index, to each member
+ *    that has not confirmed this index.
+ * 2. Each member flushes its state up to there, and answers with FORWARD_CONFIRMED.
+ * 3. The write returns when all have confirmed, or after CONFIRM_TIMEOUTS election timeouts.
+ *
+ * Messages may get lost, so step 1 is repeated every AGAIN_MS.
+ */
 #include "cluster/replica/forward/confirm.h"
 
 #include "cluster/replica/replica_private.h"
@@ -19,7 +27,8 @@ static raft_index durable_index(struct replica *replica)
     return position.index;
 }
 
-/* NULL: it is no member. Places of former members are used again. */
+/* Finds or assigns the slot of the member `id`, reusing the slots of former members. Returns NULL
+ * if `id` is not a member. */
 static struct confirm_peer *peer_of(struct replica *replica, raft_id id)
 {
     struct confirm_peer *unused = NULL;
@@ -51,7 +60,7 @@ static void frame_send(struct replica *replica, enum forward_kind kind, raft_id 
     free(batch);
 }
 
-/* ---- Confirming ---- */
+/* ---- Confirming to other members ---- */
 
 void confirm_flush_want(struct replica *replica, raft_index index)
 {
@@ -89,7 +98,7 @@ static void wanted_serve(struct replica *replica)
     }
 }
 
-/* ---- Waiting ---- */
+/* ---- Waiting for confirmations ---- */
 
 void confirm_take(struct replica *replica, struct replica_operation *operation)
 {
@@ -110,7 +119,8 @@ static bool lags(struct replica *replica, raft_id id, raft_index index)
     return peer == NULL || peer->confirmed < index;
 }
 
-/* Returns how many members lack the entry. `names` gets them, if it is not NULL. */
+/* Returns how many members have not confirmed the entry `index`. Unless `names` is NULL, writes
+ * their names there, separated by commas. */
 static size_t lagging_find(struct replica *replica, raft_index index, FILE *names)
 {
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
@@ -185,9 +195,12 @@ void confirm_abandon(struct replica *replica)
     }
 }
 
-/* ---- Outdated grants and rules ---- */
+/* ---- Requests that were allowed by outdated users, roles or rules ---- */
 
-/* A version is settled after half an election timeout at least, and so before a write gives up waiting. */
+/* Samples the version of users, roles and rules every half election timeout. The previous sample
+ * becomes version_settled, the lowest version that forwarded requests may use. So a new version is
+ * enforced after at least half an election timeout, but before its write stops waiting for
+ * confirmations. */
 static void version_look(struct replica *replica)
 {
     struct confirm *confirm = &replica->confirm;

@@ -1,12 +1,16 @@
-/* Makes a change of users, roles or rules, or an erasure, hold on every node.
+/* Makes sure that a change of users, roles or rules, or an erasure, takes effect on every node.
  *
- * The node that was asked holds the write back until each member has confirmed that its engine has the entry
- * durably: a restart then cannot bring the old rights back. After two election timeouts the write returns with
- * the names of the others.
+ * The node that has the request holds its response back until each member has confirmed that its
+ * engine has flushed the entry. A restart then cannot bring the old rights back. After two election
+ * timeouts the write returns anyway, with the names of the members that have not confirmed.
  *
- * Those go on by old rights, but have no data from after the change. They must not get or change any through
- * the leader either. So a request says by which grants and rules it was allowed, and the leader refuses it
- * if those have been outdated for some time. Raft loop. */
+ * Such members may still use the old rights, but have no data from after the change. They must not
+ * read or write newer data through the leader either. So a forwarded request names the version of
+ * the users, roles and rules that allowed it. The leader refuses the request if that version has
+ * been outdated for some time.
+ *
+ * All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_CONFIRM_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_CONFIRM_H
 
@@ -14,36 +18,41 @@
 #include "cluster/replica/queue.h"
 #include "cluster/replica/replica.h"
 
-/* What this node and another one want of each other. */
+/* The confirmations exchanged with one other member. */
 struct confirm_peer {
-    raft_id id;           /* 0: the place is free */
-    raft_index confirmed; /* By the peer */
-    raft_index wanted;    /* By the peer; 0: nothing */
+    raft_id id;           /* 0: the slot is free */
+    raft_index confirmed; /* The peer has flushed the entries up to here */
+    raft_index wanted;    /* The index that the peer asks this node to confirm; 0: none */
 };
 
-/* Begins as zeros. Only confirm.c writes it. */
+/* The writes that wait for confirmations, and each member's progress. Initialize it with zeros.
+ * Only confirm.c writes it. */
 struct confirm {
     struct operation_queue waiting;
     raft_index asked; /* The highest index that the members were asked for */
     uint64_t asked_ms;
     raft_index flush_to, flush_asked;
     struct confirm_peer peers[REPLICA_MEMBERS_MAX + 1];
-    uint64_t version_recent, version_settled; /* Of grants and rules, one and two looks ago */
+    /* The version of users, roles and rules at the last sample, and at the sample before. */
+    uint64_t version_recent, version_settled;
     uint64_t looked_ms;
 };
 
-/* Takes a write with `everywhere` that this node has applied. */
+/* Holds a write with `everywhere`, which this node has applied, until all members confirm it. */
 void confirm_take(struct replica *replica, struct replica_operation *operation);
-/* A frame of FORWARD_WANTED or FORWARD_CONFIRMED. Its number is a log index. */
+/* Handles a frame of the kind FORWARD_WANTED or FORWARD_CONFIRMED. The frame's number is a log
+ * index. */
 void confirm_receive(struct replica *replica, const struct forward_frame *frame);
-/* Makes this node write its state to disk, once it has applied that entry. */
+/* Makes this node flush its state, once it has applied the entry `index`. */
 void confirm_flush_want(struct replica *replica, raft_index index);
-/* Once in each turn of the loop. */
+/* Sends due requests and confirmations, and returns finished writes. Call it once in each iteration
+ * of the loop. */
 void confirm_turn(struct replica *replica);
-/* Returns the writes that wait. */
+/* Returns all waiting writes to their requesters at once, when the node stops. */
 void confirm_abandon(struct replica *replica);
 
-/* Whether the grants or rules that allowed this operation of another node have been outdated for too long. */
+/* Whether the users, roles or rules that allowed this forwarded operation have been outdated for
+ * too long. */
 bool confirm_is_outdated(const struct replica *replica, const struct replica_operation *operation);
 
 #endif

@@ -1,4 +1,10 @@
-/* See mail.h. */
+/* Sends a request to one particular member, and serves such requests: see mail.h. A request is a
+ * question, or a change of the membership. Its sender keeps it as a struct letter, and its receiver
+ * as a struct errand.
+ *
+ * If the receiver of a change replies that it does not lead, the sender waits for a new leader, and
+ * submits the change again. A request without a reply fails at its deadline.
+ */
 #include "cluster/replica/forward/mail.h"
 
 #include "cluster/replica/replica_private.h"
@@ -9,10 +15,12 @@
 #include <stdlib.h>
 
 #define QUESTION_MS 2000
-/* How long a change waits for a leader that was replaced, or for its successor. In election timeouts. */
+/* After the leader has changed, a membership change waits this many election timeouts for the old
+ * leader's reply, or for a new leader. */
 #define PATIENCE_TIMEOUTS 8
-/* Beyond these: REPLICA_BUSY. */
-#define LETTERS_MAX 64 /* To one member, so that a silent one leaves room for the others */
+/* Limits on open requests, sent and received. Further ones fail with REPLICA_BUSY. */
+/* Counted for each member, so that a silent member leaves room for the others. */
+#define LETTERS_MAX 64
 #define ERRANDS_MAX 64
 
 struct letter {
@@ -24,9 +32,10 @@ struct letter {
     bool is_declined; /* The receiver does not lead, and has dropped the change */
 };
 
-/* A letter as its receiver has it. */
+/* A request that this node has received, and where to send the reply. */
 struct errand {
-    struct replica_operation operation; /* First: replica_operation_free frees the whole */
+    /* Must be first: replica_operation_free frees the whole struct. */
+    struct replica_operation operation;
     struct replica_change change;
     raft_id from;
     char address[256];
@@ -91,7 +100,8 @@ static bool has_room(const struct mail *mail, raft_id to)
     return n < LETTERS_MAX;
 }
 
-/* 0, or a REPLICA_ code: nothing was sent. */
+/* Sends the operation to the member `to`, and allows `wait_ms` for the reply. Returns 0, or a
+ * REPLICA_ code if nothing was sent. */
 static int letter_send(struct replica *replica, struct replica_operation *operation, raft_id to,
                        uint64_t wait_ms)
 {
@@ -135,7 +145,9 @@ void mail_ask(struct replica *replica, struct replica_operation *operation)
     }
 }
 
-/* The last leader's answer does not tell what an earlier one has done. */
+/* Corrects the status of a forwarded membership change that an earlier leader may have carried out,
+ * in part or in full. The last leader's status does not reflect that. So "no such member" counts as
+ * a successful removal, and temporary errors become REPLICA_UNKNOWN. */
 static int status_overall(const struct replica_operation *operation, int status)
 {
     if (operation->type == REPLICA_ASK || !operation->change->forward ||
@@ -225,7 +237,7 @@ void mail_turn(struct replica *replica)
         }
         if (letter->is_declined && is_replaced && leader != 0) {
             change_take(replica, letter_remove(link));
-            link = &replica->mail.letters; /* That may have changed the list */
+            link = &replica->mail.letters; /* change_take may have changed the list */
         } else if (now >= letter->deadline_ms) {
             letter_give_up(replica, link);
         } else {
@@ -255,7 +267,8 @@ static void errand_reply(struct replica *replica, struct replica_operation *oper
     replica_operation_free(operation);
 }
 
-/* A node that was removed, or lags far behind, no longer knows who may do what. */
+/* Admits a received request, or returns a REPLICA_ code. Refuses a sender that was removed, and a
+ * change from a sender that lags far behind: their permission checks may be outdated. */
 static int errand_admit(struct replica *replica, const struct errand *errand)
 {
     const struct replica_operation *operation = &errand->operation;

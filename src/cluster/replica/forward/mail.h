@@ -1,9 +1,13 @@
-/* Requests to one particular member: questions (REPLICA_ASK), and changes of the membership for the leader.
+/* Requests to one particular member, called "letters": questions (REPLICA_ASK), and changes of the
+ * membership for the leader.
  *
- * Unlike a request of client.h, a letter has no request id. So it is never sent again while its outcome is open.
- * Only members of release 0.3 or later get letters. A reply also reaches a sender that was removed meanwhile.
+ * Unlike a request of client.h, a letter has no request id. So it is never sent again while its
+ * outcome is unknown. Only members of release 0.3 or later get letters. A reply also reaches a
+ * sender that was removed meanwhile.
  *
- * Failure: without a reply a question returns as REPLICA_UNREACHABLE, and a change as REPLICA_UNKNOWN. Raft loop. */
+ * Without a reply, a question fails with REPLICA_UNREACHABLE, and a change with REPLICA_UNKNOWN.
+ * All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_MAIL_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_MAIL_H
 
@@ -12,29 +16,32 @@
 struct replica;
 struct replica_operation;
 
-/* Only mail.c writes it. */
+/* The open requests to and from other members. Only mail.c writes the fields. */
 struct mail {
-    struct letter *letters;  /* Sent by this node */
-    uint64_t number;         /* Of the last letter */
-    struct inbox *questions; /* See replica_questions() */
+    struct letter *letters;  /* Open requests that this node has sent */
+    uint64_t number;         /* The sequence number of the last request sent */
+    struct inbox *questions; /* Received questions: see replica_questions() */
     struct inbox *check_questions;
-    size_t n_errands; /* Letters of others that this node works on */
+    size_t n_errands; /* Received requests that have no reply yet */
     struct forward_batch batch;
 };
 
-/* 0, or -1: no memory or descriptors. Call mail_close in either case. */
+/* Creates the inboxes. Returns 0, or -1 if out of memory or descriptors. Call mail_close in either
+ * case. */
 int mail_open(struct mail *mail);
 void mail_close(struct mail *mail);
-/* Takes a REPLICA_ASK. */
+/* Sends the question of a REPLICA_ASK operation, or returns the operation with an error. */
 void mail_ask(struct replica *replica, struct replica_operation *operation);
-/* As queue_return(), for a change of the membership. It goes to the leader instead if its requester wants that. */
+/* Returns a change of the membership to its requester, as queue_return() does. But if the change
+ * has `forward` and another node leads, sends it to that node instead. */
 void mail_change_return(struct replica *replica, struct replica_operation *operation, int status);
-/* Frames of the kinds FORWARD_LETTER and FORWARD_REPLY. */
+/* The handlers of the frames FORWARD_LETTER and FORWARD_REPLY. */
 void mail_letter_receive(struct replica *replica, const struct forward_frame *frame);
 void mail_reply_receive(struct replica *replica, const struct forward_frame *frame);
-/* Once in each turn of the loop. */
+/* Fails requests that have timed out, and retries declined changes with a new leader. Call it once
+ * in each iteration of the loop. */
 void mail_turn(struct replica *replica);
-/* Returns all operations, for a node that ends. */
+/* Fails all requests that this node has sent, when the node stops. */
 void mail_abandon(struct replica *replica);
 
 #endif

@@ -1,4 +1,4 @@
-/* See mail_codec.h. */
+/* Encodes and decodes requests to one member, and their replies. mail_codec.h has the format. */
 #include "cluster/replica/forward/mail_codec.h"
 
 #include "base/bytes.h"
@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Without bytes and texts. */
+/* The fixed part of a frame, without the message or the strings. */
 #define QUESTION_BYTES 24
 #define CHANGE_BYTES   40
 
 enum { FLAG_OBSERVER = 1, FLAG_FORCE = 2, FLAG_OWN = 4, FLAG_BEGUN = 8, FLAG_IF_MEMBER = 16 };
 
-/* By their numbers in a frame. */
+/* The types of operation, indexed by their number in a frame. */
 static const enum replica_operation_type types[] = {
     REPLICA_ANSWER,   REPLICA_JOIN,    REPLICA_REMOVE, REPLICA_REPLACE,
     REPLICA_TRANSFER, REPLICA_PROMOTE, REPLICA_DEMOTE};
@@ -131,7 +131,7 @@ bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operatio
     if (!change_read(bytes, frame->len, room)) {
         return false;
     }
-    room->detail[0] = '\0'; /* Of an earlier leader */
+    room->detail[0] = '\0'; /* Drop the explanation that an earlier leader may have given */
     return operation_change_is_valid(operation->type, room);
 }
 

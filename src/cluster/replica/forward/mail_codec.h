@@ -1,30 +1,36 @@
-/* Letters and replies of mail.h as frames. Both have one layout. Integers are little-endian.
+/* The wire format of requests to one member (the "letters" of mail.h) and of their replies. Both
+ * have the same layout. Integers are little-endian.
  *
- *   u16 what is asked: see `types` in mail_codec.c
+ *   u16 type of the operation: see `types` in mail_codec.c
  *   u16 1 for a question about health checks, which release 0.3 drops; else 0
- *   u32 status (of REPLICA_ERRORS, positive); only a reply has one
+ *   u32 status (of REPLICA_ERRORS, positive); only used in a reply
  *   u64 allowed_by
  *
- *   then of a question or an answer      of a change
- *   u64 size                             u64 flags, incarnation, leader_id
- *   the bytes                            its texts, each with a NUL
+ * The rest depends on the type:
  *
- * Pure except for memory. */
+ *   a question or an answer      a change of the membership
+ *   u64 size of the message      u64 flags, incarnation, leader_id
+ *   the message                  the strings of the change, each with a NUL
+ *
+ * The functions allocate memory, but have no other side effects.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_MAIL_CODEC_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_MAIL_CODEC_H
 
 #include "cluster/replica/forward/transport.h"
 #include "cluster/replica/operation.h"
 
-/* Writes a frame into the batch. False: out of memory. */
+/* Appends the operation to the batch, as a request or a reply. Returns false if out of memory. */
 bool mail_encode(struct forward_batch *batch, uint64_t number,
                  const struct replica_operation *operation);
 
-/* Fills an operation of zeros: a REPLICA_ANSWER, or a change that borrows `room`. False: the frame is damaged, or
- * memory is short. The operation then owns nothing. */
+/* Decodes a request into a zeroed operation: a REPLICA_ANSWER, or a membership change that is
+ * stored in `room` and borrows it. Returns false if the frame is malformed, or if out of memory.
+ * The operation then owns no memory. */
 bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operation *operation,
                         struct replica_change *room);
-/* Sets the results of the operation, with its status. False: as above, and nothing was changed. */
+/* Decodes a reply into the status and the results of `operation`. Returns false, and changes
+ * nothing, if the frame is malformed or if out of memory. */
 bool mail_reply_decode(const struct raft_buffer *frame, struct replica_operation *operation);
 
 #endif

@@ -1,4 +1,5 @@
-/* See messages.h. */
+/* Dispatches the frames of TierKV's own messages between members (transport.h) to their handlers.
+ */
 #include "cluster/replica/forward/messages.h"
 
 #include "cluster/replica/replica_private.h"
@@ -7,7 +8,7 @@
 
 typedef void (*frame_receiver)(struct replica *replica, const struct forward_frame *frame);
 
-/* A kind without a receiver is dropped. */
+/* The handler for each kind of frame. Frames of a kind without a handler are dropped. */
 static const frame_receiver receivers[FORWARD_KINDS] = {
     [FORWARD_REQUESTS] = forward_server_take,
     [FORWARD_RESPONSES] = forward_client_receive,
@@ -56,7 +57,8 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
     return true;
 }
 
-/* A node that has become the leader serves the requests that it was about to pass on. */
+/* Delivers a batch that this node has addressed to itself. That happens if it becomes the leader
+ * while it has requests to forward. */
 static void own_batch_open(struct replica *replica, const struct forward_batch *batch)
 {
     for (size_t i = 0; i < batch->n; i++) {

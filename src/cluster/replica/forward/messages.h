@@ -1,4 +1,5 @@
-/* Gives each message that members send beside Raft's own (transport.h) to its receiver. Raft loop. */
+/* Dispatches the messages between members that are not part of Raft (transport.h) to their
+ * handlers. Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_MESSAGES_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_MESSAGES_H
 
@@ -6,9 +7,11 @@
 
 struct replica;
 
-/* Whether the message is a batch; it is then opened and freed. */
+/* If the message is a batch of frames, passes them to their handlers, frees the message and returns
+ * true. Returns false if the message is for Raft. */
 bool forward_receive(struct replica *replica, struct raft_message *message);
-/* Once in each turn of the loop. */
+/* Sends pending requests, responses and confirmations, and handles their timeouts. Call it once in
+ * each iteration of the loop. */
 void forward_turn(struct replica *replica);
 
 #endif

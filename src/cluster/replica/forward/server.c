@@ -1,10 +1,11 @@
-/* The leader's side of client.c.
+/* Serves, on the leader, the requests that other nodes forward (client.c).
  *
- * Each request becomes an operation of this node, under the same limits as those of its clients. Its
- * result goes back with the log index. The asking node is also told at once that this index is
+ * Each request becomes an operation of this node, under the same limits as those of its clients.
+ * Its result goes back with the log index. The asking node is also told at once that this index is
  * committed. Otherwise it would wait for the next heartbeat.
  *
- * Failure: without memory a request or a response is lost, and the node asks again. */
+ * If memory runs out, a request or a response is dropped, and the other node asks again.
+ */
 #include "cluster/replica/forward/server.h"
 
 #include "cluster/replica/replica_private.h"
@@ -14,7 +15,8 @@
 #include <stdlib.h>
 
 struct response {
-    struct replica_operation operation; /* First: replica_operation_free frees the whole */
+    /* Must be first: replica_operation_free frees the whole struct. */
+    struct replica_operation operation;
     struct response *next;
     raft_id from;
     uint64_t run, number;

@@ -1,4 +1,5 @@
-/* Serves the requests that other nodes pass on from their clients: see client.h. Raft loop. */
+/* Serves the requests that other nodes forward for their clients: see client.h. Runs on the Raft
+ * loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_SERVER_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_SERVER_H
 
@@ -8,7 +9,7 @@
 struct replica;
 struct response;
 
-/* Only server.c writes it. */
+/* The responses that are yet to be sent. Only server.c writes the fields. */
 struct forward_server {
     struct response *done, **done_end; /* Operations whose responses are to be sent */
     struct forward_batch batch;
@@ -16,10 +17,11 @@ struct forward_server {
 
 void forward_server_open(struct replica *replica);
 void forward_server_close(struct replica *replica);
-/* A request of another node, or of this one. */
+/* Handles a forwarded request. It may also come from this node, if it has just become the leader.
+ */
 void forward_server_take(struct replica *replica, const struct forward_frame *frame);
-/* In each turn of the loop: sends the responses. True: `batch` holds responses for this node itself. The caller opens
- * them, and calls again. */
+/* Sends the pending responses. Call it in each iteration of the loop. Returns true if `batch` holds
+ * responses for this node itself. The caller then delivers them locally, and calls again. */
 bool forward_server_turn(struct replica *replica);
 
 #endif

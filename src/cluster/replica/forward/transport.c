@@ -1,4 +1,5 @@
-/* See transport.h. */
+/* Packs TierKV's own messages into Raft's AppendEntries, and unpacks them. transport.h has the
+ * format. */
 #include "cluster/replica/forward/transport.h"
 
 #include "cluster/raft/driver/driver.h"
@@ -6,7 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
-/* The previous index of the first kind of batch; the others follow. read_index.c and join.c use higher ones. */
+/* The prev_log_index that marks a batch of FORWARD_REQUESTS. The other kinds use the following
+ * numbers. The special messages of read_index.c, flight.c and join.c use much higher ones. */
 #define REQUESTS_INDEX (UINT64_C(1) << 60)
 
 void forward_batch_begin(struct forward_batch *batch, enum forward_kind kind, uint64_t run)
@@ -52,8 +54,8 @@ bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft
 bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, raft_id to,
                            const char *address)
 {
-    assert(batch->kind != FORWARD_NONE &&
-           batch->n > 0); /* Or the peer takes it for a message of Raft */
+    /* The peer would mistake an empty batch, or one without a kind, for a message of Raft. */
+    assert(batch->kind != FORWARD_NONE && batch->n > 0);
     struct raft_entry entries[FORWARD_FRAMES_MAX];
     for (size_t i = 0; i < batch->n; i++) {
         entries[i] = (struct raft_entry){

@@ -1,12 +1,20 @@
-/* What nodes send each other beside Raft's own messages: requests to the leader, and its responses.
+/* The transport for messages between nodes that are not part of Raft, such as forwarded requests
+ * and their responses. Each message is a "frame", and frames of one kind travel together in a
+ * "batch".
  *
- * A batch travels as an AppendEntries of term 0, which no leader sends. So it needs no connection of its
- * own, and a node that does not know batches rejects it as an old message. Each entry is a frame: its
- * term is the number of the request, and its payload is in codec.h.
+ * A batch is sent as an AppendEntries of term 0, which no leader sends. So it needs no connection
+ * of its own, and a node that does not know batches rejects it as an old message. The fields are
+ * used as follows:
  *
- * Payloads end with zeros up to a multiple of 8 bytes. The message's previous index tells the
- * kind, and its previous term is the run of the process that asks. Its commit index is the sender's term,
- * or 0 from release 0.2. A batch may get lost or overtake another, but it never comes twice. Raft loop. */
+ *   prev_log_index    the kind of the batch
+ *   prev_log_term     the "run": a random id that the asking node chooses at each start
+ *   leader_commit     the sender's term; release 0.2 sends 0
+ *   an entry's term   the frame's number, for example the number of a request
+ *   an entry's data   the frame's payload, padded with zeros to a multiple of 8 bytes
+ *
+ * codec.h has the payloads of forwarded requests. A batch may get lost or overtake another, but it
+ * never arrives twice. All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_TRANSPORT_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_TRANSPORT_H
 
@@ -17,7 +25,8 @@
 
 struct driver;
 
-/* The numbers travel. messages.c has the receiver of each kind. */
+/* The kinds of frame. The numbers are part of the protocol, and must not change. messages.c has the
+ * handler of each kind. */
 enum forward_kind {
     FORWARD_NONE,
     FORWARD_REQUESTS,
@@ -46,8 +55,8 @@ enum forward_kind {
 struct forward_frame {
     enum forward_kind kind;
     raft_id from;
-    const char *address; /* The sender's; NULL: this node is the sender */
-    raft_term term;      /* The sender's; 0: not known, or this node is the sender */
+    const char *address; /* The sender's address; NULL if this node is the sender */
+    raft_term term;      /* The sender's term; 0 if unknown, or if this node is the sender */
     uint64_t run, number;
     const unsigned char *payload;
     size_t bytes;
@@ -61,7 +70,7 @@ struct forward_batch {
     enum forward_kind kind;
     uint64_t run;
     size_t n, bytes, capacity;
-    unsigned char *payload; /* From raft_malloc */
+    unsigned char *payload; /* The payloads of all frames; from raft_malloc */
     struct {
         uint64_t number;
         size_t at, bytes;
@@ -71,21 +80,22 @@ struct forward_batch {
 /* Begins an empty batch. */
 void forward_batch_begin(struct forward_batch *batch, enum forward_kind kind, uint64_t run);
 bool forward_batch_is_full(const struct forward_batch *batch);
-/* Adds a frame and returns the room for its payload, filled with zeros. NULL: out of memory. */
+/* Adds a frame, and returns the zeroed buffer for its payload. Returns NULL if out of memory. */
 unsigned char *forward_batch_add(struct forward_batch *batch, uint64_t number, size_t bytes);
-/* Sends the frames and empties the batch. False: they are lost, since memory is short or too many
- * messages wait for that node. */
+/* Sends the frames and empties the batch. Returns false if they were dropped, because memory is
+ * short or too many messages are queued for that node. */
 bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft_id to);
-/* The same. If the node is no longer in the configuration, the frames go to this address. */
+/* Like forward_batch_send, but sends to `address` if the node is no longer in the configuration. */
 bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, raft_id to,
                            const char *address);
 void forward_batch_free(struct forward_batch *batch);
 
-/* FORWARD_NONE: the message is Raft's own. */
+/* Returns the kind of a batch, or FORWARD_NONE for an ordinary message of Raft. */
 enum forward_kind forward_kind(const struct raft_message *message);
-/* The frame in that entry of a batch. */
+/* Returns frame `i` of a received batch. */
 struct forward_frame forward_frame_of(const struct raft_message *message, unsigned i);
-/* Whether the message rejects a batch of this kind. A release that does not know the kind answers so. */
+/* Whether the message rejects a batch of this kind, as a release does that does not know the kind.
+ */
 bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind);
 
 #endif

@@ -1,4 +1,5 @@
-/* See agreement.h. */
+/* Tracks whether this node's state matches the cluster's, and stops a node whose state a majority
+ * contradicts. See agreement.h. */
 #include "cluster/replica/health/agreement.h"
 
 #include "cluster/replica/replica_private.h"
@@ -72,7 +73,8 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
 {
     const struct agreement *agreement = &replica->agreement;
     assert(index <= replica->driver.applied);
-    /* A majority has confirmed since the start that nothing later was committed. */
+    /* Since this node's start, a majority has confirmed that nothing after `index` is committed. If
+     * the state was already beyond `index` at the start, it has writes that the cluster lacks. */
     if (index < agreement->start_index) {
         outvote(replica, "it has applied writes that the cluster lacks, after", index);
         return false;
@@ -80,7 +82,8 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
     const uint64_t own = agreement_fingerprint_at(agreement, index);
     const bool is_compared = own != 0 && leader_fingerprint != 0;
     const bool differs = is_compared ? own != leader_fingerprint : replica->pulse.state_differs;
-    /* A leader goes by its census. A follower that has forgotten that index has learnt nothing. */
+    /* On a follower, the comparison begins or ends a dispute, if it still knows its own fingerprint
+     * at that index. A leader decides from the reports of all members instead (census.h). */
     if (!driver_is_leader(&replica->driver) && own != 0) {
         agreement_dispute(replica, differs);
     }

@@ -1,25 +1,28 @@
-/* Whether this node's state is that of the cluster, and what follows if it is not.
+/* Tracks whether this node's state matches the cluster's. A node has one of three standings:
  *
- *   standing   begins                                             the node
- *   agreed     at the start; when its state is like the           serves
- *              leader's, or a leader's like that of most voters
- *   disputed   when its state is unlike the leader's; for a       votes and stores entries. It is not ready, has no
- *              leader, unlike a voter's, and no majority of       lease, ends no read index, takes no write as the
- *              the voters has its state                           leader, and sends nobody its state or history
- *   outvoted   when a majority has another log                    notes that (members/wrong_data.h), and fails
- *              (driver/dissent.h) or another state (census.h)
+ * - Agreed: the node serves normally. It starts so. A follower returns here when its state equals
+ *   the leader's, and a leader when its state equals that of most voters.
+ * - Disputed: a follower's state differs from the leader's. Or a leader's state differs from a
+ *   voter's, and no majority of the voters shares it. The node still votes and stores entries. It
+ *   is not ready, has no leader lease, completes no read index, accepts no write as the leader, and
+ *   sends nobody its state or history.
+ * - Outvoted: a majority has another log (driver/dissent.h) or another state (census.h). The node
+ *   records that on disk (members/wrong_data.h), and stops.
  *
- * States are compared by their fingerprints at the same log index. Pulses carry them (pulse.h), and so does each read
- * index. So a follower never answers a `consistent` read if its state at that index was unlike the leader's.
+ * States are compared by their fingerprints at the same log index. The members' regular reports
+ * carry fingerprints (pulse.h), and so does each read index. So a follower never answers a
+ * `consistent` read if its state at that index differed from the leader's.
  *
- * Raft loop. */
+ * All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_AGREEMENT_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_AGREEMENT_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Enough for the entries that a node applies during a round trip. */
+/* How many recent fingerprints a node remembers: enough for the entries that it applies during a
+ * round trip. */
 #define AGREEMENT_SAMPLES 4096
 
 struct replica;
@@ -29,12 +32,12 @@ struct agreement_sample {
     uint64_t fingerprint; /* 0: not known */
 };
 
-/* Only agreement.c writes it. */
+/* This node's standing, and its recent fingerprints. Only agreement.c writes the fields. */
 struct agreement {
     enum { AGREEMENT_AGREED, AGREEMENT_DISPUTED, AGREEMENT_OUTVOTED } standing;
-    const char *finding; /* Why it is outvoted, and at which entry */
+    const char *finding; /* Why the node is outvoted; finding_index is the log entry concerned */
     uint64_t finding_index;
-    uint64_t start_index; /* Of the state at the start */
+    uint64_t start_index; /* The applied index when the node started */
     struct agreement_sample samples[AGREEMENT_SAMPLES];
 };
 
@@ -43,25 +46,29 @@ static inline bool agreement_holds(const struct agreement *agreement)
     return agreement->standing == AGREEMENT_AGREED;
 }
 
-/* Of a position's revision and state hash. Never 0. It travels between nodes, so it must not change. */
+/* Combines a revision and a state hash into a fingerprint, which is never 0. Nodes exchange
+ * fingerprints, so the formula must not change. */
 uint64_t agreement_fingerprint(uint64_t revision, uint64_t state_hash);
-/* Of this node's state after that entry. 0: not known. */
+/* Returns the fingerprint of this node's state after the entry `index`, or 0 if it is not known. */
 uint64_t agreement_fingerprint_at(const struct agreement *agreement, uint64_t index);
 
-/* After the driver's start, before any message. */
+/* Records the state with which the node starts. Call it after driver_start, before any message
+ * arrives. */
 void agreement_open(struct replica *replica);
-/* After each applied entry. */
+/* Records the fingerprint of the current state. Call it after each applied entry. */
 void agreement_applied(struct replica *replica);
-/* Whether this node may answer from its state, now that it has applied the leader's read index. The fingerprint is 0
- * if the leader has told none, as releases up to 0.5.0 do. */
+/* Whether this node may answer from its state, now that it has applied the leader's read index. The
+ * comparison may change the node's standing. `leader_fingerprint` is 0 if the leader has sent none,
+ * as releases up to 0.5.0 do. */
 bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t leader_fingerprint);
 /* Whether other members may get this node's state or history. */
 bool agreement_allows_copy(const struct replica *replica);
-/* Has no effect on a node that is outvoted. */
+/* Sets the standing to disputed, or back to agreed. Has no effect on a node that is outvoted. */
 void agreement_dispute(struct replica *replica, bool is_disputed);
-/* A majority had another state after that entry. */
+/* Marks this node as outvoted, because a majority had another state after the entry `index`. */
 void agreement_outvote(struct replica *replica, uint64_t index);
-/* At the beginning of each turn of the loop. Fails the driver of a node that is outvoted. */
+/* Stops the Raft driver if this node is outvoted. Call it at the beginning of each iteration of the
+ * loop. */
 void agreement_turn(struct replica *replica);
 
 #endif

@@ -1,4 +1,5 @@
-/* See catch_up.h. */
+/* Measures how stale this node's state is. A follower does so with "probes", regular requests for a
+ * read index. See catch_up.h. */
 #include "cluster/replica/health/catch_up.h"
 
 #include "cluster/replica/replica_private.h"
@@ -57,7 +58,8 @@ static void probe_returned(struct replica *replica, struct replica_operation *op
     }
 }
 
-/* A little less than a heartbeat, so that each one that wakes the loop finds a probe due. */
+/* Returns the time between probes. It is a little less than a heartbeat, so that a probe is due
+ * whenever a heartbeat wakes the loop. */
 static uint64_t probe_interval_ms(const struct replica *replica)
 {
     const uint64_t ms = (uint64_t)replica->options.heartbeat_ms * 3 / 4;
@@ -72,7 +74,8 @@ void catch_up_turn(struct replica *replica)
         return;
     }
     if (leadership_has_lease(replica)) {
-        /* Another node may have been elected since the majority's last answer. */
+        /* A leader's state is known to be current only as of a majority's last answer. Another node
+         * may have been elected since. */
         const uint64_t followed_ms = driver_majority_followed_ms(&replica->driver);
         current_note(replica, followed_ms != 0 ? followed_ms : now);
     } else if (state_cluster_version(replica->state) == 0) {

@@ -1,11 +1,14 @@
-/* How old this node's state is: the last moment at which it had all that the cluster had committed.
+/* Tracks the age of this node's state: the last moment at which it had all that the cluster had
+ * committed.
  *
- * Messages from the leader do not tell: they may be late, and their entries may wait to be applied. So a node
- * without the leader's lease asks for a read index about once a heartbeat. When that returns, the state is at
- * least as new as the question. While a member runs release 0.1 nobody can be asked, and the commit index in the
- * leader's messages has to do.
+ * Messages from the leader do not tell the age: they may be late, and their entries may wait to be
+ * applied. So a node without the leader lease sends a "probe", a request for a read index, about
+ * once a heartbeat. When the probe returns, the state has all that was committed when it was sent.
+ * While a member runs release 0.1, probes are not possible, and the commit index in the leader's
+ * messages is used instead.
  *
- * Raft loop. After a failure the state only grows older. */
+ * If probes fail, the age just keeps growing. All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_CATCH_UP_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_CATCH_UP_H
 
@@ -14,20 +17,21 @@
 #include <raft.h>
 #include <stdatomic.h>
 
-/* Only catch_up.c writes it. */
+/* How far this node has caught up. Only catch_up.c writes the fields. */
 struct catch_up {
-    /* Any thread. The state has all that was committed by then; 0: it has not caught up since the start */
+    /* The state has all that was committed by this time; 0: the node has not caught up since its
+     * start. Any thread may read it. */
     _Atomic uint64_t current_ms;
     uint64_t last_contact_ms; /* When a leader was last heard; 0: never */
     struct replica_operation probe;
-    bool probes; /* It is under way */
+    bool probes; /* `probe` has not returned yet */
     uint64_t probed_ms;
-    raft_index target; /* A commit index that the leader has told, and when; 0: none */
+    raft_index target; /* Used without probes: a commit index received at target_ms; 0: none */
     uint64_t target_ms;
     bool too_far_behind; /* This node needs the whole state from the leader */
 };
 
-/* Whether the operation is such a question, of this node or of another. No client waits for it. */
+/* Whether the operation is a probe, of this node or of another. No client waits for a probe. */
 static inline bool catch_up_is_probe(const struct replica_operation *operation)
 {
     return operation->type == REPLICA_READ_INDEX && operation->returned != NULL &&
@@ -35,9 +39,11 @@ static inline bool catch_up_is_probe(const struct replica_operation *operation)
 }
 
 void catch_up_received(struct replica *replica, const struct raft_message *message);
-/* The leader no longer has the entries that this node needs. */
+/* Records that this node needs a state transfer, because the leader no longer has the entries that
+ * it lacks. */
 void catch_up_snapshot_offered(struct replica *replica, raft_index index);
-/* Once in each turn of the loop. Publishes the status when the node has caught up. */
+/* Updates current_ms, or sends a probe if one is due. Publishes the status when the node first
+ * catches up. Call it once in each iteration of the loop. */
 void catch_up_turn(struct replica *replica);
 
 #endif

@@ -1,10 +1,12 @@
-/* See census.h. */
+/* Evaluates the members' reports on the leader, to find clocks and states that differ from the
+ * majority's. In a "ballot", all members report their state at the same log index. See census.h. */
 #include "cluster/replica/health/census.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-/* A member that cannot tell its state at a ballot's index gets another chance after this time. */
+/* A new ballot may replace the current one after this time. So a member that could not report its
+ * state at the old ballot's index gets another chance. */
 #define BALLOT_MS 3000
 
 struct census_row *census_row(struct census *census, uint64_t raft_id, uint64_t now_ms)
@@ -34,7 +36,8 @@ void census_forget(struct census *census, uint64_t now_ms, uint64_t age_ms)
     census->n = n;
 }
 
-/* Of two clocks in the middle, prefers one that was right so far, and then the one nearer to the cluster's. */
+/* Returns the median of the known clocks. With an even number of clocks, it prefers the middle one
+ * that was not skewed so far, and then the one nearer to the cluster's time. */
 static const struct census_clock *median_of(const struct census *census)
 {
     const struct census_row *sorted[REPLICA_MEMBERS_MAX];
@@ -70,7 +73,8 @@ int64_t census_skew_ms(const struct census *census, const struct census_row *row
 
 bool census_differs(const struct census *census, const struct census_row *row)
 {
-    /* A member that was right so far weighs a little more, so that it is not blamed when the others are away. */
+    /* Count the members for and against the leader's state. A member that was right so far weighs a
+     * little more, so that a tie does not blame it while others are away. */
     int for_leader = 0;
     for (const struct census_row *at = census->rows; at < census->rows + census->n; at++) {
         const int weight = 2 * REPLICA_MEMBERS_MAX + !at->differs;
@@ -106,8 +110,10 @@ bool census_ballot_open(struct census *census, uint64_t index, uint64_t now_ms)
     return true;
 }
 
-/* Most voters decide. Most members do so between two halves of the voters, and beside a sole voter: one node's word
- * never stops another. */
+/* Whether the state with this fingerprint has won the ballot. Normally it needs a majority of the
+ * voters. If exactly half of the voters have it, or there is only one voter, it needs a majority of
+ * voters and observers together, and at least two nodes. So the report of a single node never stops
+ * another. */
 static bool wins(const struct census *census, uint64_t fingerprint)
 {
     size_t n_voters = 0, n_observers = 0;

@@ -1,4 +1,5 @@
-/* See disk_room.h. */
+/* Accounts for the free space of the data disk, and decides when writes must stop or may resume.
+ * See disk_room.h. */
 #include "cluster/replica/health/disk_room.h"
 
 #include "base/number.h"
@@ -7,24 +8,27 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-/* With less, libraft cannot prepare the next log segments of 8 MiB, and writes hang silently. */
+/* Space that must always stay free. With less, the next log segments of 8 MiB cannot be prepared,
+ * and writes hang silently. */
 #define FLOOR_BYTES (16 * MIB)
-/* For deletes, which need room in the log and in the warm tier before they make any. Also for
- * writes that were under way when space ran out. */
+/* A reserve for deletes, which need space in the log and in the warm tier before they free any. It
+ * also serves the writes that were under way when space ran out. */
 #define RESERVE_BYTES (32 * MIB)
-/* The part of it for the log, when the warm tier can reuse pages of its own. */
+/* The part of the reserve that must be free on the disk for the log, even if the warm tier can
+ * reuse its own pages. */
 #define LOG_RESERVE_BYTES (10 * MIB)
-/* The part of that for writes that were under way: in the log, and as much again in the warm
- * tier. */
+/* How much of the reserve the log may give to writes that were under way. They need as much again
+ * in the warm tier. */
 #define LATE_BYTES (10 * MIB)
-/* Writes are accepted again once this much is left: log segments come and go. They are also
- * accepted if some room stays for a while. That wait doubles each time it proves too short. */
+/* After a shortage, writes resume at once if PLENTY_BYTES are available; the margin allows for log
+ * segments being created and removed. Writes also resume if less space stays available for a while.
+ * That wait doubles each time it proves too short. */
 #define PLENTY_BYTES (16 * MIB)
 #define WAIT_MS_MIN  5000
 #define WAIT_MS_MAX  300000
-/* About this much is always on its way to the warm tier. */
+/* About this much data is normally unflushed, so it is no reason to wait for a flush. */
 #define UNFLUSHED_BYTES MIB
-/* Between two defragmentations, so that each covers many deletes. */
+/* The pause between two defragmentations, so that each covers many deletes. */
 #define PACKING_PAUSE_MS 3000
 
 static uint64_t less(uint64_t from, uint64_t bytes)
@@ -64,14 +68,15 @@ static bool has_recovered(struct disk_room *room, uint64_t now_ms)
     return true;
 }
 
-/* Room for writes, by the limit for everything and the limit for the log. */
+/* Returns the space left for writes: the smaller of the margins above least_bytes and
+ * log_least_bytes. */
 static uint64_t left(const struct disk_room *room, uint64_t usable_bytes, uint64_t log_bytes)
 {
     return number_least(less(usable_bytes, room->least_bytes),
                         less(log_bytes, room->log_least_bytes));
 }
 
-/* Whether unflushed bytes still hide how much room there is. */
+/* Whether so much data is unflushed that the space left is only known after the next flush. */
 static bool flush_hides_room(const struct disk_room *room)
 {
     return room->unflushed_bytes + room->taken_bytes > UNFLUSHED_BYTES;
@@ -89,7 +94,8 @@ void disk_room_look(struct disk_room *room, const struct disk_room_look *look)
     room->usable_bytes = less(all_bytes, look->unflushed_bytes);
     room->left_bytes = left(room, room->usable_bytes, log_bytes);
     room->taken_bytes = 0;
-    /* The warm tier may need as much as the log takes. */
+    /* The log may take only half of the space above the floor, because the warm tier may need as
+     * much again. */
     room->reserve_bytes = less(log_bytes, FLOOR_BYTES) / 2;
     if (room->is_short) {
         room->is_short = !has_recovered(room, look->now_ms);
@@ -117,8 +123,8 @@ bool disk_room_take(struct disk_room *room, uint64_t bytes)
     return true;
 }
 
-/* The last of the other writes may exceed late_bytes: otherwise a large write would never get
- * in. */
+/* Takes `bytes` from the reserve. The last write that is not `needed` may exceed late_bytes;
+ * otherwise a large write would never be accepted. */
 bool disk_room_reserve(struct disk_room *room, uint64_t bytes, bool needed)
 {
     if (bytes > room->reserve_bytes || (!needed && room->late_bytes == 0)) {
@@ -131,7 +137,8 @@ bool disk_room_reserve(struct disk_room *room, uint64_t bytes, bool needed)
     return true;
 }
 
-/* The first one needs no deletion: there may have been some before the start. */
+/* Whether to defragment now. Normally that needs a new deletion. The first defragmentation does
+ * not, because keys may have been deleted before the node started. */
 bool disk_room_wants_packing(struct disk_room *room, uint64_t now_ms, uint64_t deleted_revision,
                              bool is_packing)
 {

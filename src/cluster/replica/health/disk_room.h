@@ -1,8 +1,10 @@
-/* How much room a disk has for writes, and whether space is short. Pure: the caller reports the
- * results of each disk check, and the bytes taken in between.
+/* Tracks how much space a disk has for writes, and whether space is short. It does no I/O: the
+ * caller reports the result of each disk check, and the bytes taken in between.
  *
  * Bytes in the log that the warm tier has yet to store count as taken. So writes stop before they
- * reach the reserve for deletes. Deletes need it because they are stored before they make room. */
+ * reach the reserve for deletes. Deletes need that reserve because they are stored before they free
+ * any space.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_DISK_ROOM_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_DISK_ROOM_H
 
@@ -13,44 +15,51 @@
 struct disk_room {
     /* Writes must leave this much, including pages that the warm tier can reuse */
     uint64_t least_bytes;
-    /* Writes must leave this much free for the log, which cannot use those pages */
+    /* Writes must leave this much free for the log, which cannot use the warm tier's free pages. */
     uint64_t log_least_bytes;
     uint64_t free_bytes;   /* Free bytes at the last check */
     uint64_t usable_bytes; /* free_bytes and reusable pages, less the unflushed bytes */
     uint64_t unflushed_bytes;
-    uint64_t left_bytes;  /* Left for writes now */
-    uint64_t taken_bytes; /* Taken since the last check */
+    uint64_t left_bytes;  /* Space that writes may still take */
+    uint64_t taken_bytes; /* Space taken since the last check */
     bool is_short;
-    uint64_t reserve_bytes;   /* The log may take this much although space is short */
-    uint64_t late_bytes;      /* The part of it that writes other than deletes may take */
-    uint64_t enough_ms;       /* Since when a disk that was short has some room; 0: it has none */
-    uint64_t wait_ms;         /* How long it must keep some room before writes are accepted again */
-    uint64_t packed_revision; /* The last deletion before the last defragmentation */
-    uint64_t packing_ms;      /* When that was last seen at work; 0: there was none */
+    uint64_t reserve_bytes; /* The log may take this much although space is short */
+    uint64_t late_bytes;    /* The part of reserve_bytes that writes other than deletes may take */
+    /* During a shortage: since when there is some space again; 0: there is none. */
+    uint64_t enough_ms;
+    uint64_t wait_ms; /* How long that space must last before writes resume */
+    /* The revision of the last deletion before the last defragmentation. */
+    uint64_t packed_revision;
+    uint64_t packing_ms; /* When a defragmentation was last seen running; 0: never */
 };
 
 struct disk_room_look {
-    uint64_t now_ms; /* Not 0 */
+    uint64_t now_ms; /* Must not be 0 */
     uint64_t free_bytes;
     uint64_t reusable_bytes;  /* Free pages of the warm tier's file */
     uint64_t unflushed_bytes; /* Bytes that the warm tier has yet to store */
 };
 
-/* `least_bytes`: what writes must leave on the disk; raised to a fixed minimum. */
+/* Initializes `room`. `least_bytes` is the space that writes must leave on the disk; it is raised
+ * to a fixed minimum. */
 void disk_room_open(struct disk_room *room, uint64_t least_bytes);
 void disk_room_look(struct disk_room *room, const struct disk_room_look *look);
 
-/* Takes room for a write, if there is enough. Otherwise space counts as short from now on, unless a
- * flush is still to show how much is left. */
+/* Takes space for a write, or returns false if there is not enough. Space then counts as short from
+ * now on, unless so much is unflushed that the next flush must decide. */
 bool disk_room_take(struct disk_room *room, uint64_t bytes);
-/* Takes room in the log of a disk that is short of space. `needed`: all of the reserve may be used.
- * Other writes get a small part, for those that were under way when space ran out: deletes come
- * after them in the log. */
+/* Takes space for a log entry from the reserve, on a disk that is short of space. Returns false if
+ * there is too little.
+ *
+ * An entry that is `needed`, such as a delete, may use the whole reserve. Other entries get a small
+ * part. That part is for writes that were under way when space ran out, because the deletes come
+ * after them in the log.
+ */
 bool disk_room_reserve(struct disk_room *room, uint64_t bytes, bool needed);
 
-/* Whether to defragment the tiers now, so that earlier deletes end a shortage. By themselves the tiers wait for
- * larger gains. `deleted_revision`: of the last deletion. `is_packing`: the last defragmentation has not
- * ended. */
+/* Whether to defragment the tiers now, so that earlier deletes end a shortage. By themselves, the
+ * tiers would wait for a larger gain. `deleted_revision` is the revision of the last deletion.
+ * `is_packing` means that the last defragmentation is still running. */
 bool disk_room_wants_packing(struct disk_room *room, uint64_t now_ms, uint64_t deleted_revision,
                              bool is_packing);
 

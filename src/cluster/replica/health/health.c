@@ -1,16 +1,17 @@
-/* Whether this node can take writes: the room on its disks, and whether the disks answer. Raft
- * loop, about ten times a second.
+/* Checks whether this node can accept writes: whether its disks have space, and whether they
+ * respond. Runs on the Raft loop, about ten times a second.
  *
- * An unhealthy node tells its peers (driver_set_health). It does not stand for election as long as
- * others may. An unhealthy leader hands over to a healthy voter. Writes wait for that, so that no client is
+ * An unhealthy node tells its peers (driver_set_health), and lets others stand for election first.
+ * An unhealthy leader hands over to a healthy voter. Writes wait for that, so that no client is
  * refused while another node could take its write. Without a healthy voter the leader stays, serves
- * reads and deletes, and refuses other writes. It also refuses them if no majority has room,
+ * reads and deletes, and refuses other writes. It also refuses them if no majority has space,
  * because nothing could be committed.
  *
  * A cold disk that does not work makes a node unhealthy, too. But such a leader refuses no write.
  *
- * Deletes make room, but need some first: in the log, and for pages of the warm tier. disk_room.h
- * keeps a reserve for them on every node. */
+ * Deletes free space, but need some first: in the log, and for pages of the warm tier. disk_room.h
+ * keeps a reserve for them on every node.
+ */
 #include "cluster/replica/health/health.h"
 
 #include "cluster/replica/replica_private.h"
@@ -28,20 +29,21 @@
 #include <sys/statvfs.h>
 
 #define DISK_CHECK_MS 1000
-/* The interval while a write waits to learn how much room there is. */
+/* The shorter interval between checks of the free space, while writes are using it up. */
 #define DISK_CHECK_AGAIN_MS 10
 #define MIB                 (1u << 20)
 #define FILES_FREE_MIN      8
 /* Number of entries that are measured to estimate the size of all. */
 #define ENTRIES_SAMPLED 1024
-/* In election timeouts: after how long a waiting write counts as hanging; how long writes wait for
- * a successor, and when the next one is tried. */
+/* Both are in election timeouts. A disk access counts as hanging after STALL_TIMEOUTS. Writes wait
+ * HANDOVER_TIMEOUTS for a new leader, and then another handover is tried. */
 #define STALL_TIMEOUTS    3
 #define HANDOVER_TIMEOUTS 3
-/* Longer than a large flush takes, and than the engine waits for the history or the cold disk. */
+/* A flush counts as hanging after this time. It is longer than a large flush takes, and than the
+ * engine waits for the history or the cold disk. */
 #define FLUSH_STALL_MS 20000
-/* How long a follower has no room for the next entries before it asks for the whole state, and the
- * longest pause between two attempts. */
+/* A follower asks for a state transfer after it has had no space for the next entries for
+ * LACKS_MS_MIN. The pause between attempts doubles, up to FETCH_PAUSE_MS_MAX. */
 #define LACKS_MS_MIN       5000
 #define FETCH_PAUSE_MS_MAX 600000
 
@@ -53,9 +55,12 @@ static bool peer_is_short(const struct driver *driver, raft_id id)
            driver_peer_health(driver, id) == DRIVER_SHORT_OF_SPACE;
 }
 
-/* Whether no other voter is short of space, or the rest are a majority that answers and has the log up to `index`.
- * A voter that is short takes only a few more writes. If they were committed with its help, it would soon take none,
- * and the deletes would wait behind them. */
+/* Whether writes can be committed without the voters that are short of space. That is so if there
+ * are none, or if the other voters are a majority that answers and has the log up to `index`.
+ *
+ * A voter that is short of space accepts only a few more writes. If commits relied on it, they
+ * would soon stop, and the deletes would be stuck behind the uncommitted writes.
+ */
 static bool majority_has_room(const struct driver *driver, raft_index index)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
@@ -114,6 +119,7 @@ static uint64_t unflushed_bytes(const struct replica *replica)
     return stats.dirty_bytes + bytes;
 }
 
+/* Measures the free space of the log's disk, unless the last check was less than `every_ms` ago. */
 static void disk_look(struct replica *replica, uint64_t every_ms)
 {
     struct health *health = &replica->health;
@@ -131,11 +137,12 @@ static void disk_look(struct replica *replica, uint64_t every_ms)
     const bool tells = statvfs(replica->options.directory, &fs) == 0;
     metrics_disk_set(METRICS_DISK_DATA, tells ? &fs : NULL);
     if (!tells) {
-        look.free_bytes =
-            DISK_BYTES_UNKNOWN; /* If the disk does not tell, it does not count as full */
+        /* If statvfs fails, the disk does not count as full. */
+        look.free_bytes = DISK_BYTES_UNKNOWN;
     } else if ((fs.f_files == 0 || fs.f_favail >= FILES_FREE_MIN) &&
                backend_trouble(&replica->backend, now_ms) == 0) {
-        /* Each segment is a file, and must fit into the quota. */
+        /* Free space counts only if the log can create new files, which takes inodes and disk
+         * quota. */
         look.free_bytes = disk_free_bytes(&fs);
     }
     look.reusable_bytes = tiers_reusable_bytes(replica->tiers, TIERS_TIER_WARM);
@@ -155,12 +162,13 @@ static void tiers_pack(struct replica *replica)
     }
 }
 
-/* When space runs low, writes wait until earlier ones are flushed. Only then is it known how much
- * space is left. */
+/* Takes disk space for a write, or returns false. When space runs low, it asks for a flush, and
+ * writes wait for that: only then is it known how much space is left. */
 static bool room_take(struct replica *replica, uint64_t bytes)
 {
     struct disk_room *room = &replica->health.room;
-    /* Values that move to the cold tier need room too. */
+    /* Measure again well before the space is used up, because values that move to the cold tier
+     * take space too. */
     if (!room->is_short && (bytes > room->left_bytes || room->taken_bytes > room->left_bytes / 8)) {
         disk_look(replica, DISK_CHECK_AGAIN_MS);
     }
@@ -168,7 +176,8 @@ static bool room_take(struct replica *replica, uint64_t bytes)
         return true;
     }
     if (room->is_short) {
-        driver_set_health(&replica->driver, DRIVER_SHORT_OF_SPACE); /* Tells the leader soon */
+        /* Tell the leader without waiting for the next health_check. */
+        driver_set_health(&replica->driver, DRIVER_SHORT_OF_SPACE);
     } else {
         truncate_flush_ask(replica, &replica->health.flush_asked);
     }
@@ -181,12 +190,12 @@ bool health_reserve(struct replica *replica, size_t bytes, bool needed)
     if (!needed && !majority_has_room(&replica->driver, replica->driver.raft.commit_index)) {
         return false;
     }
-    /* Twice: for the log and for the warm tier. */
+    /* Count the bytes twice: for the log and for the warm tier. */
     return room_take(replica, 2 * (uint64_t)bytes) ||
            (needed && disk_room_reserve(&replica->health.room, bytes, true));
 }
 
-/* Notes that there is no room for the entry after the log's last. */
+/* Records since when this follower has had no space for the next log entry. */
 static void note_lack(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -218,9 +227,9 @@ bool health_deletes_apart(const struct replica *replica)
            replica->health.room.is_short;
 }
 
-/* Asks for the whole state when there is no room for the next entries. These hold the puts, and the
- * deletes that make room come after them. The current state may be small enough to fit beside the
- * old one, which is deleted afterwards. */
+/* Asks for a state transfer if this follower has no space for the next entries. Those entries hold
+ * puts, and the deletes that would free space only come after them. The leader's current state may
+ * be small enough to fit beside the old one, which is deleted afterwards. */
 static void state_ask(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -243,10 +252,10 @@ static void state_ask(struct replica *replica)
     transfer_fetch(replica);
 }
 
-/* ---- Disks that hang, what is refused, and who leads ---- */
+/* ---- Hanging disks, refusal of writes, and handover ---- */
 
-/* Counts checks, not time: after a pause of the process, the clock would show a wait that never
- * was. */
+/* Whether a write to the log has been pending for STALL_TIMEOUTS. Counts checks instead of reading
+ * the clock, so that a pause of the process does not look like a hanging disk. */
 static bool disk_hangs(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -261,7 +270,8 @@ static bool disk_hangs(struct replica *replica)
            STALL_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
 }
 
-/* A leader that waits for a flush begins no write to its log, which could show that the disk hangs. */
+/* Whether writes have waited FLUSH_STALL_MS for a flush that does not end. The check of the log
+ * misses this case, because a leader that waits for a flush does not write to its log. */
 static bool flush_hangs(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -276,7 +286,8 @@ static bool flush_hangs(struct replica *replica)
     return ++health->looks_without_flush * REPLICA_HOUSEKEEPING_MS > FLUSH_STALL_MS;
 }
 
-/* The loop does not wait for the pages of the index, so heartbeats go on while their disk hangs. */
+/* Whether reading the index for the next entries has made no progress for STALL_TIMEOUTS. Raft
+ * would not notice: other threads do these reads, so heartbeats go on while the disk hangs. */
 static bool preload_hangs(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -289,6 +300,7 @@ static bool preload_hangs(struct replica *replica)
            STALL_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
 }
 
+/* Writes the message that explains this node's shortage of disk space, and how to end it. */
 static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
     const struct disk_room *room = &replica->health.room;
@@ -329,7 +341,8 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
     }
 }
 
-/* Adds the advice to shrink the warm tier to a refusal, if the values that may leave it would make enough room. */
+/* Appends the advice to lower warm-bytes to the message, if moving values to the cold disk would
+ * free enough space. */
 static void warm_advice_add(const struct replica *replica, char text[REPLICA_REFUSAL_BYTES])
 {
     const struct disk_room *room = &replica->health.room;
@@ -348,7 +361,8 @@ static void warm_advice_add(const struct replica *replica, char text[REPLICA_REF
              stats.warm_budget_bytes / MIB, stats.warm_used_bytes / MIB);
 }
 
-/* A voter that has lacked this entry for an election timeout is not waited for. */
+/* Returns an index that was committed at least an election timeout ago, or 0 for a new leader. The
+ * leader does not count on a voter that still lacks this entry. */
 static raft_index index_overdue(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -360,7 +374,8 @@ static raft_index index_overdue(struct replica *replica)
     return driver_newly_elected(&replica->driver) ? 0 : health->commit_before;
 }
 
-/* Finds why writes are refused. Empty: they are not refused. */
+/* Writes the reason why writes are refused into `ret_text`, or an empty string if they are
+ * accepted. */
 static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
     const struct disk_room *room = &replica->health.room;
@@ -390,7 +405,8 @@ static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_
     }
 }
 
-/* True: a successor is expected soon. */
+/* If this node leads and is unhealthy, tries to hand over to a healthy voter. Returns true if a
+ * successor is expected soon, so that writes should wait for it. */
 static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
 {
     struct health *health = &replica->health;
@@ -427,6 +443,7 @@ static bool no_room_for_deletes(const struct replica *replica)
             replica->health.room.reserve_bytes < replica->options.entry_bytes_max);
 }
 
+/* Starts refusing writes for the reason `refusal`, or stops if that is empty. Logs the change. */
 static void refusal_tell(struct replica *replica, const char *refusal)
 {
     bool refuses = *refusal != '\0';
@@ -444,8 +461,9 @@ static void refusal_tell(struct replica *replica, const char *refusal)
     atomic_store(&replica->health.no_space, refuses);
     atomic_store(&replica->health.no_space_at_all, deletes_too);
     snprintf(replica->health.refusal, sizeof(replica->health.refusal), "%s", refusal);
-    /* Also refuses admitted writes that are not proposed yet: nobody knows how long they would
-     * wait. Those of a former leader wait only for the name of the next. */
+    /* Also refuse the writes that are admitted but not proposed yet, because they could wait
+     * indefinitely. On a former leader they may stay: there they only wait until the next leader is
+     * known. */
     if (refuses && driver_is_leader(&replica->driver)) {
         batcher_refuse(replica, deletes_too, REPLICA_NO_SPACE);
     }

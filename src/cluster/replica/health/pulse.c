@@ -1,4 +1,16 @@
-/* See pulse.h. Waits are counted in turns, so that a pause of this process is not blamed on the network. */
+/* Compares the members' clocks and states, and checks that the leader hears each member. pulse.h
+ * has the messages.
+ *
+ * 1. Each member regularly sends the leader a "pulse" with its clock offset and its state hash.
+ * 2. The leader enters it into its table of reports (census.h), and responds with an "echo". The
+ *    echo has the "verdicts": whether that clock and that state differ from the majority's.
+ * 3. If a state differs from the leader's, the leader opens a "ballot". All members vote with the
+ *    fingerprint of their state at one log index.
+ * 4. A node whose fingerprint loses the ballot stops (agreement.h).
+ *
+ * A member that gets no echo reports itself as unheard. Timeouts count calls of pulse_turn, not
+ * time, so that a pause of this process is not blamed on the network.
+ */
 #include "cluster/replica/health/pulse.h"
 
 #include "base/bytes.h"
@@ -12,13 +24,16 @@
 #define VERSION_OF_PULSES 3
 #define INTERVAL_MS_MAX   500
 #define UNHEARD_TIMEOUTS  3
-/* After a step of a clock, or under a new leader, the members report one after the other. The majority is
- * wrong meanwhile, so a verdict changes only after this many echoes. */
+/* A node changes its verdict only after this many contradicting echoes in a row. After a jump of a
+ * clock, or under a new leader, the members report one by one, and the majority is wrong for a
+ * while. */
 #define DOUBTS_MAX 4
-/* Far beyond any clock. Sums of such times do not overflow. */
+/* The bound for times received from peers. It is far beyond any real clock, and sums of such times
+ * do not overflow. */
 #define TIME_MS_MAX (INT64_C(1) << 56)
 
-/* DIFFERS: from most members. UNLIKE: the leader. */
+/* The flags of pulses and echoes. FLAG_DIFFERS: the member's state differs from that of most
+ * members. FLAG_UNLIKE: it differs from the leader's. */
 enum { FLAG_HAS_CLOCK = 1, FLAG_SKEWED = 2, FLAG_COMPARED = 4, FLAG_DIFFERS = 8, FLAG_UNLIKE = 16 };
 enum {
     PULSE_FLAGS,
@@ -141,7 +156,7 @@ void pulse_mark(struct replica *replica)
     *mark_before(&replica->pulse, position.index) = position;
 }
 
-/* 0: this node does not know its own state at that index. */
+/* Returns the fingerprint of this node's state at `index`, or 0 if it is not known. */
 static uint64_t fingerprint_at(struct replica *replica, uint64_t index)
 {
     const struct tiers_position *mark = mark_before(&replica->pulse, index);
@@ -182,7 +197,8 @@ static void ballot_tell(struct replica *replica, raft_id to, uint64_t winner)
     words_send(replica, FORWARD_ECHO, to, 0, 0, echo, ECHO_WORDS);
 }
 
-/* Acts on the states of the census. Returns the ballot's winner, or 0. */
+/* Evaluates the reported states. Decides whether the leader's state is disputed, and notifies each
+ * node that has lost the ballot. Returns the winning fingerprint, or 0. */
 static uint64_t ballot_count(struct replica *replica)
 {
     struct census *census = &replica->pulse.census;
@@ -206,7 +222,9 @@ static uint64_t ballot_count(struct replica *replica)
     return winner;
 }
 
-/* Compares a member's state with this node's, and takes it as a vote. True: it is news, and they are unlike. */
+/* Compares a member's reported state with the leader's, and opens a ballot if they differ. A sample
+ * at the ballot's index counts as the member's vote. Returns true if the states differ, and the
+ * sample is not older than the last one compared. */
 static bool sample_take(struct replica *replica, struct census_row *row,
                         struct agreement_sample sample)
 {
@@ -233,7 +251,7 @@ static bool sample_take(struct replica *replica, struct census_row *row,
     return is_unlike;
 }
 
-/* Takes the pulse into the census, and writes the verdicts into the echo. */
+/* Enters a member's pulse into its row of the census, and writes the verdicts into the echo. */
 static void member_judge(struct replica *replica, struct census_row *row,
                          const unsigned char *frame, size_t n_words,
                          uint64_t echo[static ECHO_WORDS])
@@ -276,19 +294,22 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
 {
     struct pulse *pulse = &replica->pulse;
     uint64_t echo[ECHO_WORDS] = {[ECHO_WALL] = clock_wall_ms()};
-    /* The census has the leader's own row from its first turn on. */
+    /* Add members only after leader_judge has added the leader, whose row must come first. */
     struct census_row *row = pulse->census.n > 0 && driver_server_find(&replica->driver, from)
                                  ? census_row(&pulse->census, from, replica_now_ms(replica))
                                  : NULL;
     if (row != NULL) {
         member_judge(replica, row, frame, n_words, echo);
     }
-    if ((word_at(frame, PULSE_FLAGS) & FLAG_HAS_CLOCK) == 0) { /* It has had no echo yet */
+    if ((word_at(frame, PULSE_FLAGS) & FLAG_HAS_CLOCK) == 0) {
+        /* The member has had no echo yet, so send it the cluster's time. */
         timekeeper_tell(replica, from);
     }
     words_send(replica, FORWARD_ECHO, from, run, number, echo, ECHO_WORDS);
 }
 
+/* Updates the leader's own row of the census, drops silent members, and judges the leader's clock
+ * and state against the other rows. */
 static void leader_judge(struct replica *replica)
 {
     struct pulse *pulse = &replica->pulse;
@@ -387,7 +408,9 @@ static void vote_cast(struct replica *replica)
     }
 }
 
-/* The node compares for itself: it may have another state than the one that the leader has heard of. */
+/* Handles the leader's news of a ballot: votes, and marks this node as outvoted if another
+ * fingerprint has won. The node does this comparison itself, because its state may no longer be the
+ * one that the leader knows of. */
 static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner)
 {
     struct agreement_sample *vote = &replica->pulse.vote;
@@ -401,7 +424,7 @@ static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner
     }
 }
 
-/* ---- Both ---- */
+/* ---- The leader and the other members ---- */
 
 void pulse_receive(struct replica *replica, const struct forward_frame *frame)
 {
@@ -441,7 +464,8 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader)
     if (leader == 0 || leader == replica->identity.raft_id) {
         return false;
     }
-    /* A node that has just started is not ready anyway: it is catching up. */
+    /* A missing first echo does not count on a node that has just started. That node is catching
+     * up, and not ready anyway. */
     return pulse->unheard ||
            ((pulse->leader != leader || !pulse->is_answered) && has_pulses(replica) &&
             atomic_load(&replica->catch_up.current_ms) != 0);
@@ -471,7 +495,9 @@ void pulse_follow(struct replica *replica)
     if (follows && has_pulses(replica)) {
         pulse_send(replica);
     } else if (leader != 0 && has_pulses(replica)) {
-        leader_judge(replica); /* So the first pulses count, which come before the first commit */
+        /* Begin the census now, so that it counts the first pulses. They arrive before the first
+         * commit. */
+        leader_judge(replica);
     }
 }
 

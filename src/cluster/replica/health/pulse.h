@@ -1,22 +1,28 @@
-/* About twice a second each member sends its leader a pulse, and the leader returns an echo. So a member learns
- * whether the leader hears it, whether its wall clock is wrong, and whether its state differs (census.h).
+/* About twice a second each member sends its leader a report, the "pulse", and the leader responds
+ * with an "echo". So a member learns whether the leader hears it, whether its wall clock is wrong,
+ * and whether its state differs. If states differ, all members vote in a "ballot" (census.h).
  *
- * Each is one frame (forward/transport.h) of u64, little-endian. Its number is the member's monotonic time.
+ * Each message is one frame (forward/transport.h) of little-endian u64. The frame's number is the
+ * member's monotonic time.
  *
- *   pulse                                          echo
- *   flags: see pulse.c                             flags
- *   its clock by the last echo: ahead_ms, error_ms the leader's wall clock
- *   its position: index, revision, state hash      the member's skew_ms
- *   the same at its last mark                      the ballot: index, the winner's fingerprint
- *   its vote in the ballot: index, fingerprint
+ *   pulse                                        echo
+ *   flags: see pulse.c                           flags
+ *   clock offset: ahead_ms, error_ms             the leader's wall clock
+ *   position: index, revision, state hash        the member's skew_ms
+ *   the position at the last mark                the ballot: index, the winning fingerprint
+ *   vote in the ballot: index, fingerprint
  *
- * Releases up to 0.5.0 neither write nor read the words of the ballot. News of a ballot goes to all members at once, as
- * an echo of the run 0, which they ignore.
+ * The member measures its clock offset with the previous echo. Releases up to 0.5.0 neither write
+ * nor read the fields of the ballot. News of a ballot goes to all members at once, in an echo whose
+ * `run` is 0, which those releases ignore.
  *
- * States are compared only at the same log index. A cluster at rest has one index. For a busy one, each node
- * remembers its last positions (agreement.h), and older ones at the marks: the multiples of PULSE_MARK_ENTRIES.
+ * States are compared only at the same log index. In an idle cluster all nodes have the same index.
+ * For a busy cluster, each node remembers its latest positions (agreement.h), and older ones at the
+ * "marks": the multiples of PULSE_MARK_ENTRIES.
  *
- * Needs cluster version 3. A lost message does no harm, and a verdict stays until others overrule it. Raft loop. */
+ * Pulses need cluster version 3. A lost message does no harm, and a result stays until later echoes
+ * contradict it. All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H
 
@@ -28,36 +34,43 @@
 #define PULSE_MARK_ENTRIES 128
 #define PULSE_MARKS        512
 
-/* Only pulse.c writes it. Zeros are a valid start. */
+/* The state of both sides of the protocol. Initialize it with zeros. Only pulse.c writes it. */
 struct pulse {
-    /* See replica_status */
+    /* The results, for the fields of the same names in struct replica_status. */
     bool unheard, state_differs;
     int64_t clock_skew_ms;
 
     raft_id leader;
-    bool is_answered;          /* By this leader, or it knew no pulses when it was found */
-    uint64_t turns;            /* Under this leader */
-    uint64_t turns_unanswered; /* Since the first pulse after the last echo; 0: there is none */
-    struct census_clock clock; /* By the last echo of this leader */
-    unsigned clock_doubts, state_doubts; /* Echoes in a row that contradict the verdict */
-    struct census census;                /* Of the leader */
-    struct agreement_sample vote;        /* This node's state at the index of the leader's ballot */
+    /* `leader` has sent an echo, or the cluster had no pulses when it became the leader. */
+    bool is_answered;
+    uint64_t turns; /* Calls of pulse_turn under this leader */
+    /* Calls of pulse_turn since the oldest unanswered pulse; 0: none is unanswered. */
+    uint64_t turns_unanswered;
+    struct census_clock clock; /* This node's clock offset, measured with the last echo */
+    /* How many echoes in a row have contradicted clock_skew_ms and state_differs. */
+    unsigned clock_doubts, state_doubts;
+    struct census census;         /* The members' reports, if this node leads */
+    struct agreement_sample vote; /* This node's state at the index of the leader's ballot */
     bool has_told_dispute;
     struct tiers_position marks[PULSE_MARKS];
     struct forward_batch batch;
 };
 
-/* Whether that leader has yet to answer this node, or has not done so for three election timeouts. */
+/* Whether `leader` has yet to answer this node, or has not done so for three election timeouts. */
 bool pulse_is_unheard(const struct replica *replica, raft_id leader);
-/* What the leader tells with a read index. 0 in a cluster without pulses: nothing would end a dispute there. */
+/* Returns the fingerprint that the leader sends with a read index. It is 0 in a cluster without
+ * pulses, where nothing could end a dispute about the state. */
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index);
-/* Once in each turn of the loop. A new leader, a vote and a dispute cause a pulse at once. */
+/* Sends a pulse at once if there is a new leader, a vote to cast, or a new dispute about the state.
+ * Call it once in each iteration of the loop. */
 void pulse_follow(struct replica *replica);
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Sends the regular pulse or, on the leader, evaluates the reports. Call it every
+ * REPLICA_HOUSEKEEPING_MS. */
 void pulse_turn(struct replica *replica);
-/* After the entry of a mark is applied. */
+/* Remembers the current position as a mark. Call it after applying an entry whose index is a
+ * multiple of PULSE_MARK_ENTRIES. */
 void pulse_mark(struct replica *replica);
-/* A frame of the kind FORWARD_PULSE or FORWARD_ECHO. */
+/* Handles a frame of the kind FORWARD_PULSE or FORWARD_ECHO. */
 void pulse_receive(struct replica *replica, const struct forward_frame *frame);
 
 #endif

@@ -1,4 +1,5 @@
-/* Whether a node is ready, and if not, why. Uses only the published status. Any thread. */
+/* Tells whether a node is ready, and if not, why. Uses only the published status, so any thread may
+ * call these functions. */
 #include "cluster/replica/replica.h"
 
 #include <assert.h>
@@ -13,8 +14,8 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
     case REPLICA_OBSTACLE_DISK_HANGS:
         return status->disk_hangs;
     case REPLICA_OBSTACLE_REMOVED:
-        return status->removed &&
-               status->leader_id == 0; /* With a leader, the node was added again */
+        /* A removed node that has a leader was added again. */
+        return status->removed && status->leader_id == 0;
     case REPLICA_OBSTACLE_REFUSED:
         return *status->join_refusal != '\0' && status->leader_id == 0;
     case REPLICA_OBSTACLE_COLD_DISK:
@@ -29,7 +30,9 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
         return !status->caught_up;
     case REPLICA_OBSTACLE_UNHEARD:
         return status->unheard;
-    case REPLICA_OBSTACLE_LAGGING: /* A probe that excludes a disk's trouble also excludes its result */
+    /* Lag does not count while a disk is full or failing. So a readiness probe that excludes the
+     * disk's problem also excludes the lag that it causes. */
+    case REPLICA_OBSTACLE_LAGGING:
         return status->lags && !status->no_space && status->cold_disk.state == REPLICA_COLD_WORKS;
     case REPLICA_OBSTACLE_NO_ADDRESS:
         return status->leader_id != 0 && status->leader_http_address[0] == '\0';
@@ -37,7 +40,9 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
         return status->role == REPLICA_LEADER && !status->leads;
     case REPLICA_OBSTACLE_NO_SPACE:
         return status->no_space;
-    case REPLICA_OBSTACLE_FORMING: /* A node that replays the log passes through that time again */
+    /* Count this only after catching up: replaying an old log passes through the forming phase
+     * again. */
+    case REPLICA_OBSTACLE_FORMING:
         return status->forming && status->caught_up;
     case REPLICA_OBSTACLES_N:
         break;

@@ -1,17 +1,25 @@
-/* See rival.h. */
+/* Detects and logs a "rival": another running cluster of the same origin as this one. See rival.h.
+ */
 #include "cluster/replica/health/rival.h"
 
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
 
-/* A voter without a leader calls within two election timeouts, and the lookout asks about once a second. */
+/* A rival counts as gone if it was not seen for GONE_TIMEOUTS election timeouts plus GONE_MS_MORE.
+ * While it runs, a voter without a leader connects within two election timeouts, and node/lookout.h
+ * polls about once a second. */
 #define GONE_TIMEOUTS 4
 #define GONE_MS_MORE  4000
 #define LOG_AGAIN_MS  60000
 
-/* A cluster that calls another name has only an old address. One that names no directory is about to add this
- * node, by somebody's mistake. */
+/* Reports the caller's cluster as a rival if this cluster descends from it, or if it treats this
+ * node as its member.
+ *
+ * A caller that asks for another node merely has an outdated address. A caller that names no
+ * incarnation (the id of a data directory) is about to add this node, by somebody's mistake.
+ * Neither makes a rival.
+ */
 void rival_called(struct replica *replica, const struct preamble *preamble)
 {
     const struct identity *own = &replica->identity;

@@ -1,24 +1,29 @@
-/* Another cluster of the same origin runs beside this one, so clients may write to both.
+/* Detects a "rival": another running cluster of the same origin as this one. Clients may then write
+ * to both (split brain).
  *
- * One of the two was recovered or restored from the other, or members lost their data and founded it anew. A node
- * learns that when the other side calls it, or from node/lookout.h. Nobody can prove which side is right, and
- * anybody could claim it. So the node only reports it, and serves as before. Raft loop. */
+ * One of the two was recovered or restored from the other, or members lost their data and founded
+ * the cluster anew. A node learns of a rival when one of its nodes connects, or from
+ * node/lookout.h. Nobody can prove which cluster is the right one, and anybody could claim to be a
+ * rival. So the node only reports it, and serves as before.
+ *
+ * All functions run on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_RIVAL_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_RIVAL_H
 
 #include "cluster/peer/preamble.h"
 #include "cluster/replica/status.h"
 
-/* Only rival.c writes it. Zeros are a valid start. */
+/* The rival that was seen last. Initialize it with zeros. Only rival.c writes it. */
 struct rival {
     struct replica_rival known;
     uint64_t turns_unseen;
     uint64_t logged_ms;
 };
 
-/* A peer was refused. */
+/* Checks whether a peer whose connection was refused belongs to a rival. */
 void rival_called(struct replica *replica, const struct preamble *preamble);
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Logs when a rival appears or disappears. Call it every REPLICA_HOUSEKEEPING_MS. */
 void rival_turn(struct replica *replica);
 
 #endif

@@ -1,5 +1,8 @@
-/* See roll_call.h. A member counts as lost when it has been absent for an election timeout, counted in turns.
- * So a new leader, a new member and a pause of this process cause no warning. */
+/* Logs, on the leader, when a member stops answering and when it returns.
+ *
+ * A member counts as lost after it has been absent for an election timeout, measured in calls of
+ * roll_call_turn. So a new leader, a new member and a pause of this process cause no warning.
+ */
 #include "cluster/replica/health/roll_call.h"
 
 #include "cluster/replica/loop.h"
@@ -34,7 +37,7 @@ void roll_call_turn(struct roll_call *roll_call, const struct replica_status *st
         const struct replica_member *member = &status->members[i];
         const uint64_t turns = turns_absent(roll_call, member->raft_id);
         if (member->role == REPLICA_MEMBER_SPARE) {
-            continue; /* It gets no heartbeats */
+            continue; /* A spare gets no heartbeats that it could answer */
         }
         if (!member->answers) {
             next.absences[next.n++] = (struct absence){member->raft_id, turns + 1};

@@ -1,10 +1,11 @@
-/* The leader logs a voter or an observer that stops answering, and its return. Raft loop. */
+/* Logs, on the leader, when a voter or an observer stops answering and when it returns. Runs on the
+ * Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_ROLL_CALL_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_ROLL_CALL_H
 
 #include "cluster/replica/status.h"
 
-/* The members that did not answer at the last turn. */
+/* The members that did not answer at the last check, and for how many checks in a row. */
 struct roll_call {
     size_t n;
     struct absence {
@@ -12,7 +13,7 @@ struct roll_call {
     } absences[REPLICA_MEMBERS_MAX];
 };
 
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Checks which members answer, and logs the changes. Call it every REPLICA_HOUSEKEEPING_MS. */
 void roll_call_turn(struct roll_call *roll_call, const struct replica_status *status,
                     uint64_t election_timeout_ms);
 

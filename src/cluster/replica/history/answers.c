@@ -1,12 +1,21 @@
-/* See answers.h. */
+/* Judges whether the answer to a history query is complete, and combines the answers of several
+ * members: see answers.h. Lists of a key's versions are merged. For other queries, the better
+ * answer replaces the other.
+ *
+ * In each answer, `oldest` is the revision from which that member's history has all changes.
+ */
 #include "cluster/replica/history/answers.h"
 
 #include <stdlib.h>
 
 /* ---- Versions ---- */
 
-/* Without gaps, each version that is found is the right one. Where the history covers the revision, a key without a
- * version was absent, or the engine has it. */
+/* Whether no other member can add to the versions that were found.
+ *
+ * If the query does not allow `gaps`, each version found is known to be the right one. An empty
+ * answer is complete if the history covers the revision: the key was then absent, or the engine
+ * still has that version.
+ */
 static bool versions_are_complete(const struct replica_history *asked)
 {
     const struct history_versions *found = &asked->versions;
@@ -26,7 +35,8 @@ static uint64_t revision_at(const struct history_versions *found, size_t i)
     return i < found->n ? found->versions[i].revision : 0;
 }
 
-/* Before this revision, the page may have left out a version. */
+/* Returns the revision below which this answer may have left out versions for lack of room, or 0 if
+ * it has left out none. */
 static uint64_t page_end(const struct history_versions *found)
 {
     return found->more && found->n > 0 ? revision_at(found, found->n - 1) : 0;
@@ -48,7 +58,9 @@ static void heads_join(struct history_versions *joined, const struct history_ver
     }
 }
 
-/* Each may have versions that the other lacks. Of two copies of a version, one may know its author. */
+/* Merges the versions of `other` into the answer in `asked`, newest first, and within the query's
+ * limits. If both have a version, a copy that knows its time, and so its author, is preferred. If
+ * out of memory, the answer stays as it is. */
 static void versions_join(struct replica_history *asked, struct history_versions *other)
 {
     struct history_versions *own = &asked->versions;
@@ -96,13 +108,16 @@ static bool is_empty(const struct history_revisions *back)
     return back->n == 0 && back->next == 0;
 }
 
-/* Whether a history that begins there lists revisions without a gap, where the answer has one. */
+/* Whether a history that begins at `oldest` covers requested revisions that the answer `changes`
+ * does not cover. */
 static bool fills_gap(const struct history_changes *changes, uint64_t oldest)
 {
     return oldest < changes->oldest && oldest < changes->back->before;
 }
 
-/* If the own history has something older than the other's, the next page goes on with it. */
+/* Whether the list of revisions in `other` is better than that in `own`. If so, and `own` knows of
+ * revisions that are older still, sets `next` in `other`, so that the next page continues with
+ * them. */
 static bool revisions_prefer(const struct history_changes *own, struct history_changes *other)
 {
     struct history_revisions *back = other->back;
@@ -125,7 +140,7 @@ static bool changes_prefer(const struct history_changes *own, struct history_cha
                              : changes_are_complete(other) || other->oldest < own->oldest;
 }
 
-/* ---- Both ---- */
+/* ---- All kinds of query ---- */
 
 bool history_answer_is_complete(const struct replica_operation *operation)
 {

@@ -1,28 +1,38 @@
-/* Whether an answer of a history is complete, and what the answers of several members say together.
+/* Judges whether the answer to a history query is complete, and combines the answers of several
+ * members.
  *
- * Each operation is a REPLICA_HISTORY or a REPLICA_CHANGES. If its status is not 0, it has no answer yet. Pure, apart
- * from memory. */
+ * Each operation is a REPLICA_HISTORY or a REPLICA_CHANGES. If its status is not 0, it has no
+ * answer yet. The functions allocate memory, but do no I/O.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_ANSWERS_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_ANSWERS_H
 
 #include "cluster/replica/operation.h"
 
-/* Whether no other history can know more. */
+/* Whether the answer is complete, so that no other member's history can add to it. */
 bool history_answer_is_complete(const struct replica_operation *operation);
 
 enum history_promise {
     HISTORY_PROMISE_NONE,
-    HISTORY_PROMISE_MAYBE, /* Among its quiet keys, or before a gap */
+    /* The history may have more: old versions of rarely changed keys, or data from before a gap. */
+    HISTORY_PROMISE_MAYBE,
     HISTORY_PROMISE_SURE,
 };
-/* What a history with this `oldest` can add to an incomplete answer. */
+/* Tells whether a member can improve an incomplete answer, if its history has all changes from the
+ * revision `oldest` on. */
 enum history_promise history_answer_promise(const struct replica_operation *operation,
                                             uint64_t oldest);
 
-/* Makes the incomplete answer the best of both. `other` answers the same question, and may then only be freed. */
+/* Improves the incomplete answer in `operation` with `other`, which answers the same query.
+ * Afterwards `other` may only be freed. */
 void history_answers_join(struct replica_operation *operation, struct replica_operation *other);
-/* A history with this `oldest` was not asked. If the answer is a refusal, it names the earlier revision. But a
- * refusal beyond `own_oldest` has a cause that all members share: an erasure. */
+/* Corrects an answer which says that the requested changes are gone. If a member that was not asked
+ * reaches back further, to `oldest`, the answer then names that revision as the oldest available
+ * one.
+ *
+ * An answer that names a revision after `own_oldest`, the start of this node's history, stays
+ * unchanged. Its cause is an erasure, which affects all members.
+ */
 void history_answer_widen(struct replica_operation *operation, uint64_t own_oldest,
                           uint64_t oldest);
 

@@ -1,13 +1,20 @@
-/* Sends a question to one member, and fetches its answer: see sharing.h. The owners bound the number of questions. */
+/* Sends a history query to one member, and fetches the answer part by part. sharing.h has the
+ * messages. The callers limit the number of open queries.
+ *
+ * A request without a response is repeated. The query fails with REPLICA_UNREACHABLE if no part
+ * arrives within its patience_ms.
+ */
 #include "base/array.h"
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
 
-/* The member takes this as a sign of life, too. */
+/* An unanswered request is repeated after this time. The repetition also tells the member that this
+ * node is still waiting. */
 #define REPEAT_MS 1000
 
-/* All questions share the window, and one takes half of it at most. */
+/* Returns the size of the next part to request. All open queries share the flow-control window, and
+ * each takes at most half of it. */
 static size_t part_bytes(const struct replica *replica)
 {
     const struct history_sharing *sharing = &replica->sharing;
@@ -63,6 +70,8 @@ static void asking_end(struct replica *replica, struct history_asking **link, in
     asking->done(replica, asking, status, answer);
 }
 
+/* Handles one part of an answer: checks it, appends it, and then requests the next part or
+ * completes the query. */
 void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
                          struct bytes_reader frame)
 {
@@ -83,7 +92,9 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
         asking->stamp = stamp;
         asking->total = total;
     }
-    if (status != 0 || stamp != asking->stamp) { /* Or the member has answered anew */
+    if (status != 0 || stamp != asking->stamp) {
+        /* The member reports an error. Or the stamp shows that it has computed a new answer, which
+         * does not continue the parts received so far. */
         const bool passes = status == 0 || status == (uint64_t)-REPLICA_BUSY;
         asking_end(replica, link, passes ? REPLICA_BUSY : REPLICA_HISTORY_FAILED);
         return;
@@ -95,7 +106,9 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
     }
     const uint64_t now = replica_now_ms(replica);
     memcpy(asking->answer + offset, bytes, n);
-    if (offset > 0) { /* The first part has waited for a disk */
+    if (offset > 0) {
+        /* Measure the link's speed, but not with the first part, which has also waited for a disk.
+         */
         window_arrived(&replica->sharing.window, n, now - asking->progress_ms, now);
     }
     asking->n += n;
@@ -116,7 +129,7 @@ void history_ask_tick(struct replica *replica)
             driver_server_find(&replica->driver, asking->to) == NULL) {
             history_reach_doubt(replica, asking->to);
             asking_end(replica, link, REPLICA_UNREACHABLE);
-            link = &replica->sharing.askings; /* That may have changed the list */
+            link = &replica->sharing.askings; /* The callback may have changed the list */
             continue;
         }
         if (now - asking->sent_ms >= REPEAT_MS) {

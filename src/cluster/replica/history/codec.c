@@ -1,4 +1,9 @@
-/* See codec.h. One function for each struct both writes and reads it, so that the two cannot differ. */
+/* Encodes and decodes history queries ("questions") between members, and their answers: see
+ * codec.h.
+ *
+ * For each struct, one function does both directions, depending on coder.reads. So the encoder and
+ * the decoder cannot differ. A failure sets a flag in the coder, which is checked at the end.
+ */
 #include "cluster/replica/history/codec.h"
 
 #include "base/array.h"
@@ -10,10 +15,11 @@
 
 #define SEAL_BYTES     8
 #define FORMAT_VERSION 1
-/* Limits of a question. No caller comes near them. */
+/* Limits on the bytes and the items that a query may ask for. No caller comes near them. */
 #define ASKED_BYTES_MAX (64u << 20)
 #define ASKED_N_MAX     (1u << 20)
-/* No item of an array takes fewer bytes. So a short message cannot ask for much memory. */
+/* The smallest encoded size of a key range, and of any other array item. They bound the length of
+ * arrays, so that a short message cannot cause a large allocation. */
 #define SPAN_BYTES_MIN 2
 #define ITEM_BYTES_MIN 8
 
@@ -22,7 +28,7 @@ enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY, KIND_PAGE };
 
 struct coder {
     bool reads;
-    struct bytes_reader reader; /* Its `failed` counts for writing, too */
+    struct bytes_reader reader; /* The input. reader.failed also records a failure to encode */
     unsigned char *bytes;
     size_t n, capacity;
 };
@@ -70,7 +76,8 @@ static void flag(struct coder *coder, bool *value)
     *value = found == 1;
 }
 
-/* 0 after a failure. */
+/* Encodes or decodes a size, and returns it. A decoded size must not exceed `most`, and is 0 after
+ * a failure. */
 static size_t size(struct coder *coder, size_t value, size_t most)
 {
     const uint64_t found = number(coder, value);
@@ -78,7 +85,8 @@ static size_t size(struct coder *coder, size_t value, size_t most)
     return coder->reads && !is_sound(coder) ? 0 : found;
 }
 
-/* Reading, it borrows from the message. */
+/* Encodes or decodes a string and its length *n, and returns the string. A decoded string points
+ * into the message. */
 static const void *string(struct coder *coder, const void *bytes, size_t *n, size_t most)
 {
     *n = size(coder, *n, most);
@@ -99,7 +107,8 @@ static void string_within(struct coder *coder, void *room, size_t *n, size_t mos
     }
 }
 
-/* Both strings in one piece from malloc. */
+/* Concatenates both strings into memory from malloc. If out of memory, it returns NULL, and
+ * decoding fails. */
 static void *joined(struct coder *coder, const void *first, size_t first_len, const void *second,
                     size_t second_len)
 {
@@ -111,7 +120,8 @@ static void *joined(struct coder *coder, const void *first, size_t first_len, co
     return copy;
 }
 
-/* Reading, it makes the array, with zeros. */
+/* Encodes or decodes the length *n of an array, and returns the array. When decoding, it allocates
+ * a zeroed array. */
 static void *items(struct coder *coder, void *array, size_t *n, size_t most, size_t item_bytes)
 {
     const size_t fitting = bytes_left(&coder->reader) / ITEM_BYTES_MIN;
@@ -170,7 +180,9 @@ static void page_question(struct coder *coder, struct history_changes *asked)
                        !asked->deletes_only);
 }
 
-/* The spans point into a copy of the rest of the message, which lies behind them. */
+/* Allocates a query for revisions with `n_spans` key ranges. The rest of the message is copied into
+ * the same allocation, and decoding goes on there. So the decoded ranges stay valid after the
+ * message is freed. */
 static struct history_revisions *spans_make(struct coder *coder, size_t n_spans)
 {
     const size_t left = bytes_left(&coder->reader);
@@ -393,7 +405,8 @@ static bool span_has_key(const struct history_span *span, const struct history_c
             key_compare(found->key, found->key_len, span->to, span->to_len) < 0);
 }
 
-/* The client's rights were checked for the keys of the question only. */
+/* Whether the key of a received change lies within the queried ranges. Other keys must be rejected,
+ * because the client's rights were checked only for these ranges. */
 static bool was_asked(const struct history_changes *changes, const struct history_change *found)
 {
     const struct history_revisions *back = changes->back;
@@ -410,6 +423,8 @@ static bool was_asked(const struct history_changes *changes, const struct histor
     return false;
 }
 
+/* Encodes or decodes the answer to a query for changes. When decoding, it checks that the changes
+ * were asked for, are in order, and are not after `revision`. */
 static void changes_answer(struct coder *coder, struct history_changes *changes, uint64_t revision)
 {
     if (changes->keys_max > 0) {

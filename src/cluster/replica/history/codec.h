@@ -1,33 +1,39 @@
-/* Questions to the history of another member, and its answers, as bytes.
+/* The wire format of queries ("questions") to the history of another member, and of its answers.
  *
- * Both are a version, and then the members of the operation in the order of codec.c. Numbers are varints; a string
- * follows its size. The decoders trust no byte. Pure, apart from memory. */
+ * Both begin with a format version. The fields of the operation follow, in the order of codec.c.
+ * Numbers are varints, and each string follows its size. The decoders validate all input. The
+ * functions allocate memory, but do no I/O.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_CODEC_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_CODEC_H
 
 #include "cluster/replica/operation.h"
 
-/* What the asker has applied. The answer includes that entry, and nothing after that revision. */
+/* The position that the asking node has applied. The answer includes the entry `index`, and nothing
+ * after `revision`. */
 struct history_moment {
     uint64_t index, revision;
 };
 
-/* Each operation is a REPLICA_HISTORY, a REPLICA_CHANGES, or a REPLICA_HISTORY_COPY for the source.
- * The encoders change nothing, and the caller frees their result. NULL: out of memory. */
+/* These two encode the question or the answer of a REPLICA_HISTORY, a REPLICA_CHANGES, or a
+ * REPLICA_HISTORY_COPY that requests a piece. They do not change the operation. The caller frees
+ * the result, which is NULL if out of memory. */
 unsigned char *history_question_encode(struct replica_operation *operation,
                                        struct history_moment moment, size_t *ret_bytes);
 unsigned char *history_answer_encode(struct replica_operation *operation, size_t *ret_bytes);
 
-/* A new operation. NULL: the bytes are damaged, or memory is short. */
+/* Decodes a question into a new operation. Returns NULL if the bytes are malformed, or if out of
+ * memory. */
 struct replica_operation *history_question_decode(const void *bytes, size_t n,
                                                   struct history_moment *ret_moment);
-/* Sets the results of an operation from history_question_decode. False: as above, or the bytes do not answer that
- * question. The operation may then only be freed. */
+/* Decodes an answer into the results of an operation from history_question_decode. Returns false if
+ * the bytes are malformed or do not answer that question, or if out of memory. The operation may
+ * then only be freed. */
 bool history_answer_decode(const void *bytes, size_t n, struct history_moment moment,
                            struct replica_operation *operation);
 
-/* Appends a checksum, which history_answer_decode then verifies. From cluster version 4 on. NULL: no memory, and the
- * answer is freed. */
+/* Appends a checksum, which history_answer_decode then verifies, and returns the reallocated
+ * answer. Needs cluster version 4. If out of memory, it frees the answer and returns NULL. */
 unsigned char *history_answer_seal(unsigned char *answer, size_t *bytes);
 
 #endif
