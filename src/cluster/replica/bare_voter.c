@@ -273,7 +273,28 @@ static bool raft_open(struct bare_voter *voter, char reason[REASON_BYTES])
         return false;
     }
     rv = wire_start(voter->wire, driver_options.id, driver_options.address);
-    return rv == 0 || refuse(reason, uv_strerror(rv));
+    if (rv != 0) {
+        return refuse(reason, uv_strerror(rv));
+    }
+    return true;
+}
+
+/* Opens the loop's handles and Raft, and starts the thread. On failure it closes them again, and
+ * returns false. */
+static bool loop_start(struct bare_voter *voter, char reason[REASON_BYTES])
+{
+    if (uv_async_init(&voter->loop, &voter->stop, on_stop) != 0) {
+        return false;
+    }
+    uv_timer_init(&voter->loop, &voter->timer);
+    uv_prepare_init(&voter->loop, &voter->turn);
+    uv_prepare_start(&voter->turn, on_turn);
+    if (!raft_open(voter, reason) || thread_start(&voter->thread, "raft", loop_run, voter) != 0) {
+        on_stop(&voter->stop);
+        loop_run(voter);
+        return false;
+    }
+    return true;
 }
 
 struct bare_voter *bare_voter_start(const struct replica_options *options,
@@ -281,27 +302,22 @@ struct bare_voter *bare_voter_start(const struct replica_options *options,
 {
     char reason[REASON_BYTES] = "out of memory, descriptors or threads";
     struct bare_voter *voter = calloc(1, sizeof(*voter));
-    if (voter == NULL || uv_loop_init(&voter->loop) != 0) {
-        free(voter);
-        failed(NULL, reason);
-        return NULL;
+    const bool has_loop = voter != NULL && uv_loop_init(&voter->loop) == 0;
+    if (!has_loop) {
+        goto fail;
     }
     voter->options = options;
     voter->identity = identity;
     voter->loop.data = voter;
-    if (uv_async_init(&voter->loop, &voter->stop, on_stop) == 0) {
-        uv_timer_init(&voter->loop, &voter->timer);
-        uv_prepare_init(&voter->loop, &voter->turn);
-        uv_prepare_start(&voter->turn, on_turn);
-        if (raft_open(voter, reason) &&
-            thread_start(&voter->thread, "raft", loop_run, voter) == 0) {
-            return voter;
-        }
-        on_stop(&voter->stop);
-        loop_run(voter);
+    if (!loop_start(voter, reason)) {
+        goto fail;
     }
+    return voter;
+fail:
     failed(NULL, reason);
-    (void)uv_loop_close(&voter->loop);
+    if (has_loop) {
+        (void)uv_loop_close(&voter->loop);
+    }
     free(voter);
     return NULL;
 }

@@ -39,10 +39,11 @@ static bool frame_post(struct replica *replica, enum forward_kind kind, raft_id 
     }
     forward_batch_begin(batch, kind, replica->run);
     unsigned char *room = forward_batch_add(batch, number, bytes);
+    bool sent = false;
     if (room != NULL) {
         memcpy(room, payload, bytes);
+        sent = forward_batch_send(batch, &replica->driver, to);
     }
-    const bool sent = room != NULL && forward_batch_send(batch, &replica->driver, to);
     free(batch);
     return sent;
 }
@@ -83,9 +84,10 @@ void hint_relay_asked(struct replica *replica, const struct forward_frame *frame
 
 static bool is_ready(struct replica *replica, const struct hint_receiver *receiver)
 {
-    const struct driver_peer *peer = driver_server_find(&replica->driver, receiver->id) != NULL
-                                         ? driver_peer(&replica->driver, receiver->id)
-                                         : NULL;
+    if (driver_server_find(&replica->driver, receiver->id) == NULL) {
+        return false;
+    }
+    const struct driver_peer *peer = driver_peer(&replica->driver, receiver->id);
     return receiver->waits && peer != NULL && peer->queued_bytes <= BACKLOG_BYTES_MAX;
 }
 

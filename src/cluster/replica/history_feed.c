@@ -73,7 +73,10 @@ static struct history_loan *loan_new(const struct replica *replica, raft_index f
 {
     const struct log_cache *log = &replica->driver.log;
     const bool is_cached = first <= last && log_cache_has(log, first) && log_cache_has(log, last);
-    struct history_loan *loan = is_cached ? malloc(sizeof(*loan)) : NULL;
+    if (!is_cached) {
+        return NULL;
+    }
+    struct history_loan *loan = malloc(sizeof(*loan));
     if (loan == NULL) {
         return NULL;
     }

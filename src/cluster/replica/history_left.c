@@ -41,7 +41,10 @@ int history_left_open(const char *directory, struct history_left **ret_left)
         return 0;
     }
     struct history_left *left = calloc(1, sizeof(*left));
-    struct worker *worker = left != NULL ? worker_new("history", -1, 1) : NULL;
+    if (left == NULL) {
+        return -1;
+    }
+    struct worker *worker = worker_new("history", -1, 1);
     if (worker == NULL) {
         free(left);
         return -1;

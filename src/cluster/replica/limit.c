@@ -109,8 +109,10 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
         (tiers_no_space(replica->tiers) || health_refuses(&replica->health, operation->deletes))) {
         return REPLICA_NO_SPACE;
     }
-    return load_add(limit, operation, limit->max) || reserve_add(limit, operation) ? 0
-                                                                                   : REPLICA_BUSY;
+    if (load_add(limit, operation, limit->max) || reserve_add(limit, operation)) {
+        return 0;
+    }
+    return REPLICA_BUSY;
 }
 
 void limit_release(struct limit *limit, const struct replica_operation *operation)

@@ -190,10 +190,13 @@ static bool entry_open(struct command_decompressor *decompressor, const struct r
 {
     const void *entry = NULL;
     size_t bytes = 0;
-    return decompressor != NULL &&
-           command_entry_decompress(decompressor, payload->base, payload->len, &entry, &bytes) ==
-               0 &&
-           command_entry_decode(entry, bytes, ret_view) == 0;
+    if (decompressor == NULL) {
+        return false;
+    }
+    if (command_entry_decompress(decompressor, payload->base, payload->len, &entry, &bytes) != 0) {
+        return false;
+    }
+    return command_entry_decode(entry, bytes, ret_view) == 0;
 }
 
 /* Whether the entry can be decoded. If it is damaged itself, or has an unknown command, rebuilding
@@ -226,15 +229,18 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     history_feed_begin(replica, index);
     quotas_applying(&replica->quotas, index);
     void *plain = NULL;
-    int rv = type == RAFT_COMMAND ? batcher_apply(replica, index, term, &plain, &effects)
-                                  : state_apply_empty(replica->state, index);
+    int rv;
+    if (type == RAFT_COMMAND) {
+        rv = batcher_apply(replica, index, term, &plain, &effects);
+    } else {
+        rv = state_apply_empty(replica->state, index);
+    }
     if (rv != 0) {
         log_error("entry cannot be applied", LOG_U64("index", index),
                   LOG_TEXT("cause", tiers_strerror(rv)));
         replica->loop.met_damage =
             rv == TIERS_CORRUPT && (type != RAFT_COMMAND || entry_is_sound(payload));
-        free(plain);
-        return rv;
+        goto done;
     }
     replica->loop.has_applied = true;
     if (effects.is_unknown) {
@@ -272,8 +278,9 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         state_copies(replica->state)->n_changes != replica->status.copies.n_changes) {
         status_publish(replica);
     }
+done:
     free(plain);
-    return 0;
+    return rv;
 }
 
 /* Returns the decompressed size of an entry, which measures the work of applying it better than its
@@ -300,9 +307,10 @@ static bool entry_is_preloaded(struct replica *replica)
     for (size_t bytes = 0;
          has_room && bytes < PRELOAD_BYTES && index <= raft_commit_index(&driver->raft); index++) {
         struct log_slot *slot = log_cache_at(&driver->log, index);
-        const struct raft_buffer entry = slot->type == RAFT_COMMAND
-                                             ? batcher_commands(&replica->batcher, slot)
-                                             : (struct raft_buffer){0};
+        struct raft_buffer entry = {0};
+        if (slot->type == RAFT_COMMAND) {
+            entry = batcher_commands(&replica->batcher, slot);
+        }
         bytes += command_entry_bytes(slot->payload.base, slot->payload.len);
         has_room = state_preload_entry(replica->state, index, entry.base, entry.len);
     }

@@ -41,7 +41,10 @@ struct replica_operation *replica_command_new(enum command_type type, const stru
                                               size_t n)
 {
     size_t bytes = command_size(type, ops, n);
-    struct replica_operation *operation = bytes > 0 ? operation_new(REPLICA_WRITE) : NULL;
+    if (bytes == 0) {
+        return NULL;
+    }
+    struct replica_operation *operation = operation_new(REPLICA_WRITE);
     if (operation == NULL) {
         return NULL;
     }
@@ -229,9 +232,12 @@ struct replica_operation *replica_compact_new(uint64_t revision)
 static struct replica_operation *policy_new(enum command_type type, const char *key, void *change,
                                             size_t bytes)
 {
+    if (change == NULL) {
+        return NULL;
+    }
     const struct command_op op = {
         .type = COMMAND_OP_PUT, .key = key, .key_len = 1, .value = change, .value_len = bytes};
-    struct replica_operation *operation = change != NULL ? replica_command_new(type, &op, 1) : NULL;
+    struct replica_operation *operation = replica_command_new(type, &op, 1);
     free(change);
     if (operation != NULL) {
         operation->forward = operation->everywhere = operation->deletes = true;

@@ -41,8 +41,10 @@ void queue_inbox_take(struct inbox *inbox,
                       void (*visit)(void *context, struct replica_operation *operation),
                       void *context)
 {
-    struct replica_operation *operation =
-        inbox != NULL ? (struct replica_operation *)inbox_take(inbox) : NULL;
+    if (inbox == NULL) {
+        return;
+    }
+    struct replica_operation *operation = (struct replica_operation *)inbox_take(inbox);
     while (operation != NULL) {
         struct replica_operation *next = queue_next(operation);
         if (next != NULL && next->type == REPLICA_WRITE) {

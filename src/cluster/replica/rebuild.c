@@ -139,9 +139,10 @@ int rebuild_lacks_identity(const struct replica_options *options)
                    : 0;
     }
     char certified[TLS_NAME_BYTES];
-    const char *name = *options->name != '\0'                   ? options->name
-                       : tls_node_name(options->tls, certified) ? certified
-                                                                : IDENTITY_NAME_DEFAULT;
+    const char *name = options->name;
+    if (*name == '\0') {
+        name = tls_node_name(options->tls, certified) ? certified : IDENTITY_NAME_DEFAULT;
+    }
     struct raft_configuration members;
     raft_index ignored;
     if (backend_look(NULL, options->directory, BACKEND_ANY_STATE, &members, &ignored) != 0) {
@@ -190,8 +191,9 @@ static bool log_continues(struct rebuild *rebuild, raft_index index)
     if (continues) {
         raft_configuration_close(&members);
     }
-    rebuild->voter =
-        rebuild->voter != NULL ? bare_voter_start(&rebuild->options, &rebuild->identity) : NULL;
+    if (rebuild->voter != NULL) {
+        rebuild->voter = bare_voter_start(&rebuild->options, &rebuild->identity);
+    }
     return continues;
 }
 
@@ -225,10 +227,12 @@ static bool manifest_fits(struct rebuild *rebuild)
         !lists(&download->manifest.configuration, rebuild->identity.raft_id)) {
         return download_fail(download, "its state does not list this node as a member");
     }
-    return log_continues(rebuild, download->manifest.index) ||
-           download_fail(download,
-                         "its state ends at index %llu, which is too old for this node's log",
-                         download->manifest.index);
+    if (!log_continues(rebuild, download->manifest.index)) {
+        return download_fail(download,
+                             "its state ends at index %llu, which is too old for this node's log",
+                             download->manifest.index);
+    }
+    return true;
 }
 
 /* Tries to download the state from one source. On failure it stores the reason in the source, and

@@ -379,10 +379,10 @@ static struct history_change change_make(const struct tiers_record *named,
     if (memory != NULL) {
         memcpy(memory, tiers_record_key(named), named->key_len);
     }
-    const void *value =
-        memory != NULL && valued != NULL
-            ? memcpy(memory + named->key_len, tiers_record_value(valued), valued->value_len)
-            : NULL;
+    const void *value = NULL;
+    if (memory != NULL && valued != NULL) {
+        value = memcpy(memory + named->key_len, tiers_record_value(valued), valued->value_len);
+    }
     return (struct history_change){.key = memory,
                                    .key_len = named->key_len,
                                    .value = value,

@@ -29,8 +29,9 @@ static int options_copy(struct replica_options *copy, const struct replica_optio
 {
     *copy = *options;
     copy->directory = strdup(options->directory);
-    copy->former_directory =
-        options->former_directory != NULL ? strdup(options->former_directory) : NULL;
+    if (options->former_directory != NULL) {
+        copy->former_directory = strdup(options->former_directory);
+    }
     copy->identity_path = strdup(options->identity_path);
     copy->name = strdup(options->name);
     copy->raft_address = strdup(options->raft_address);
@@ -38,9 +39,12 @@ static int options_copy(struct replica_options *copy, const struct replica_optio
     copy->http_address = strdup(options->http_address);
     copy->version = strdup(options->version);
     copy->founder = strdup(options->founder != NULL ? options->founder : "");
-    copy->manifest_path = options->manifest_path != NULL ? strdup(options->manifest_path) : NULL;
-    copy->history_directory =
-        options->history_directory != NULL ? strdup(options->history_directory) : NULL;
+    if (options->manifest_path != NULL) {
+        copy->manifest_path = strdup(options->manifest_path);
+    }
+    if (options->history_directory != NULL) {
+        copy->history_directory = strdup(options->history_directory);
+    }
     return copy->directory != NULL && copy->identity_path != NULL && copy->name != NULL &&
                    copy->raft_address != NULL && copy->raft_listen != NULL &&
                    copy->http_address != NULL && copy->version != NULL && copy->founder != NULL &&
@@ -117,8 +121,11 @@ static struct replica *replica_new(const struct replica_options *options)
 static int log_continue_state(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const char *path = replica->options.manifest_path;
+    if (path == NULL) {
+        return 0;
+    }
     struct manifest manifest;
-    int rv = path != NULL ? manifest_load(path, &manifest) : RAFT_NOTFOUND;
+    int rv = manifest_load(path, &manifest);
     if (rv == RAFT_NOTFOUND) {
         return 0;
     }
@@ -176,7 +183,10 @@ static int first_configuration_make(const struct replica *replica, unsigned init
     raft_configuration_init(ret_configuration);
     const int rv = raft_configuration_add(ret_configuration, replica->identity.raft_id,
                                           replica->options.raft_address, RAFT_VOTER);
-    return rv != 0 ? rv : forming_mark_add(ret_configuration, initial_voters);
+    if (rv != 0) {
+        return rv;
+    }
+    return forming_mark_add(ret_configuration, initial_voters);
 }
 
 /* Begins the log after the restored state, with this node as the only voter. */
@@ -229,9 +239,12 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
         (!replica->has_wrong_data && recovery_open(replica, error_text, error_text_size) != 0)) {
         return -1;
     }
-    int rv = is_restored(replica) && backend_is_new(&replica->backend)
-                 ? restored_log_begin(replica, applied)
-                 : configure_alone(replica, applied);
+    int rv;
+    if (is_restored(replica) && backend_is_new(&replica->backend)) {
+        rv = restored_log_begin(replica, applied);
+    } else {
+        rv = configure_alone(replica, applied);
+    }
     if (rv == 0) {
         struct driver_options options = {
             .id = replica->identity.raft_id,
@@ -269,9 +282,10 @@ static int former_log_open(struct replica *replica, raft_index applied, char *er
         snprintf(error_text, error_text_size, "%s: %s", options->identity_path, strerror(errno));
         return -1;
     }
-    return former == NULL
-               ? 0
-               : takeover_finish(former, options->directory, error_text, error_text_size);
+    if (former == NULL) {
+        return 0;
+    }
+    return takeover_finish(former, options->directory, error_text, error_text_size);
 }
 
 /* Opens the log and the history, and starts the Raft driver. If the data directory is fit to act as

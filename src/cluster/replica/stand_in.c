@@ -55,11 +55,15 @@ static struct command_op constant_guard(bool holds)
 static struct command_op *ops_read(const struct replica_operation *write,
                                    struct command_view *ret_view, size_t *ret_n_before)
 {
-    struct command_op *ops =
-        is_about_keys(write, ret_view) ? calloc(ret_view->n_ops, sizeof(*ops)) : NULL;
-
     *ret_n_before = 0;
-    for (size_t i = 0; ops != NULL && i < ret_view->n_ops; i++) {
+    if (!is_about_keys(write, ret_view)) {
+        return NULL;
+    }
+    struct command_op *ops = calloc(ret_view->n_ops, sizeof(*ops));
+    if (ops == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < ret_view->n_ops; i++) {
         command_view_next(ret_view, &ops[i]);
         *ret_n_before += !command_op_puts(&ops[i]) && !is_delete(&ops[i]);
     }

@@ -142,10 +142,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->last_log_index = driver->log.last;
     status->first_log_index = driver->log.first;
     status->log_bytes = driver->log.bytes;
-    if (status->role != REPLICA_LEADER) {
-        status->last_contact_ms = replica->catch_up.last_contact_ms == 0
-                                      ? 0
-                                      : replica_now_ms(replica) - replica->catch_up.last_contact_ms;
+    if (status->role != REPLICA_LEADER && replica->catch_up.last_contact_ms != 0) {
+        status->last_contact_ms = replica_now_ms(replica) - replica->catch_up.last_contact_ms;
     }
     status->proposals_waiting = atomic_load(&replica->queue.limit.n);
     status->caught_up = is_caught_up(replica);
@@ -176,8 +174,10 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->run = replica->run;
     /* Prefer the id from the identity file. The state may get it only after more entries are
      * applied. */
-    status->cluster_id = replica->identity.cluster_id != 0 ? replica->identity.cluster_id
-                                                           : state_cluster_id(replica->state);
+    status->cluster_id = replica->identity.cluster_id;
+    if (status->cluster_id == 0) {
+        status->cluster_id = state_cluster_id(replica->state);
+    }
     status->entries_appended = replica->batcher.entries_appended;
     status->batches_appended = replica->batcher.batches_appended;
     status->proposed_bytes = replica->batcher.proposed_bytes;

@@ -14,11 +14,15 @@ int replica_stored_read(const char *identity_path, const char *name, const char 
 {
     struct identity identity = {0};
     struct history_place place = {0};
-    const int found =
-        identity_path != NULL ? file_exists(identity_path, error_text, error_text_size) : 0;
-    if (found < 0 || (found > 0 && identity_open(identity_path, name, &identity, error_text,
-                                                 error_text_size) != 0)) {
-        return -1;
+    if (identity_path != NULL) {
+        const int found = file_exists(identity_path, error_text, error_text_size);
+        if (found < 0) {
+            return -1;
+        }
+        if (found > 0 &&
+            identity_open(identity_path, name, &identity, error_text, error_text_size) != 0) {
+            return -1;
+        }
     }
     if (history_directory != NULL) {
         place = archive_stored_place(history_directory, RAFT_COMMAND);

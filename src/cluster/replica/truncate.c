@@ -260,8 +260,14 @@ static void log_shorten(struct replica *replica)
     if ((is_small && first == 0) || driver->failed || driver->closing) {
         return;
     }
-    if (!log_cache_has(&driver->log, index) ||
-        index < (is_small ? first : index_worth_it(replica))) {
+    if (!log_cache_has(&driver->log, index)) {
+        return;
+    }
+    raft_index index_min = first;
+    if (!is_small) {
+        index_min = index_worth_it(replica);
+    }
+    if (index < index_min) {
         return;
     }
     const unsigned trailing = is_small ? (unsigned)(index - first + 1)
@@ -298,10 +304,10 @@ bool truncate_salvage_is_due(const struct replica *replica)
 
 void truncate_salvage_turn(struct replica *replica)
 {
-    const raft_index last_old =
-        truncate_salvage_is_due(replica)
-            ? log_leave(replica->backend.log, state_salvaged(replica->state))
-            : 0;
+    if (!truncate_salvage_is_due(replica)) {
+        return;
+    }
+    const raft_index last_old = log_leave(replica->backend.log, state_salvaged(replica->state));
     if (last_old != 0) {
         truncate_up_to(replica, last_old);
     }

@@ -284,7 +284,10 @@ static bool requests_send(struct replica *replica)
         (!leads && !forward_batch_send(&client->batch, &replica->driver, client->leader))) {
         return false;
     }
-    const struct driver_peer *peer = leads ? NULL : driver_peer(&replica->driver, client->leader);
+    const struct driver_peer *peer = NULL;
+    if (!leads) {
+        peer = driver_peer(&replica->driver, client->leader);
+    }
     struct request *request;
     do {
         assert(client->waiting.first != NULL);

@@ -244,7 +244,10 @@ static char *text_read(struct bytes_reader *rest, size_t *ret_n)
 {
     const size_t n = bytes_get(rest, 4);
     const void *bytes = bytes_take(rest, n);
-    char *text = !rest->failed ? malloc(n + 1) : NULL;
+    if (rest->failed) {
+        return NULL;
+    }
+    char *text = malloc(n + 1);
     if (text != NULL) {
         *(char *)mempcpy(text, bytes, n) = '\0';
         *ret_n = n;
@@ -260,8 +263,11 @@ static bool lease_read(const unsigned char *frame, size_t bytes, struct replica_
     lease->left_ms = little_endian_get(frame + 24, 8);
     lease->more_keys = little_endian_get(frame + 4, 4) != 0;
     lease->text = text_read(&rest, &lease->text_len);
-    lease->keys =
-        n_keys <= REPLICA_LEASE_KEYS_MAX ? calloc(n_keys + 1, sizeof(*lease->keys)) : NULL;
+    lease->keys = NULL;
+    if (n_keys > REPLICA_LEASE_KEYS_MAX) {
+        return false;
+    }
+    lease->keys = calloc(n_keys + 1, sizeof(*lease->keys));
     if (lease->text == NULL || lease->keys == NULL) {
         return false;
     }

@@ -106,13 +106,18 @@ static int letter_send(struct replica *replica, struct replica_operation *operat
                        uint64_t wait_ms)
 {
     struct mail *mail = &replica->mail;
-    struct letter *letter = has_room(mail, to) ? malloc(sizeof(*letter)) : NULL;
+    struct letter *letter = NULL;
+    if (has_room(mail, to)) {
+        letter = malloc(sizeof(*letter));
+    }
     forward_batch_begin(&mail->batch, FORWARD_LETTER, replica->run);
-    if (letter == NULL || !mail_encode(&mail->batch, ++mail->number, operation) ||
+    if (letter == NULL) {
+        return REPLICA_BUSY;
+    }
+    if (!mail_encode(&mail->batch, ++mail->number, operation) ||
         !forward_batch_send(&mail->batch, &replica->driver, to)) {
-        const bool is_clogged = letter != NULL && operation->type == REPLICA_ASK;
         free(letter);
-        return is_clogged ? REPLICA_UNREACHABLE : REPLICA_BUSY;
+        return operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE : REPLICA_BUSY;
     }
     *letter = (struct letter){.next = mail->letters,
                               .operation = operation,
@@ -136,10 +141,14 @@ static struct replica_operation *letter_remove(struct letter **link)
 void mail_ask(struct replica *replica, struct replica_operation *operation)
 {
     const struct command_member *member = state_member_find(replica->state, operation->asked);
-    const int status = member == NULL ? REPLICA_NO_MEMBER
-                       : has_release(member, operation->is_about_checks ? "0.4" : "0.3")
-                           ? letter_send(replica, operation, member->raft_id, QUESTION_MS)
-                           : REPLICA_TOO_EARLY;
+    int status;
+    if (member == NULL) {
+        status = REPLICA_NO_MEMBER;
+    } else if (!has_release(member, operation->is_about_checks ? "0.4" : "0.3")) {
+        status = REPLICA_TOO_EARLY;
+    } else {
+        status = letter_send(replica, operation, member->raft_id, QUESTION_MS);
+    }
     if (status != 0) {
         queue_return(replica, operation, status);
     }

@@ -101,7 +101,10 @@ static bool message_read(const unsigned char *frame, size_t bytes,
         return false;
     }
     const uint64_t n = little_endian_get(frame + 16, 8);
-    char *message = n <= bytes - QUESTION_BYTES ? malloc(n + 1) : NULL;
+    if (n > bytes - QUESTION_BYTES) {
+        return false;
+    }
+    char *message = malloc(n + 1);
     if (message == NULL) {
         return false;
     }

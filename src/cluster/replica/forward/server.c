@@ -75,8 +75,11 @@ void forward_server_take(struct replica *replica, const struct forward_frame *fr
         replica_operation_free(operation);
         return;
     }
-    operation->status =
-        confirm_is_outdated(replica, operation) ? REPLICA_BUSY : replica_admit(replica, operation);
+    if (confirm_is_outdated(replica, operation)) {
+        operation->status = REPLICA_BUSY;
+    } else {
+        operation->status = replica_admit(replica, operation);
+    }
     if (operation->status != 0) {
         done_append(replica, response);
         return;

@@ -295,11 +295,11 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
     struct pulse *pulse = &replica->pulse;
     uint64_t echo[ECHO_WORDS] = {[ECHO_WALL] = clock_wall_ms()};
     /* Add members only after leader_judge has added the leader, whose row must come first. */
-    struct census_row *row = pulse->census.n > 0 && driver_server_find(&replica->driver, from)
-                                 ? census_row(&pulse->census, from, replica_now_ms(replica))
-                                 : NULL;
-    if (row != NULL) {
-        member_judge(replica, row, frame, n_words, echo);
+    if (pulse->census.n > 0 && driver_server_find(&replica->driver, from) != NULL) {
+        struct census_row *row = census_row(&pulse->census, from, replica_now_ms(replica));
+        if (row != NULL) {
+            member_judge(replica, row, frame, n_words, echo);
+        }
     }
     if ((word_at(frame, PULSE_FLAGS) & FLAG_HAS_CLOCK) == 0) {
         /* The member has had no echo yet, so send it the cluster's time. */
@@ -319,9 +319,11 @@ static void leader_judge(struct replica *replica)
     census_forget(census, now_ms,
                   UNHEARD_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms +
                       INTERVAL_MS_MAX);
-    census->cluster_ahead_ms = timekeeper_is_ready(replica)
-                                   ? (int64_t)(timekeeper_now(replica).unix_ms - clock_wall_ms())
-                                   : 0;
+    if (timekeeper_is_ready(replica)) {
+        census->cluster_ahead_ms = (int64_t)(timekeeper_now(replica).unix_ms - clock_wall_ms());
+    } else {
+        census->cluster_ahead_ms = 0;
+    }
     struct census_row *own = &census->rows[0];
     own->clock = (struct census_clock){.is_known = true};
     own->is_skewed = is_skewed(pulse->clock_skew_ms);

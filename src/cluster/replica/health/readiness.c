@@ -87,9 +87,13 @@ const char *replica_obstacle_cause(const struct replica_status *status,
     }
     const bool is_of_room = obstacle == REPLICA_OBSTACLE_NO_SPACE ||
                             (obstacle == REPLICA_OBSTACLE_TOO_FAR_BEHIND && !status->no_space);
-    const char *cause = is_of_room                               ? status->refusal
-                        : obstacle == REPLICA_OBSTACLE_COLD_DISK ? status->cold_disk.cause
-                        : obstacle == REPLICA_OBSTACLE_REFUSED   ? status->join_refusal
-                                                                 : "";
+    const char *cause = "";
+    if (is_of_room) {
+        cause = status->refusal;
+    } else if (obstacle == REPLICA_OBSTACLE_COLD_DISK) {
+        cause = status->cold_disk.cause;
+    } else if (obstacle == REPLICA_OBSTACLE_REFUSED) {
+        cause = status->join_refusal;
+    }
     return *cause != '\0' ? cause : replica_obstacle_sentence(obstacle);
 }

@@ -136,8 +136,10 @@ static bool revisions_prefer(const struct history_changes *own, struct history_c
 
 static bool changes_prefer(const struct history_changes *own, struct history_changes *other)
 {
-    return own->back != NULL ? revisions_prefer(own, other)
-                             : changes_are_complete(other) || other->oldest < own->oldest;
+    if (own->back != NULL) {
+        return revisions_prefer(own, other);
+    }
+    return changes_are_complete(other) || other->oldest < own->oldest;
 }
 
 /* ---- All kinds of query ---- */

@@ -64,7 +64,9 @@ static void asking_end(struct replica *replica, struct history_asking **link, in
     struct history_asking *asking = *link;
     struct replica_operation *answer = NULL;
     *link = asking->next;
-    status = status == 0 ? answer_decode(asking, &answer) : status;
+    if (status == 0) {
+        status = answer_decode(asking, &answer);
+    }
     free(asking->answer);
     asking->answer = NULL;
     asking->done(replica, asking, status, answer);

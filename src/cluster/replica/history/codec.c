@@ -238,11 +238,29 @@ static void copy_question(struct coder *coder, struct history_copy *copy)
 
 static enum kind kind_of(const struct replica_operation *operation)
 {
-    return operation->type == REPLICA_HISTORY        ? KIND_VERSIONS
-           : operation->type == REPLICA_HISTORY_COPY ? KIND_COPY
-           : operation->changes->back != NULL        ? KIND_REVISIONS
-           : operation->changes->keys_max > 0        ? KIND_PAGE
-                                                     : KIND_CHANGES;
+    if (operation->type == REPLICA_HISTORY) {
+        return KIND_VERSIONS;
+    }
+    if (operation->type == REPLICA_HISTORY_COPY) {
+        return KIND_COPY;
+    }
+    if (operation->changes->back != NULL) {
+        return KIND_REVISIONS;
+    }
+    return operation->changes->keys_max > 0 ? KIND_PAGE : KIND_CHANGES;
+}
+
+/* Creates an operation of this kind with placeholder arguments, which decoding overwrites. Returns
+ * NULL if out of memory. */
+static struct replica_operation *blank_operation_new(enum kind kind)
+{
+    if (kind == KIND_VERSIONS) {
+        return replica_history_new("k", 1, 0, 1, 0);
+    }
+    if (kind == KIND_COPY) {
+        return replica_history_copy_new();
+    }
+    return replica_changes_new("", 0, "", 0, 0, 0);
 }
 
 static void question(struct coder *coder, enum kind kind, struct replica_operation *operation,
@@ -282,11 +300,10 @@ struct replica_operation *history_question_decode(const void *bytes, size_t n,
     struct history_moment moment = {0};
     require(&coder, number(&coder, 0) == FORMAT_VERSION);
     const enum kind kind = (enum kind)size(&coder, 0, KIND_PAGE);
-    struct replica_operation *operation =
-        !is_sound(&coder)       ? NULL
-        : kind == KIND_VERSIONS ? replica_history_new("k", 1, 0, 1, 0)
-        : kind == KIND_COPY     ? replica_history_copy_new()
-                                : replica_changes_new("", 0, "", 0, 0, 0);
+    if (!is_sound(&coder)) {
+        return NULL;
+    }
+    struct replica_operation *operation = blank_operation_new(kind);
     if (operation == NULL) {
         return NULL;
     }
