@@ -187,7 +187,7 @@ static raft_index last_readable(const struct driver *driver)
     return committed < driver->raft.last_stored ? committed : driver->raft.last_stored;
 }
 
-static void limit_tell(struct replica *replica, uint64_t limit)
+static void set_engine_flush_limit(struct replica *replica, uint64_t limit)
 {
     if (limit != replica->history_feed.told) {
         replica->history_feed.told = limit;
@@ -244,19 +244,19 @@ static void flush_limit(struct replica *replica)
     waits = waits && now - feed->limited_ms < LIMIT_MS_MAX &&
             replica->health.cold_disk.state != REPLICA_COLD_HANGS;
     feed->gave_up = needed && !waits;
-    limit_tell(replica, waits ? limit : UINT64_MAX);
+    set_engine_flush_limit(replica, waits ? limit : UINT64_MAX);
 }
 
 void history_feed_applying(struct replica *replica, raft_index index)
 {
     const struct history_feed *feed = &replica->history_feed;
     if (feed->told > index && !feed->gave_up) {
-        limit_tell(replica, index);
+        set_engine_flush_limit(replica, index);
     }
 }
 
 /* Makes the next entry wait until the history has stored the entry `index`. */
-static void large_note(struct replica *replica, raft_index index)
+static void make_next_entry_wait(struct replica *replica, raft_index index)
 {
     struct history_feed *feed = &replica->history_feed;
     feed->urgent = feed->large = index;
@@ -279,7 +279,7 @@ static void replaced(void *context, const struct tiers_record *by, uint64_t revi
     feed->needed = feed->applying;
     if (history_replaced(feed->history, feed->applying, by, revision, record, is_durable) &&
         feed->limit > feed->large) {
-        large_note(replica, feed->applying);
+        make_next_entry_wait(replica, feed->applying);
     }
 }
 
@@ -334,7 +334,7 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     }
     feed->limited_bytes += bytes;
     if (effects->outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
-        large_note(replica, index);
+        make_next_entry_wait(replica, index);
     }
     if (effects->members_changed) {
         /* Flush soon, so that a restart finds the current members in the state. */

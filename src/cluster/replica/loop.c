@@ -162,7 +162,7 @@ void replica_watch(struct replica *replica, bool watch)
 
 /* Reports the changes of an applied entry to the watchers. They learn of each new revision, even if
  * it has changed no key. */
-static void changes_tell(struct replica *replica, const struct state_effects *effects)
+static void notify_watchers(struct replica *replica, const struct state_effects *effects)
 {
     static const struct tiers_record *const none[1];
     struct replica_loop *loop = &replica->loop;
@@ -266,7 +266,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     if (locks_are_awaited(&replica->queue)) {
         locks_changed(replica, effects.changes, effects.n_changes);
     }
-    changes_tell(replica, &effects);
+    notify_watchers(replica, &effects);
     if (effects.outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
         state_effects_release(replica->state);
     }
@@ -598,7 +598,7 @@ static void writes_turn(struct replica *replica)
 
 /* Does one turn: applies committed entries, lets each part of the replica react to the last events,
  * and returns finished operations. */
-static void turn_settle(struct replica *replica)
+static void run_turn(struct replica *replica)
 {
     agreement_turn(replica);
     if (!agreement_holds(&replica->agreement) && !replica->driver.closing) {
@@ -643,12 +643,12 @@ static void turn_settle(struct replica *replica)
 
 static void on_prepare(uv_prepare_t *handle)
 {
-    turn_settle(handle->data);
+    run_turn(handle->data);
 }
 
 static void on_check(uv_check_t *handle)
 {
-    turn_settle(handle->data);
+    run_turn(handle->data);
 }
 
 static void on_inbox(uv_poll_t *handle, int status, int events)

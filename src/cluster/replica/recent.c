@@ -247,7 +247,7 @@ void recent_changes_add(struct recent_changes *recent, const struct tiers_record
 
 /* The net change of one key in one revision. A revision may change a key several times, so this has
  * the first and the last change. */
-struct told {
+struct net_change {
     const struct versions *first, *last;
     size_t number; /* Position of the change within the revision */
 };
@@ -256,17 +256,17 @@ struct search {
     const struct recent_changes *recent;
     struct history_changes *changes;
     size_t capacity, bytes;
-    struct told *told; /* The matching changes of the current revision */
-    size_t n_told, told_capacity;
+    struct net_change *collected; /* The matching changes of the current revision */
+    size_t n_collected, collected_capacity;
 };
 
-static int keys_compare(const struct told *a, const struct told *b)
+static int keys_compare(const struct net_change *a, const struct net_change *b)
 {
     const struct tiers_record *x = a->last->record, *y = b->last->record;
     return key_compare(tiers_record_key(x), x->key_len, tiers_record_key(y), y->key_len);
 }
 
-static int numbers_compare(const struct told *a, const struct told *b)
+static int numbers_compare(const struct net_change *a, const struct net_change *b)
 {
     return (a->number > b->number) - (a->number < b->number);
 }
@@ -284,32 +284,32 @@ static int by_number(const void *a, const void *b)
 
 /* Merges the collected changes of the same key into one. They end up sorted by key if
  * `is_unordered`, and otherwise in their original order. */
-static void told_order(struct search *search, bool is_unordered)
+static void merge_same_keys(struct search *search, bool is_unordered)
 {
-    struct told *told = search->told;
+    struct net_change *net = search->collected;
     size_t n = 1;
-    qsort(told, search->n_told, sizeof(*told), by_key);
-    for (size_t i = 1; i < search->n_told; i++) {
-        if (keys_compare(&told[n - 1], &told[i]) == 0) {
-            told[i].first = told[--n].first;
+    qsort(net, search->n_collected, sizeof(*net), by_key);
+    for (size_t i = 1; i < search->n_collected; i++) {
+        if (keys_compare(&net[n - 1], &net[i]) == 0) {
+            net[i].first = net[--n].first;
         }
-        told[n++] = told[i];
+        net[n++] = net[i];
     }
-    search->n_told = n;
+    search->n_collected = n;
     if (!is_unordered) {
-        qsort(told, n, sizeof(*told), by_number);
+        qsort(net, n, sizeof(*net), by_number);
     }
 }
 
 /* Collects the changes in the queried key range, from the revision that begins at change *number.
  * Advances *number past that revision. Returns false if their versions were dropped, or if out of
  * memory. */
-static bool told_collect(struct search *search, uint64_t *number)
+static bool collect_revision(struct search *search, uint64_t *number)
 {
     const struct recent_changes *recent = search->recent;
     const struct history_changes *changes = search->changes;
     const struct note *first = note_at(recent, *number), *note;
-    search->n_told = 0;
+    search->n_collected = 0;
     for (; *number < recent->end && (note = note_at(recent, *number))->revision == first->revision;
          ++*number) {
         const unsigned char *key = recent->keys + note->key_at;
@@ -320,46 +320,49 @@ static bool told_collect(struct search *search, uint64_t *number)
         }
         const struct versions *versions = versions_at(recent, *number);
         if (recent->end - *number > recent->versions_max || versions->record == NULL ||
-            !array_reserve(&search->told, &search->told_capacity, search->n_told + 1)) {
+            !array_reserve(&search->collected, &search->collected_capacity,
+                           search->n_collected + 1)) {
             return false;
         }
-        search->told[search->n_told] = (struct told){versions, versions, search->n_told};
-        search->n_told++;
+        search->collected[search->n_collected] =
+            (struct net_change){versions, versions, search->n_collected};
+        search->n_collected++;
     }
-    if (search->n_told > 1) {
-        told_order(search, first->is_unordered);
+    if (search->n_collected > 1) {
+        merge_same_keys(search, first->is_unordered);
     }
     return true;
 }
 
-static bool tells_previous(const struct history_changes *changes, const struct told *told)
+static bool includes_previous(const struct history_changes *changes, const struct net_change *net)
 {
-    const struct tiers_meta *meta = tiers_record_meta(told->last->record);
+    const struct tiers_meta *meta = tiers_record_meta(net->last->record);
     const bool is_new =
-        !told->last->record->tombstone && meta->create_revision == meta->mod_revision;
-    return told->first->existed &&
+        !net->last->record->tombstone && meta->create_revision == meta->mod_revision;
+    return net->first->existed &&
            (changes->detail != HISTORY_EXISTENCE || (changes->with_previous && !is_new));
 }
 
 /* Returns the record with the previous value, or NULL if the query does not want that value or it
  * is not in memory. */
 static const struct tiers_record *former_of(const struct history_changes *changes,
-                                            const struct told *told)
+                                            const struct net_change *net)
 {
-    return changes->with_previous || changes->detail == HISTORY_VALUES ? told->first->former : NULL;
+    return changes->with_previous || changes->detail == HISTORY_VALUES ? net->first->former : NULL;
 }
 
 /* Returns how many bytes the collected changes add to the result, or SIZE_MAX if a required
  * previous value is not in memory. */
-static size_t told_bytes(const struct search *search)
+static size_t collected_bytes(const struct search *search)
 {
     size_t bytes = 0;
-    for (const struct told *told = search->told; told < search->told + search->n_told; told++) {
-        const struct tiers_record *record = told->last->record;
-        const struct tiers_record *former = former_of(search->changes, told);
+    for (const struct net_change *net = search->collected;
+         net < search->collected + search->n_collected; net++) {
+        const struct tiers_record *record = net->last->record;
+        const struct tiers_record *former = former_of(search->changes, net);
         const size_t least = sizeof(struct history_change) + record->key_len;
         bytes += least + record->value_len;
-        if (tells_previous(search->changes, told)) {
+        if (includes_previous(search->changes, net)) {
             if (former == NULL && search->changes->with_previous) {
                 return SIZE_MAX;
             }
@@ -397,10 +400,10 @@ static struct history_change change_make(const struct tiers_record *named,
 
 /* Appends a change to the result, with its previous version if the query wants that. Returns false
  * if out of memory. */
-static bool told_add(struct search *search, const struct told *told)
+static bool add_to_result(struct search *search, const struct net_change *net)
 {
     struct history_changes *changes = search->changes;
-    const struct tiers_record *record = told->last->record;
+    const struct tiers_record *record = net->last->record;
     if (!array_reserve(&changes->changes, &search->capacity, changes->n + 1)) {
         return false;
     }
@@ -412,15 +415,15 @@ static bool told_add(struct search *search, const struct told *told)
     }
     *change = change_make(record, record, &version);
     change->deleted = record->tombstone;
-    change->existed = told->first->existed;
-    change->number = (size_t)(told - search->told);
-    if (change->key == NULL || !tells_previous(changes, told)) {
+    change->existed = net->first->existed;
+    change->number = (size_t)(net - search->collected);
+    if (change->key == NULL || !includes_previous(changes, net)) {
         return change->key != NULL;
     }
     if ((change->previous = malloc(sizeof(*change->previous))) == NULL) {
         return false;
     }
-    *change->previous = change_make(record, former_of(changes, told), &told->first->before);
+    *change->previous = change_make(record, former_of(changes, net), &net->first->before);
     return change->previous->key != NULL;
 }
 
@@ -452,7 +455,7 @@ static bool search_run(struct search *search, uint64_t applied)
             (changes->is_for_watcher && number - first >= WATCHER_NOTES_MAX)) {
             return true;
         }
-        const size_t bytes = told_collect(search, &number) ? told_bytes(search) : SIZE_MAX;
+        const size_t bytes = collect_revision(search, &number) ? collected_bytes(search) : SIZE_MAX;
         if (bytes == SIZE_MAX) {
             return changes->n > 0;
         }
@@ -462,8 +465,8 @@ static bool search_run(struct search *search, uint64_t applied)
             changes->upto = changes->n == 0 ? revision : changes->upto;
             return true;
         }
-        for (size_t i = 0; i < search->n_told; i++) {
-            if (!told_add(search, &search->told[i])) {
+        for (size_t i = 0; i < search->n_collected; i++) {
+            if (!add_to_result(search, &search->collected[i])) {
                 return false;
             }
         }
@@ -482,7 +485,7 @@ bool recent_changes_find(const struct recent_changes *recent, struct history_cha
     }
     changes->upto = changes->after;
     const bool has_answer = search_run(&search, applied);
-    free(search.told);
+    free(search.collected);
     if (!has_answer) {
         history_changes_free(changes);
     }

@@ -363,7 +363,7 @@ uint64_t replica_status_version(const struct replica *replica)
 
 /* Adjusts a copy of the status for the `age_ms` since the Raft loop published it. A leader whose
  * lease has `lapsed` is reported as a follower. */
-static void grow_old(struct replica_status *status, uint64_t age_ms, bool lapsed)
+static void adjust_for_age(struct replica_status *status, uint64_t age_ms, bool lapsed)
 {
     if (status->role != REPLICA_LEADER) {
         if (status->last_contact_ms > 0 || status->leader_id != 0) {
@@ -414,7 +414,7 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     uint64_t published_ms = status->published_ms, settled_ms = status->settled_ms;
     pthread_mutex_unlock(mutex);
     uint64_t age_ms = now_ms > published_ms ? now_ms - published_ms : 0;
-    grow_old(ret_status, age_ms, version % 2 == 1);
+    adjust_for_age(ret_status, age_ms, version % 2 == 1);
     ret_status->version = version;
     ret_status->leads = replica_is_leader(replica);
     age_fill(replica, settled_ms, ret_status);

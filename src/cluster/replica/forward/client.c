@@ -47,9 +47,9 @@ struct request {
     uint64_t began_ms, sent_ms;
     /* How long this request and the messages before it would take on a slow link. */
     uint64_t travel_ms;
-    bool added;    /* This node has added a request id as the command's first operation */
-    bool may_be;   /* An earlier attempt may be in the leader's log */
-    bool is_final; /* A write without an id: it must not reach the log twice */
+    bool added;           /* This node has added a request id as the command's first operation */
+    bool may_be_in_log;   /* An earlier attempt may be in the leader's log */
+    bool is_unrepeatable; /* A write without an id: it must not reach the log twice */
 };
 
 /* Whether the operation needs a log entry: it is a write, and not a dry run. */
@@ -185,7 +185,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     request->operation = operation;
     request->number = ++client->number;
     request->began_ms = replica_now_ms(replica);
-    request->may_be = write && open;
+    request->may_be_in_log = write && open;
     /* Add a request id, unless the write waits for a lock. Such a write is proposed several times,
      * and with an id each attempt would get the first result, "the lock is held". */
     if (write && operation->wait_ms == 0 && command_takes_request(operation->command) &&
@@ -193,7 +193,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
         free(request);
         return false;
     }
-    request->is_final = write && !command_has_request(operation->command);
+    request->is_unrepeatable = write && !command_has_request(operation->command);
     queue_enter(&replica->queue, operation, OPERATION_FORWARDED);
     request_wait(&client->waiting, request);
     return true;
@@ -206,7 +206,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
 static void request_repeat(struct replica *replica, struct request *request)
 {
     bool late = is_late(replica, request, 0);
-    if (request->may_be && (request->is_final || late)) {
+    if (request->may_be_in_log && (request->is_unrepeatable || late)) {
         request_return(replica, request, REPLICA_UNKNOWN);
     } else if (late) {
         request_return(replica, request, REPLICA_NO_LEADER);
@@ -239,7 +239,7 @@ static void sent_repeat(struct replica *replica, bool all)
             continue;
         }
         request_remove(sent, link);
-        request->may_be = is_proposed(request->operation);
+        request->may_be_in_log = is_proposed(request->operation);
         request_repeat(replica, request);
     }
 }
@@ -362,7 +362,7 @@ static void request_refused(struct replica *replica, struct request *request)
     bool elsewhere =
         status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER || status == REPLICA_SHUTDOWN;
     bool lost = status == REPLICA_UNKNOWN || status == REPLICA_STOPPED;
-    if (!elsewhere && !lost && !request->may_be) {
+    if (!elsewhere && !lost && !request->may_be_in_log) {
         request_return(replica, request, status);
         return;
     }
@@ -372,7 +372,7 @@ static void request_refused(struct replica *replica, struct request *request)
         request_return(replica, request, REPLICA_UNKNOWN);
         return;
     }
-    request->may_be = request->may_be || (lost && is_proposed(request->operation));
+    request->may_be_in_log = request->may_be_in_log || (lost && is_proposed(request->operation));
     replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
     request_repeat(replica, request);
 }
@@ -383,10 +383,10 @@ static bool request_id_refused(struct replica *replica, struct request *request)
 {
     struct replica_operation *operation = request->operation;
     const bool is_too_old = request->added && operation->status == REPLICA_FORGOTTEN;
-    if (!is_too_old && (operation->status != REPLICA_TOO_MANY_IDS || !request->may_be)) {
+    if (!is_too_old && (operation->status != REPLICA_TOO_MANY_IDS || !request->may_be_in_log)) {
         return false;
     }
-    if (request->may_be) {
+    if (request->may_be_in_log) {
         request_return(replica, request, REPLICA_UNKNOWN);
         return true;
     }
@@ -413,7 +413,7 @@ void forward_client_receive(struct replica *replica, const struct forward_frame 
     struct request *request = request_remove(&client->sent, link);
     if (!forward_response_decode(frame->payload, frame->bytes, request->added,
                                  request->operation)) {
-        request->may_be = is_proposed(request->operation);
+        request->may_be_in_log = is_proposed(request->operation);
         request_repeat(replica, request);
         return;
     }
@@ -434,7 +434,7 @@ void forward_client_abandon(struct replica *replica, int status)
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         while (all[i]->first != NULL) {
             struct request *request = request_remove(all[i], &all[i]->first);
-            bool open = is_proposed(request->operation) && (request->may_be || i > 0);
+            bool open = is_proposed(request->operation) && (request->may_be_in_log || i > 0);
             request_return(replica, request, open ? REPLICA_UNKNOWN : status);
         }
     }

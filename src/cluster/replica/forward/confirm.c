@@ -80,7 +80,7 @@ void confirm_receive(struct replica *replica, const struct forward_frame *frame)
     }
 }
 
-static void wanted_serve(struct replica *replica)
+static void flush_and_confirm(struct replica *replica)
 {
     struct confirm *confirm = &replica->confirm;
     const raft_index durable = durable_index(replica);
@@ -201,7 +201,7 @@ void confirm_abandon(struct replica *replica)
  * becomes version_settled, the lowest version that forwarded requests may use. So a new version is
  * enforced after at least half an election timeout, but before its write stops waiting for
  * confirmations. */
-static void version_look(struct replica *replica)
+static void sample_policy_version(struct replica *replica)
 {
     struct confirm *confirm = &replica->confirm;
     const uint64_t now = replica_now_ms(replica);
@@ -223,9 +223,9 @@ bool confirm_is_outdated(const struct replica *replica, const struct replica_ope
 
 void confirm_turn(struct replica *replica)
 {
-    version_look(replica);
+    sample_policy_version(replica);
     if (replica->confirm.flush_to != 0) {
-        wanted_serve(replica);
+        flush_and_confirm(replica);
     }
     waiting_serve(replica);
 }

@@ -31,7 +31,7 @@ static const frame_receiver receivers[FORWARD_KINDS] = {
     [FORWARD_VALUE] = repair_receive,
 };
 
-static void frame_open(struct replica *replica, const struct forward_frame *frame)
+static void dispatch_frame(struct replica *replica, const struct forward_frame *frame)
 {
     if (receivers[frame->kind] != NULL && replica_loop_ended(&replica->loop) == 0) {
         receivers[frame->kind](replica, frame);
@@ -51,7 +51,7 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
     }
     for (unsigned i = 0; i < append->n_entries; i++) {
         const struct forward_frame frame = forward_frame_of(message, i);
-        frame_open(replica, &frame);
+        dispatch_frame(replica, &frame);
     }
     message_free(message);
     return true;
@@ -59,7 +59,7 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
 
 /* Delivers a batch that this node has addressed to itself. That happens if it becomes the leader
  * while it has requests to forward. */
-static void own_batch_open(struct replica *replica, const struct forward_batch *batch)
+static void deliver_to_self(struct replica *replica, const struct forward_batch *batch)
 {
     for (size_t i = 0; i < batch->n; i++) {
         receivers[batch->kind](
@@ -75,10 +75,10 @@ static void own_batch_open(struct replica *replica, const struct forward_batch *
 void forward_turn(struct replica *replica)
 {
     while (forward_client_turn(replica)) {
-        own_batch_open(replica, &replica->client.batch);
+        deliver_to_self(replica, &replica->client.batch);
     }
     while (forward_server_turn(replica)) {
-        own_batch_open(replica, &replica->server.batch);
+        deliver_to_self(replica, &replica->server.batch);
     }
     confirm_turn(replica);
     mail_turn(replica);

@@ -120,7 +120,7 @@ static uint64_t unflushed_bytes(const struct replica *replica)
 }
 
 /* Measures the free space of the log's disk, unless the last check was less than `every_ms` ago. */
-static void disk_look(struct replica *replica, uint64_t every_ms)
+static void measure_free_space(struct replica *replica, uint64_t every_ms)
 {
     struct health *health = &replica->health;
     uint64_t now_ms = replica_now_ms(replica);
@@ -150,7 +150,7 @@ static void disk_look(struct replica *replica, uint64_t every_ms)
     disk_room_look(&health->room, &look);
 }
 
-static void tiers_pack(struct replica *replica)
+static void defragment_if_short(struct replica *replica)
 {
     struct health *health = &replica->health;
     const bool is_packing =
@@ -170,7 +170,7 @@ static bool room_take(struct replica *replica, uint64_t bytes)
     /* Measure again well before the space is used up, because values that move to the cold tier
      * take space too. */
     if (!room->is_short && (bytes > room->left_bytes || room->taken_bytes > room->left_bytes / 8)) {
-        disk_look(replica, DISK_CHECK_AGAIN_MS);
+        measure_free_space(replica, DISK_CHECK_AGAIN_MS);
     }
     if (disk_room_take(room, bytes)) {
         return true;
@@ -196,7 +196,7 @@ bool health_reserve(struct replica *replica, size_t bytes, bool needed)
 }
 
 /* Records since when this follower has had no space for the next log entry. */
-static void note_lack(struct replica *replica)
+static void record_refused_entry(struct replica *replica)
 {
     struct health *health = &replica->health;
     if (health->lacks_ms == 0 || health->lacks_behind != replica->driver.log.last) {
@@ -216,7 +216,7 @@ bool health_log_takes(struct replica *replica, const struct raft_buffer *payload
         return true;
     }
     if (room->is_short) {
-        note_lack(replica);
+        record_refused_entry(replica);
     }
     return false;
 }
@@ -230,7 +230,7 @@ bool health_deletes_apart(const struct replica *replica)
 /* Asks for a state transfer if this follower has no space for the next entries. Those entries hold
  * puts, and the deletes that would free space only come after them. The leader's current state may
  * be small enough to fit beside the old one, which is deleted afterwards. */
-static void state_ask(struct replica *replica)
+static void fetch_state_if_stuck(struct replica *replica)
 {
     struct health *health = &replica->health;
     uint64_t now_ms = replica_now_ms(replica);
@@ -444,7 +444,7 @@ static bool no_room_for_deletes(const struct replica *replica)
 }
 
 /* Starts refusing writes for the reason `refusal`, or stops if that is empty. Logs the change. */
-static void refusal_tell(struct replica *replica, const char *refusal)
+static void set_refusal(struct replica *replica, const char *refusal)
 {
     bool refuses = *refusal != '\0';
     bool deletes_too = refuses && no_room_for_deletes(replica);
@@ -474,9 +474,9 @@ void health_check(struct replica *replica)
     const bool log_hangs = disk_hangs(replica);
     replica->health.preload_hangs = preload_hangs(replica);
     const bool hangs = flush_hangs(replica) || log_hangs || replica->health.preload_hangs;
-    disk_look(replica, DISK_CHECK_MS);
-    tiers_pack(replica);
-    state_ask(replica);
+    measure_free_space(replica, DISK_CHECK_MS);
+    defragment_if_short(replica);
+    fetch_state_if_stuck(replica);
     if (hangs != replica->health.disk_hangs) {
         if (hangs) {
             log_error(replica->health.preload_hangs
@@ -500,5 +500,5 @@ void health_check(struct replica *replica)
     if (leader_hand_over(replica, replica_now_ms(replica))) {
         *refusal = '\0';
     }
-    refusal_tell(replica, refusal);
+    set_refusal(replica, refusal);
 }

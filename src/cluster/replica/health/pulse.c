@@ -85,7 +85,7 @@ static const char *name_of(const struct replica *replica, raft_id id)
     return row != NULL ? row->name : "?";
 }
 
-static void clock_tell(const char *member, bool is_wrong, int64_t skew_ms)
+static void log_clock_verdict(const char *member, bool is_wrong, int64_t skew_ms)
 {
     log_at(is_wrong ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
            is_wrong ? "a member's clock differs from most others"
@@ -93,7 +93,7 @@ static void clock_tell(const char *member, bool is_wrong, int64_t skew_ms)
            LOG_TEXT("member", member), LOG_I64("skew_ms", skew_ms));
 }
 
-static void state_tell(const struct replica *replica, const char *member, bool differs)
+static void log_state_verdict(const struct replica *replica, const char *member, bool differs)
 {
     log_at(differs ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
            differs ? "a member's state hash differs from most others"
@@ -116,7 +116,7 @@ static void clock_judge(struct replica *replica, int64_t skew_ms)
     struct pulse *pulse = &replica->pulse;
     const bool contradicts = is_skewed(skew_ms) != is_skewed(pulse->clock_skew_ms);
     if (is_overruled(&pulse->clock_doubts, contradicts)) {
-        clock_tell(replica->identity.name, is_skewed(skew_ms), skew_ms);
+        log_clock_verdict(replica->identity.name, is_skewed(skew_ms), skew_ms);
     }
     if (pulse->clock_doubts == 0) {
         pulse->clock_skew_ms = skew_ms;
@@ -128,7 +128,7 @@ static void state_judge(struct replica *replica, bool differs)
     struct pulse *pulse = &replica->pulse;
     if (is_overruled(&pulse->state_doubts, differs != pulse->state_differs)) {
         pulse->state_differs = differs;
-        state_tell(replica, replica->identity.name, differs);
+        log_state_verdict(replica, replica->identity.name, differs);
     }
 }
 
@@ -190,7 +190,7 @@ static void roles_count(struct replica *replica)
     }
 }
 
-static void ballot_tell(struct replica *replica, raft_id to, uint64_t winner)
+static void send_ballot(struct replica *replica, raft_id to, uint64_t winner)
 {
     const uint64_t echo[ECHO_WORDS] = {
         [ECHO_BALLOT] = replica->pulse.census.ballot_index, [ECHO_WINNER] = winner};
@@ -212,11 +212,11 @@ static uint64_t ballot_count(struct replica *replica)
             continue;
         }
         row->is_outvoted = true;
-        state_tell(replica, name_of(replica, row->raft_id), true);
+        log_state_verdict(replica, name_of(replica, row->raft_id), true);
         if (row->raft_id == replica->identity.raft_id) {
             agreement_outvote(replica, census->ballot_index);
         } else {
-            ballot_tell(replica, row->raft_id, winner);
+            send_ballot(replica, row->raft_id, winner);
         }
     }
     return winner;
@@ -242,7 +242,7 @@ static bool sample_take(struct replica *replica, struct census_row *row,
     if (is_unlike && census_ballot_open(census, sample.index, replica_now_ms(replica))) {
         census->rows[0].fingerprint = own;
         for (size_t i = 1; i < census->n; i++) {
-            ballot_tell(replica, census->rows[i].raft_id, 0);
+            send_ballot(replica, census->rows[i].raft_id, 0);
         }
     }
     if (sample.index == census->ballot_index) {
@@ -265,14 +265,14 @@ static void member_judge(struct replica *replica, struct census_row *row,
         const int64_t skew_ms = census_skew_ms(census, row);
         if (row->is_skewed != ((flags & FLAG_SKEWED) != 0)) {
             row->is_skewed = !row->is_skewed;
-            clock_tell(name_of(replica, row->raft_id), row->is_skewed, skew_ms);
+            log_clock_verdict(name_of(replica, row->raft_id), row->is_skewed, skew_ms);
         }
         echo[ECHO_FLAGS] |= FLAG_HAS_CLOCK;
         echo[ECHO_SKEW] = (uint64_t)skew_ms;
     }
     if (row->differs != ((flags & FLAG_DIFFERS) != 0)) {
         row->differs = !row->differs;
-        state_tell(replica, name_of(replica, row->raft_id), row->differs);
+        log_state_verdict(replica, name_of(replica, row->raft_id), row->differs);
     }
     bool is_unlike = sample_take(replica, row, sample_at(frame, PULSE_POSITION));
     if (n_words >= PULSE_WORDS) {
@@ -421,7 +421,7 @@ static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner
     }
     vote_cast(replica);
     if (winner != 0 && vote->fingerprint != 0 && vote->fingerprint != winner) {
-        state_tell(replica, replica->identity.name, true);
+        log_state_verdict(replica, replica->identity.name, true);
         agreement_outvote(replica, index);
     }
 }
