@@ -1,4 +1,5 @@
-/* See tiers/cold_disk.h. The work is done in cold/health.c and mover/deputy.c. */
+/* The public functions that check and suspend the cold disk (tiers/cold_disk.h). They delegate the
+ * work to cold/health.c and mover/deputy.c. */
 #include "tiers/cold_disk.h"
 
 #include "cold/piece.h"

@@ -1,12 +1,22 @@
-/* The list of damaged values: see damage.h and tiers/repair.h.
+/* The in-memory list of damaged values, and the state of their repair. damage.h has the engine's
+ * interface, and tiers/repair.h the program's.
  *
- *   DUE ──take──▶ TAKEN ──put──▶ SUPPLIED ──the mover writes it──▶ removed
- *    ▲              │
- *    └─fail: lost───┴──fail, and the key has a newer version──▶ REPLACED ──that is flushed──▶ removed
+ * Each entry is identified by its value's digest, and passes through these states:
  *
- * A postponed attempt goes the way of a failed one. The digest names a value. The list is short or empty, so it is searched from its start.
+ * 1. DUE: the value needs a repair attempt.
+ * 2. TAKEN: the program is looking for a good copy.
+ * 3. SUPPLIED: the program has supplied a copy. The mover (the engine's background thread) writes
+ *    it to the warm tier, and removes the entry.
  *
- * Copies for readers have room of their own, and give it up if the mover cannot write them. So a full disk stops no read. */
+ * After a failed attempt the value counts as lost, and is DUE again after a pause. A postponed
+ * attempt is retried likewise, but the value counts as "waiting" instead of lost. If the key has a
+ * newer version by then, the entry becomes REPLACED, and is removed once that version is flushed.
+ *
+ * The list is short or empty, so it is searched linearly.
+ *
+ * Copies that a reader has waited for have their own memory limit, and are evicted if the mover
+ * cannot write them. So a full disk stops no read.
+ */
 #include "damage.h"
 
 #include "base/key.h"
@@ -21,22 +31,25 @@
 #define PAUSE_MS_MIN         1000
 #define PAUSE_MS_MAX         60000
 #define WAITING_PAUSE_MS_MAX 4000
-/* Attempts for values that wait are slow. With this many under way, they leave the room to other values. */
+/* Limit on concurrent retries of postponed repairs. They are slow, and must not crowd out the
+ * attempts for other values. */
 #define WAITING_TAKEN_MAX 32
-/* No attempt begins while good copies of this size wait for the mover. Those for readers count apart. */
+/* No attempt begins while this many bytes of good copies wait for the mover. The limit applies
+ * separately to the copies that readers have waited for, and to all others. */
 #define SUPPLIED_BYTES_MAX (16u << 20)
 
 struct damaged {
     enum { DAMAGED_DUE, DAMAGED_TAKEN, DAMAGED_SUPPLIED, DAMAGED_REPLACED } state;
     bool is_awaited;
-    bool is_told;      /* Its loss has been reported */
-    uint64_t pause_ms; /* After the last attempt. Above 0: it is lost, or waits */
-    char *awaited;     /* Whom it waits for; else NULL */
+    bool is_told; /* The loss of the value has been reported */
+    /* Pause after the last attempt. If above 0, the value is lost or its repair is postponed. */
+    uint64_t pause_ms;
+    char *awaited; /* If the repair is postponed: who has not answered. Otherwise NULL */
     uint64_t due_ms;
-    const struct tiers_record *copy; /* If supplied */
-    bool is_for_reader;              /* The copy was awaited */
+    const struct tiers_record *copy; /* The good copy, in state DAMAGED_SUPPLIED */
+    bool is_for_reader;              /* A reader was waiting when the copy was supplied */
     enum tiers_space space;
-    struct warm_item item; /* Without pointers */
+    struct warm_item item; /* Only metadata, lease and lock, digest and length are set */
     size_t key_len;
     unsigned char key[];
 };
@@ -47,9 +60,10 @@ struct damage {
     void *context;
     bool was_attended;
     struct damaged *list[TIERS_DAMAGED_MAX];
-    _Atomic size_t n; /* May be read without the mutex, to skip an empty list */
-    size_t n_failing, n_waiting, n_replaced; /* Failing: lost or waiting */
-    uint64_t supplied_bytes[2];              /* By is_for_reader */
+    _Atomic size_t n; /* Length of `list`. May be read without the mutex, to skip an empty list */
+    /* Counts of entries. n_failing includes the lost values and the n_waiting postponed ones. */
+    size_t n_failing, n_waiting, n_replaced;
+    uint64_t supplied_bytes[2]; /* Memory of the good copies, indexed by is_for_reader */
     uint64_t n_found, n_repaired;
     bool has_missed;
     bool is_stuck; /* The mover cannot write good copies */
@@ -89,7 +103,7 @@ void damage_free(struct damage *damage)
     free(damage);
 }
 
-/* ---- With the mutex ---- */
+/* ---- Helpers whose caller holds the mutex ---- */
 
 static size_t place_of(const struct damage *damage, uint64_t digest)
 {
@@ -123,6 +137,8 @@ static bool is_lost(const struct damaged *damaged)
     return damaged->pause_ms != 0 && damaged->awaited == NULL;
 }
 
+/* Sets the pause before the value's next attempt; 0 means that the value is not failing. Clears any
+ * postponement, updates the counts, and wakes the readers that wait for the value. */
 static void pause_set(struct tiers *tiers, struct damaged *damaged, uint64_t pause_ms)
 {
     tiers->damage->n_waiting -= damaged->awaited != NULL;
@@ -174,7 +190,9 @@ static void damaged_remove(struct tiers *tiers, size_t i)
     damaged_free(damaged);
 }
 
-/* While the mover is stuck, the oldest copies for readers give way to new ones. Their values count as missed. */
+/* Makes room in a full list while the mover cannot write, by evicting the oldest copies that
+ * readers have waited for. Sets has_missed, so that the mover later searches for these values
+ * again. */
 static void room_make(struct tiers *tiers)
 {
     struct damage *damage = tiers->damage;
@@ -190,7 +208,8 @@ static void room_make(struct tiers *tiers)
     }
 }
 
-/* NULL: there is no room. */
+/* Returns the value's entry. If the value is not listed yet, adds it and notifies the program.
+ * Returns NULL if the list is full or memory runs out. */
 static struct damaged *damaged_add(struct tiers *tiers, enum tiers_space space, const void *key,
                                    size_t key_len, const struct warm_item *item)
 {
@@ -237,7 +256,7 @@ static int damaged_await(struct damaged *damaged, const struct tiers_record **re
     return 0;
 }
 
-/* ---- Those who find damage ---- */
+/* ---- Reporting damage ---- */
 
 void damage_note(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  const struct warm_item *item)
@@ -295,7 +314,8 @@ uint64_t damage_index_findings(const struct damage *damage)
     return damage->index_findings;
 }
 
-/* Damaged blocks that follow each other begin after the same key. */
+/* Returns true if two reports of unreadable keys belong in one entry. Ranges with the same lower
+ * bound do, because adjacent damaged blocks are reported with the same `after` key. */
 static bool hidden_is_same(const struct tiers_hidden *a, const struct tiers_hidden *b)
 {
     return key_compare(a->last, a->last_len, b->last, b->last_len) == 0 ||
@@ -330,7 +350,9 @@ bool damage_endure(struct tiers *tiers, int error)
     }
     warm_usage(tiers->warm, &usage);
     damage_index_note(tiers);
-    return usage.rows == 0; /* The key of a damaged row may be wrong, and hide the right one */
+    /* Do not continue if the index still has the old format of one row per key. A damaged row may
+     * have a wrong key, and so hide the right key. */
+    return usage.rows == 0;
 }
 
 size_t damage_pending(struct damage *damage)
@@ -354,7 +376,7 @@ void damage_stats(struct damage *damage, struct tiers_stats *stats)
     pthread_mutex_unlock(&damage->mutex);
 }
 
-/* ---- Attempts ---- */
+/* ---- Repair attempts ---- */
 
 void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void *context)
 {
@@ -371,6 +393,9 @@ void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void
     pthread_mutex_unlock(&damage->mutex);
 }
 
+/* Chooses the next value to repair, and marks it as taken. A value that a reader waits for comes
+ * first, and then the value that has been due for longest. Returns TIERS_NOT_FOUND if no attempt
+ * may begin now. */
 static int attempt_begin(struct tiers *tiers, bool only_awaited, struct tiers_damaged *ret_damaged)
 {
     struct damage *damage = tiers->damage;
@@ -461,7 +486,8 @@ int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, c
     return error;
 }
 
-/* `awaited` NULL: it fails. */
+/* Ends an attempt that has found no copy. The attempt counts as failed if `awaited` is NULL, and
+ * otherwise as postponed. */
 static void attempt_end(struct tiers *tiers, const struct tiers_damaged *damaged,
                         const char *awaited)
 {
@@ -471,7 +497,7 @@ static void attempt_end(struct tiers *tiers, const struct tiers_damaged *damaged
         const bool waits = awaited != NULL && !is_lost(listed);
         attempt_fail(tiers, listed);
         if (waits && listed->state == DAMAGED_DUE) {
-            /* Without memory it stays as before its first attempt. */
+            /* If strdup fails, the entry is reset to its state before the first attempt. */
             char *copy = strdup(awaited);
             pause_set(tiers, listed,
                       copy != NULL ? number_least(listed->pause_ms, WAITING_PAUSE_MS_MAX) : 0);
@@ -575,7 +601,7 @@ bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, c
     return error == TIERS_CORRUPT;
 }
 
-/* ---- The mover ---- */
+/* ---- Functions for the mover ---- */
 
 size_t damage_copies(struct damage *damage, const struct tiers_record **ret_records, size_t n_max)
 {
@@ -611,7 +637,7 @@ void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired)
     pthread_mutex_lock(&damage->mutex);
     const size_t i = place_of(damage, digest);
     damage->n_repaired += is_repaired;
-    if (i < damage->n) { /* Else it has made room for another one */
+    if (i < damage->n) { /* room_make may already have evicted the entry */
         damaged_remove(tiers, i);
     }
     pthread_mutex_unlock(&damage->mutex);
@@ -637,7 +663,8 @@ size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first
 {
     size_t n = 0;
     pthread_mutex_lock(&damage->mutex);
-    /* A program that has stopped its attempts has asked nobody for those values. */
+    /* Report no losses once the program has stopped making attempts: it has not asked anybody for a
+     * copy of these values. */
     const bool has_left = damage->was_attended && damage->found == NULL;
     for (size_t i = 0; i < damage->n && !has_left; i++) {
         struct damaged *damaged = damage->list[i];

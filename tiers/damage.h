@@ -1,44 +1,55 @@
-/* The list of damaged values, as the engine's parts see it: see tiers/repair.h. Any thread. Its mutex is held
- * for no I/O, and comes before registry_mutex, the locks of the hot tier and the mover's mutex. */
+/* The engine's internal interface to the list of damaged values. tiers/repair.h describes how they
+ * are repaired.
+ *
+ * Any thread may call these functions. The list's mutex is never held during I/O. In the lock order
+ * it comes before registry_mutex, the locks of the hot tier, and the mutex of the mover (the
+ * engine's background thread).
+ */
 #ifndef TIERS_DAMAGE_H
 #define TIERS_DAMAGE_H
 
 #include "tiers/repair.h"
 #include "warm/warm.h"
 
-/* Whoever can find many damaged values pauses while this many wait for their first attempt, or for the mover. */
+/* Scans that can find many damaged values pause while this many values wait for their first repair
+ * attempt, or for the mover to write them. */
 #define DAMAGE_PENDING_MANY 256
 
 struct damage;
 
-struct damage *damage_new(void); /* NULL: out of memory */
+struct damage *damage_new(void); /* Returns NULL if out of memory */
 void damage_free(struct damage *damage);
 
-/* Lists the value of this item. Of the item it reads only metadata, claims, digest and length. */
+/* Adds the item's value to the list. Uses only the item's metadata, lease and lock, digest and
+ * length. */
 void damage_note(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  const struct warm_item *item);
-/* The same for a reader, with the results of damage_await. TIERS_BUSY: the list has no room now. */
+/* Calls damage_note and damage_await in one step, for a reader that has met a damaged value.
+ * Returns the results of damage_await, or TIERS_BUSY if the list has no room now. */
 int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                 const struct warm_item *item, const struct tiers_record **ret_record);
-/* What has become of a listed value.
+/* Gets the state of a listed value's repair. Does not block.
  *
  *   0               *ret_record is a good copy; the caller releases it. `ret_record` may be NULL
- *   TIERS_PENDING   readers that await repairs are woken when its attempt ends
- *   TIERS_STALE     it was rewritten or replaced: look the key up again
- *   TIERS_CORRUPT   it is lost, or waits */
+ *   TIERS_PENDING   the attempt has not ended; readers that await repairs are woken when it does
+ *   TIERS_STALE     the value was rewritten or replaced: look the key up again
+ *   TIERS_CORRUPT   the value is lost, or its repair is postponed
+ */
 int damage_await(struct tiers *tiers, uint64_t digest, const struct tiers_record **ret_record);
-/* After TIERS_CORRUPT. False: a good copy may yet come. */
+/* Returns true if the value is lost, and false if a good copy may still arrive. Use it to tell the
+ * two cases of TIERS_CORRUPT apart. */
 bool damage_is_lost(struct damage *damage, uint64_t digest);
-/* As tiers_repair_lost, but with the values that wait. */
+/* Like tiers_repair_lost, but also copies the values whose repair is postponed. */
 size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, size_t n_max);
 
-/* See tiers_index_is_damaged. */
+/* Records that the index is damaged, so that tiers_index_is_damaged returns true. */
 void damage_index_note(struct tiers *tiers);
-/* Counts the calls of that function. */
+/* Returns how often damage_index_note has been called. */
 uint64_t damage_index_findings(const struct damage *damage);
-/* See tiers_index_hidden. */
+/* Records keys that damage in the index has made unreadable, for tiers_index_hidden. */
 void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden);
-/* Whether the mover goes on after this error of the index. If so, the damage is noted. */
+/* Returns true if the mover may continue after this error from the index. The damage is then
+ * recorded with damage_index_note. */
 bool damage_endure(struct tiers *tiers, int error);
 
 size_t damage_pending(struct damage *damage);
@@ -46,15 +57,18 @@ void damage_stats(struct damage *damage, struct tiers_stats *stats);
 
 /* ---- For the mover ---- */
 
-/* Retains up to `n_max` good copies, and returns their number. */
+/* Gets up to `n_max` good copies that wait to be written, and returns their number. The caller
+ * releases the records. */
 size_t damage_copies(struct damage *damage, const struct tiers_record **ret_records, size_t n_max);
-/* Copies value number `i`. False: there are fewer. */
+/* Copies entry `i` of the list. Returns false if `i` is past the end. */
 bool damage_at(struct damage *damage, size_t i, struct tiers_damaged *ret_damaged);
-/* The later values move up by one. */
+/* Removes the value with this digest from the list. The index of each later entry drops by one. */
 void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired);
-/* Whether the last write of good copies has failed. If so, any thread may drop those that readers have asked for. */
+/* Records whether the mover's last write of good copies has failed. While that is so, any thread
+ * may evict the copies that readers have asked for. */
 void damage_stuck_set(struct damage *damage, bool is_stuck);
-/* True, once: a value found no room, and now there is plenty. */
+/* Returns true if a value was left out for lack of room, and the list is now at most half full. A
+ * true result clears that condition. */
 bool damage_was_missed(struct damage *damage);
 /* Counts the values that were lost since the last call, and copies the first. */
 size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first);

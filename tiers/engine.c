@@ -1,16 +1,24 @@
-/* The engine: joins the three tiers behind include/tiers/tiers.h. This file has the applier's
- * functions, the positions and the statistics. open.c opens the engine, reader/ reads, mover/ does
- * the background work.
+/* The engine: joins the three tiers behind include/tiers/tiers.h. This file has the write path, the
+ * positions and the statistics. open.c opens the engine, reader/ reads, and mover/ is the
+ * background thread, the *mover*.
  *
- * A write takes these steps. Look up the present version of the key, in hot, in a preload or else in warm.
- * Make the new record. Add it to the open generation of dirty records, then to the hot tier. Change the
- * state hash by the difference of the two digests. At the end of a group the position moves, and a
- * large or old generation is closed. The mover flushes it later.
+ * One thread, the *applier*, makes all changes. The changes of one log entry form a *group*.
+ * Consecutive groups form a *generation* of dirty (unflushed) records, which is flushed as a whole.
  *
- * Failures: after a group has failed half-way the applier accepts no more changes. The generation
- * that holds parts of the group is never flushed; the log brings them again after a restart. A
- * permanent failure in the background stops the engine (engine_fail): later calls return
- * TIERS_STOPPED. */
+ * A write takes these steps:
+ * 1. Look up the key's current version: in the hot tier, in a preload (preload.c), or else in the
+ *    warm tier.
+ * 2. Make the new record. Add it to the active generation, and then to the hot tier.
+ * 3. Change the state hash by the difference of the two digests.
+ *
+ * At the end of a group the position advances, and a large or old generation is closed. The mover
+ * flushes it later.
+ *
+ * Failures: after a group has failed half-way, the engine accepts no more changes. The generation
+ * that holds parts of the group is never flushed; the caller replays them from its log after a
+ * restart. A permanent failure in the background stops the engine (engine_fail): later calls return
+ * TIERS_STOPPED.
+ */
 #include "engine.h"
 
 #include "base/clock.h"
@@ -31,13 +39,15 @@
 #include <stdio.h>
 
 #define EVENT_DETAIL_BYTES 512
-/* In an index without runs, each key of a flush may cost a page. */
+/* Limit on the keys of a generation while the index has the old format, without sorted runs. In
+ * that format, each flushed key may cost a page write. */
 #define ROW_KEYS_MAX 16384
-/* See engine_short_record. */
+/* The longest value for which engine_short_record makes a record. */
 #define SHORT_VALUE_BYTES_MAX 4096
-/* See generation_is_old. */
+/* A generation with this many keys may wait longer for its flush: see generation_is_old. */
 #define BUSY_KEYS 2048
-/* See engine_heat_is_worth_copying. */
+/* Thresholds of engine_heat_is_worth_copying: access statistics are copied if they are this small,
+ * or if the warm tier is this many times larger. */
 #define HEAT_BYTES_SMALL  (1u << 20)
 #define DATA_PER_HEAT_MIN 8
 
@@ -69,7 +79,8 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
 {
     assert(error != 0);
     int running = 0;
-    /* First, so that whoever gets TIERS_STOPPED can learn the cause. */
+    /* Record the cause before setting `stopped`, so that a caller who gets TIERS_STOPPED can look
+     * it up. */
     if (error == TIERS_CORRUPT) {
         damage_index_note(tiers);
     } else if (error == TIERS_IO && warm_gap_was_unread()) {
@@ -107,11 +118,13 @@ enum tiers_finding tiers_finding(const struct tiers *tiers)
 
 /* ---- Applying ---- */
 
-/* The engine of this thread's open group. It tells the applier's tiers_prefetch from a reader's. */
+/* The engine in which this thread has an open group, or NULL. tiers_prefetch uses it to tell the
+ * applier from a reader. */
 static _Thread_local const struct tiers *thread_applies;
 
-/* After a miss in hot, the last change of the key is durable. So the newest snapshot has it. The
- * look-ups of a group share the snapshot, and neighbouring keys their way down the tree. */
+/* Looks up a key's current version in the warm tier, after a miss in the hot tier. The miss means
+ * that the key's last change is durable, so the newest snapshot has it. The look-ups of a group
+ * share that snapshot, and neighbouring keys share their path down the tree. */
 static int current_from_warm(struct tiers *tiers, enum tiers_space space, const void *key,
                              size_t key_len, struct engine_current *ret_current)
 {
@@ -136,7 +149,8 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-/* Returns the key's record or tombstone, with a reference. NULL: the hot tier lacks it. */
+/* Looks up a key's current version in the hot tier. Returns its record or tombstone, which the
+ * caller releases, or NULL if the hot tier lacks the key. */
 static const struct tiers_record *current_from_hot(struct tiers *tiers, uint64_t hash,
                                                    enum tiers_space space, const void *key,
                                                    size_t key_len,
@@ -179,7 +193,8 @@ bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space spa
     return held != NULL;
 }
 
-/* The caller releases the record in *ret_current, also after an error. */
+/* Looks up a key's current version in the hot tier, the preloads and the warm tier, in this order.
+ * The caller releases ret_current->record, also after an error. */
 static int current_get(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
                        size_t key_len, struct engine_current *ret_current)
 {
@@ -233,7 +248,7 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
     return record;
 }
 
-/* Tells the observers of tiers/replaced.h that `by` replaces the version of that revision. */
+/* Tells the observers of tiers/replaced.h that the record `by` replaces the version `current`. */
 static void replaced_tell(struct tiers *tiers, const struct tiers_record *by,
                           const struct engine_current *current)
 {
@@ -259,8 +274,8 @@ static void replaced_tell(struct tiers *tiers, const struct tiers_record *by,
     held_release(old);
 }
 
-/* Makes `record` the current version of its key and releases it. NULL: there was no memory for
- * it. */
+/* Makes `record` the current version of its key, calls the observers, and releases `record`.
+ * Returns TIERS_NO_MEMORY if `record` is NULL, so that callers need not check its allocation. */
 static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record *record,
                         const struct engine_current *old)
 {
@@ -320,8 +335,9 @@ void tiers_amend_begin(struct tiers *tiers)
     tiers->apply_group = true;
 }
 
-/* Whether the active generation has waited long enough. While many keys keep coming, it may wait
- * for more: the larger a run is, the fewer merges it needs. */
+/* Returns true if the active generation has waited long enough for its flush. While many keys keep
+ * coming, it may wait longer: a larger flush writes a larger sorted run, which needs fewer merges.
+ */
 static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
 {
     const uint64_t interval_ms = tiers->options.flush_interval_ms;
@@ -349,8 +365,9 @@ static int generation_close(struct tiers *tiers)
     return error;
 }
 
-/* The applier closes large or old generations itself. So a late mover finds generations of about
- * equal size. If closing fails, the next group tries again. */
+/* Closes the active generation if it is large or old enough, and returns true if it did. The
+ * applier does this itself, so that generations have about equal size even if the mover is behind.
+ * If closing fails, the next group tries again. */
 static bool generation_close_if_due(struct tiers *tiers)
 {
     uint64_t opened_ms = dirty_active_opened_ms(tiers->dirty);
@@ -408,7 +425,8 @@ void tiers_revision_skip(struct tiers *tiers, uint64_t revision)
     }
 }
 
-/* After a look-up has failed with `error`: whether the change goes on. */
+/* Returns true if a change may overwrite a key although its look-up has failed with `error`,
+ * because the index is damaged. The active generation is then flushed at once. */
 static bool damage_cover(struct tiers *tiers, enum tiers_space space, int error)
 {
     const bool goes_on = warm_overwrites(tiers->warm, space, error);
@@ -416,7 +434,8 @@ static bool damage_cover(struct tiers *tiers, enum tiers_space space, int error)
     return goes_on;
 }
 
-/* `counts`: the key keeps its creation, and `meta` gets its next version. */
+/* Implements all variants of tiers_put. If `counts` is true, an existing key keeps its
+ * create_revision and gets its next version number. Otherwise `meta` is stored as it is. */
 static int record_put(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                       const void *value, size_t value_len, struct tiers_meta meta,
                       const struct tiers_claims *claims, bool counts)
@@ -441,12 +460,13 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
             meta.create_revision = old.meta.create_revision;
             meta.version = old.meta.version + 1;
         } else if (counts && error != 0) {
-            meta.version = 2; /* A first version would tell that the key was absent before */
+            /* The old version is unreadable. Version 1 would claim that the key was absent. */
+            meta.version = 2;
         }
         error = record_apply(
             tiers, hash, record_new(space, key, key_len, value, value_len, &meta, claims), &old);
     }
-    /* Placement learns whether reads follow such writes. */
+    /* Record the overwrite, so that the placement policy learns whether reads follow overwrites. */
     if (error == 0 && old.exists) {
         heat_touch_written(tiers->heat, hash);
     }
@@ -525,7 +545,7 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
                     ? record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old)
                     : TIERS_CORRUPT;
     } else if (error == TIERS_CORRUPT) {
-        error = 0; /* It is unreadable already */
+        error = 0; /* The key is unreadable already */
     }
     held_release(old.record);
     tiers->apply_error = error;
@@ -638,7 +658,8 @@ static void writes_prefetch(struct tiers *tiers, const uint64_t *hashes,
         tracker_prefetch(heat_tracker(tiers->heat), hashes[i]);
     }
     n = hot_prefetch_writes(tiers->hot, hashes, TIERS_SPACE_USER, keys, n, missing);
-    /* While pages are missing, a preload reads the keys. */
+    /* Look up the keys that the hot tier lacks in one batch, but only if the index is in memory.
+     * Otherwise a preload reads them. */
     if (n > 1 && tiers->n_preloaded == 0 && residency_assumed(&tiers->residency) &&
         warm_read_refresh(tiers->apply_read) == 0) {
         warm_batch_run(tiers->apply_read, NULL, missing, n);
@@ -809,7 +830,9 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
 {
     switch (tier) {
     case TIERS_TIER_WARM:
-        /* With tiers_room_keep, a checkpoint gives way to writes. */
+        /* An open checkpoint keeps free pages from being reused. They still count if
+         * tiers_room_keep has set a reserve, because the checkpoint is then aborted before writes
+         * run out of space. */
         return atomic_load(&tiers->exports) > 0 && atomic_load(&tiers->kept_free_bytes) == 0
                    ? 0
                    : warm_free_bytes(tiers->warm);

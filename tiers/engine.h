@@ -1,21 +1,28 @@
-/* Shared by the files of the engine: open.c, engine.c, preload.c, visit.c, reader/, mover/, profiler/ and
- * checkpoint/. Nobody else includes it, except tests.
+/* The engine's internal state, struct tiers, and the functions that its parts share. Only the
+ * engine's own files and tests include this header.
+ *
+ * The *applier* is the one thread that changes keys. The changes of one log entry form a *group*,
+ * and consecutive groups form a *generation*. The *mover* is the background thread that flushes
+ * generations, and moves values between tiers. The *heat* of a key estimates how often it was read
+ * recently.
  *
  * Locks, in the order in which they may be taken:
  *
- *   1. apply_mutex      held by the applier during a group, and by the mover while it freezes one
+ *   1. apply_mutex, held by the applier during a group, and by the mover while it closes a
+ *      generation
  *   2. the mutex of the damaged values (damage.h)
  *   3. the mover's mutex
  *   4. the mutex of the kept versions (keeping.h)
  *   5. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
  *      and warm
  *
- * An eviction may take the mover's mutex (mover/passing.h). So no lock from 3 on is held around a call
- * that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
+ * An eviction may take the mover's mutex (mover/passing.h). So no lock from 3 on is held around a
+ * call that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
  *
- * The turn of the mover and its deputy (mover/deputy.h) comes before all of these. No other lock is
- * held while a disk is read or written, with one exception: a look-up of the applier
- * holds apply_mutex, and may have to load a page of the LMDB file unless it was preloaded.
+ * The mutex `turn` (mover/deputy.h), which decides which thread may flush, comes before all of
+ * these. No other lock is held while a disk is read or written, with one exception: a look-up of
+ * the applier holds apply_mutex, and may have to load a page of the LMDB file unless it was
+ * preloaded.
  */
 #ifndef TIERS_ENGINE_H
 #define TIERS_ENGINE_H
@@ -48,7 +55,7 @@ struct mover;
 struct profiler;
 struct reader_pool;
 
-/* Reads of the index that preloads have under way at a time. */
+/* Number of threads for preloads, and so the limit on their concurrent reads of the index. */
 #define ENGINE_PRELOAD_THREADS 16
 
 /* Each reader has its own set of these counters, and so has the mover. tiers_stats adds them up. */
@@ -106,31 +113,33 @@ static inline void engine_count(_Atomic uint64_t *counter, uint64_t n)
 /* The options that tiers_resize changes. Any thread reads them. */
 struct engine_budgets {
     _Atomic uint64_t hot_bytes, warm_bytes, flush_bytes, dirty_bytes_max;
-    _Atomic uint64_t dirty_bytes_wanted; /* dirty_bytes_max falls to this, flush by flush */
+    /* The configured limit. After a resize, dirty_bytes_max falls to this value flush by flush. */
+    _Atomic uint64_t dirty_bytes_wanted;
 };
 
 struct tiers {
-    /* As at opening, with defaults filled in: for sizes see `budgets`. Its strings are NULL: the caller
-     * may have freed them */
+    /* The options from tiers_open, with defaults filled in. The current sizes are in `budgets`. The
+     * strings are NULL, because the caller may have freed them. */
     struct tiers_options options;
     struct engine_budgets budgets;
-    _Atomic uint64_t kept_free_bytes; /* See tiers_room_keep */
-    _Atomic uint64_t overhead_bytes;  /* Of the hot tier, for heat and filters */
-    _Atomic uint64_t lent_bytes;      /* Of the hot tier, to compaction */
-    _Atomic uint64_t loan_bytes;      /* See tiers_hot_loan_set */
+    _Atomic uint64_t kept_free_bytes; /* Disk space to leave free; set by tiers_room_keep */
+    _Atomic uint64_t overhead_bytes;  /* Hot-tier memory taken by heat and Bloom filters */
+    _Atomic uint64_t lent_bytes;      /* Hot-tier memory lent to compaction */
+    _Atomic uint64_t loan_bytes;      /* Hot-tier memory lent by tiers_hot_loan_set */
     atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */
-    atomic_bool may_have_runs;        /* They begin with compression */
+    /* The index may switch to sorted runs as soon as compression begins. */
+    atomic_bool may_have_runs;
     struct hot *hot;
     struct dirty *dirty;
     struct warm *warm;
-    int cold_lock_fd; /* See owner_lock */
+    int cold_lock_fd; /* Holds the lock on cold_dir (owner_lock), or is -1 */
     struct cold *cold;
     struct heat *heat;
     struct damage *damage;
     struct kept *kept;
     struct mover *mover;
     struct fetcher *fetcher;
-    struct fill *fill; /* The fetcher owns it */
+    struct fill *fill; /* Refills a warm tier that has free room. Owned by the fetcher */
     struct hints *hints;
     struct keep_warm *keep_warm;
     struct sampler *sampler;
@@ -141,65 +150,73 @@ struct tiers {
 
     pthread_mutex_t apply_mutex;
     struct tiers_position applying; /* Position of the open group; else the same as `applied` */
-    uint64_t frozen_revision;       /* Later changes are in the active generation */
+    uint64_t frozen_revision;       /* Changes after this revision are in the active generation */
     struct warm_read *apply_read;
-    struct warm_item apply_item;    /* The last one that it has found */
-    struct tiers_preload *preloads; /* The open ones */
-    size_t n_preloaded;             /* Keys and ranges in all of them */
+    struct warm_item apply_item;    /* Result of the last look-up through apply_read */
+    struct tiers_preload *preloads; /* List of the open preloads */
+    size_t n_preloaded;             /* Number of keys and ranges in all open preloads */
     uint64_t written_ms; /* When the last group ended, if the active generation has keys */
     uint64_t flush_interval_busy_ms;
     struct vacancies vacancies;
     bool apply_group;
-    bool
-        covers_damage; /* The active generation does. A replay could not repeat that, so it is due at once */
+    /* The active generation overwrites an unreadable key, or makes a key unreadable. A replay of
+     * the log could not repeat that, so the generation is flushed at once. */
+    bool covers_damage;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
-    /* See tiers_apply_observe. NULL: nobody observes */
+    /* Callback set by tiers_apply_observe, or NULL. */
     void (*changed)(void *context, const struct tiers_record *record);
     void *changed_context;
-    void (*former)(void *context,
-                   const struct tiers_record *record); /* The same for former versions */
+    /* Callback set by tiers_apply_observe_former, or NULL. */
+    void (*former)(void *context, const struct tiers_record *record);
     void *former_context;
-    bool wants_formers;                     /* See tiers_apply_want_formers */
-    const struct engine_current *replacing; /* See tiers_apply_former */
+    bool wants_formers; /* Set by tiers_apply_want_formers */
+    /* The version being replaced while `changed` runs; tiers_apply_former returns it. */
+    const struct engine_current *replacing;
     tiers_resized sized;
     void *sized_context;
-    void (*key_changed)(void *context, const void *key, size_t key_len); /* tiers_observe_keys */
+    /* Callback set by tiers_observe_keys, or NULL. */
+    void (*key_changed)(void *context, const void *key, size_t key_len);
     void *key_changed_context;
-    struct { /* See tiers_apply_observe_replaced */
+    struct { /* The arguments of tiers_apply_observe_replaced */
         uint64_t revision_max;
         tiers_replaced call;
         void *context;
     } replaced;
 
-    _Atomic uint64_t deletion; /* See tiers_revision_deleted */
-    _Atomic uint64_t revision; /* Of `applied`, for readers without the mutex */
+    _Atomic uint64_t deletion; /* Revision of the last deletion of a user key */
+    _Atomic uint64_t revision; /* Copy of applied.revision that can be read without the mutex */
 
     pthread_mutex_t position_mutex;
     struct tiers_position applied;
     struct tiers_position durable;
 
-    _Atomic enum tiers_finding cause;  /* Of a failure whose error does not tell it */
-    _Atomic int stopped;               /* The error that stopped the engine, or 0 */
-    atomic_bool no_space;              /* The last flush found the warm tier's disk or map full */
-    atomic_bool hot_has_room;          /* Readers may admit keys that were read only once */
-    _Atomic unsigned admit_heat_min;   /* Heat that a key needs to enter a full hot tier */
-    _Atomic unsigned promote_heat_min; /* Heat from which readers offer cold values to the mover */
-    _Atomic unsigned demote_heat_max;  /* For tiers_placement, as of the last decision */
+    /* Why the engine has failed, if the error code alone does not tell. */
+    _Atomic enum tiers_finding cause;
+    _Atomic int stopped;             /* The error that stopped the engine, or 0 */
+    atomic_bool no_space;            /* The last flush found the warm tier's disk or map full */
+    atomic_bool hot_has_room;        /* Readers may admit keys that were read only once */
+    _Atomic unsigned admit_heat_min; /* Heat that a key needs to enter a full hot tier */
+    /* Minimum heat at which readers offer a cold value to the mover for promotion. */
+    _Atomic unsigned promote_heat_min;
+    /* Highest heat that is demoted, as of the last decision. tiers_placement reports it. */
+    _Atomic unsigned demote_heat_max;
     atomic_bool demoting;
-    _Atomic unsigned deserving_rank; /* Rank that a cold value needs to push out any other */
+    /* Placement rank that a cold value needs to displace another value from a faster tier. */
+    _Atomic unsigned deserving_rank;
     const struct tiers_rule *placement_rule;
 
-    /* Held while the row of a cold segment is deleted, and while a checkpoint takes its snapshot. An open
-     * checkpoint still reads all segments that its snapshot names. */
+    /* Held while a cold segment is removed from the index, and while a checkpoint takes its
+     * snapshot. An open checkpoint still reads all segments that its snapshot names. */
     pthread_mutex_t export_mutex;
     atomic_uint exports; /* Open checkpoints */
 
     pthread_mutex_t registry_mutex;
     struct tiers_reader *readers;
-    struct engine_counters retired;  /* Sums of closed readers */
-    struct engine_counters counters; /* The mover's */
+    struct engine_counters retired;  /* Summed counters of the closed readers */
+    struct engine_counters counters; /* The mover's counters */
     _Atomic uint64_t cold_get_ms; /* When a client last read one key from the cold disk; 0: never */
-    /* The fetcher's reads for shared heat. They are no hits, but placement counts them */
+    /* Counts of the background reads for hints from other nodes (tiers/hints.h). These reads do not
+     * count as hits, but they affect placement. */
     _Atomic uint64_t hinted_reads, hinted_cold_reads;
 };
 
@@ -208,46 +225,53 @@ struct tiers {
 int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
                 char *error_text, size_t error_text_size);
 
-/* In open.c. Checks the options and fills in defaults. 0 or TIERS_INVALID. */
+/* Checks the options, and fills in defaults. Returns 0 or TIERS_INVALID. Defined in open.c. */
 int engine_options_complete(struct tiers_options *options, char *error_text,
                             size_t error_text_size);
-/* In open.c. Puts the budgets of complete options into force, with all sizes that follow from them.
- * Only the limit of the hot tier is left to hot_resize. */
+/* Applies the budgets in `options`, and all sizes derived from them. The options must have passed
+ * engine_options_complete. Only the hot tier's limit is left to hot_resize. Defined in open.c. */
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options);
 
-/* In open.c. Takes the memory of the heat, the warm tier's filters and lent_bytes from the hot tier. Any thread. */
+/* Deducts the memory of the heat, of the warm tier's Bloom filters, and lent_bytes from the hot
+ * tier's budget. Any thread may call this. Defined in open.c. */
 void engine_memory_reserve(struct tiers *tiers);
-/* In open.c. The most that lent_bytes may be. */
+/* Returns the most memory that the hot tier can lend: the limit for lent_bytes. Defined in open.c.
+ */
 uint64_t engine_memory_spare(struct tiers *tiers);
 
-/* What the index may take of the warm tier's budget. The rest is for values, however large the index is. */
+/* Returns the part of the warm tier's budget that the index may take. Values always get the rest,
+ * however large the index is. */
 static inline uint64_t engine_index_room(uint64_t budget_bytes)
 {
     return budget_bytes / 4 * 3;
 }
 
-/* In resize.c. After a flush. Any thread. */
+/* Lowers dirty_bytes_max towards dirty_bytes_wanted; call it after a flush, on any thread. Defined
+ * in resize.c. */
 void engine_dirty_limit_lower(struct tiers *tiers);
 
 uint64_t engine_now_ms(const struct tiers *tiers);
 
-/* Only for the mover thread, tiers_open and tiers_close: callbacks run on no other thread. */
+/* Formats an event, and passes it to the on_event callback. Call this only on the mover's thread,
+ * or inside tiers_open and tiers_close: callbacks must run nowhere else. */
 void engine_event(const struct tiers *tiers, enum tiers_event_level level, const char *event,
                   const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Stops the engine for good: it returns TIERS_STOPPED from now on. Only the first call is reported.
  * Mover thread. */
 void engine_fail(struct tiers *tiers, int error, const char *what);
-/* For the error that has stopped the engine, or its opening. */
+/* Classifies the error that has stopped the engine, or has made tiers_open fail. */
 enum tiers_finding engine_finding_of(const struct tiers *tiers, int error);
 
-/* Everything up to `position` is durable now. Mover thread. */
+/* Records that everything up to `position` is durable, and calls on_durable. Runs on the mover's
+ * thread. */
 void engine_durable(struct tiers *tiers, const struct tiers_position *position);
 
 /* Closes the active generation if it is old enough; with `force`, at any age. Mover thread. */
 int engine_freeze(struct tiers *tiers, bool force);
 
-/* Tells the profiler of an access to a key. `charge` is that of its record. Any thread. */
+/* Tells the profiler of an access to a key. `charge` is the memory size of the key's record. Any
+ * thread may call this. */
 static inline void engine_sample(const struct tiers *tiers, uint64_t key_hash, uint32_t charge,
                                  enum sample_kind kind)
 {
@@ -262,7 +286,8 @@ static inline bool engine_seldom(const struct tiers *tiers, unsigned heat)
     return heat < atomic_load_explicit(&tiers->admit_heat_min, memory_order_relaxed);
 }
 
-/* Whether a key or a bound may be so long. Any thread. */
+/* Returns true if `key_len` is within the length limit for keys and range bounds. Any thread may
+ * call this. */
 static inline bool engine_key_fits(const struct tiers *tiers, size_t key_len)
 {
     return key_len <= TIERS_KEY_BYTES_MAX ||
@@ -279,15 +304,19 @@ static inline bool engine_key_valid(const struct tiers *tiers, enum tiers_space 
 /* The present version of a key. If it does not exist, the other fields are zero. */
 struct engine_current {
     bool exists;
-    bool is_hidden; /* By tiers_hide */
+    bool is_hidden; /* tiers_hide has made the key unreadable */
     uint32_t value_len;
     uint64_t digest;
     struct tiers_meta meta;
-    struct tiers_claims claims;  /* Zeros: none */
-    struct record_former former; /* Only from the warm tier, also for an absent key */
-    /* If the hot tier or a preload has it; else NULL. It spares others a second look-up */
+    struct tiers_claims claims; /* The key's lease and lock; zeros if it has neither */
+    /* Facts about the key's index entry that save the flush a look-up. Set only by a look-up in the
+     * warm tier, even if the key is absent. */
+    struct record_former former;
+    /* The version's record if the hot tier or a preload has it, else NULL. Saves a second look-up.
+     */
     const struct tiers_record *record;
-    /* Only from the applier's own look-up, until its next one; else NULL */
+    /* The key's index entry if the applier itself has looked it up, else NULL. Valid until the
+     * applier's next look-up. */
     const struct warm_item *item;
 };
 
@@ -300,33 +329,38 @@ static inline struct engine_current engine_current_of(const struct warm_item *it
                                    .claims = item->claims};
 }
 
-/* For an observer of replaced versions: the record of an item with a short, sound inline value. Else NULL. */
+/* Makes a record from an index entry, for an observer of replaced versions. Returns NULL unless the
+ * value is short, intact and in the warm tier. The caller releases the record. */
 const struct tiers_record *engine_short_record(struct warm_read *read, const void *key,
                                                size_t key_len, const struct warm_item *item);
 
-/* For the applier. False: the hot tier does not know the key. */
+/* Looks up a key's current version in the hot tier. Returns false if the hot tier does not know the
+ * key. Only the applier may call this. */
 bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
                         size_t key_len, struct engine_current *ret_current);
-/* In preload.c, for the applier. False: no preload knows the key. */
+/* Looks up a key's current version in the open preloads. Returns false if no preload knows the key.
+ * Only the applier may call this. Defined in preload.c. */
 bool engine_preloaded(const struct tiers *tiers, uint64_t hash, enum tiers_space space,
                       const void *key, size_t key_len, struct engine_current *ret_current);
-/* The record's key was written: what preloads know of it is stale. */
+/* Tells the preloads that the record's key was written, so that their data about it is stale. */
 void engine_preloaded_written(struct tiers *tiers, uint64_t hash,
                               const struct tiers_record *record);
 
 /* As tiers_apply_ready, but does not ask for on_ready. */
 bool engine_ready(struct tiers *tiers);
 
-/* In reader.c. Opens a reader that counts no accesses and moves no values. */
+/* Opens a reader that counts no accesses and moves no values. Defined in reader.c. */
 int reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
-/* In reader.c. Opens a reader whose reads move values, but count as no hits and share no heat. */
+/* Opens a reader whose reads move values between tiers, but neither count as hits nor produce hints
+ * for other nodes. Defined in reader.c. */
 int reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader);
 
-/* In reader.c. Wakes the readers that await repairs. Any thread. */
+/* Wakes the readers that await repairs. Any thread may call this. Defined in reader.c. */
 void readers_repair_tell(struct tiers *tiers);
 
-/* Whether to save or send the heat. Its size follows the budgets, so it can be many times that of a
- * small store, which has nothing to place. Any thread. */
+/* Returns true if the heat statistics are worth saving or sending. Their size depends on the
+ * budgets, not on the data. So they can be many times larger than a small store, which needs no
+ * placement anyway. Any thread may call this. */
 bool engine_heat_is_worth_copying(struct tiers *tiers);
 
 /* Adds up the counters of all readers, open and closed, and of the mover. Any thread. */

@@ -1,5 +1,6 @@
-/* See tiers/fit.h. Compares the engine's counters with the limits at which eviction and demotion
- * begin. It reads no key or value, and cannot fail. */
+/* Measures whether all data fits into the hot or the warm tier (tiers/fit.h). Compares the engine's
+ * counters with the limits at which eviction and demotion begin. Reads no key or value, and cannot
+ * fail. */
 #include "tiers/fit.h"
 
 #include "base/number.h"
@@ -9,9 +10,10 @@
 
 #include <math.h>
 
-/* A value that nobody reads stays in memory only while this part of the hot tier is free. */
+/* A value that nobody reads stays in memory only while 1/HOT_FREE_DIVISOR of the hot tier is free.
+ */
 #define HOT_FREE_DIVISOR 8
-/* What a record with a usual key takes in memory beside its value. */
+/* Memory that a record with a typical key needs in addition to its value. */
 #define RECORD_OVERHEAD_BYTES 200
 
 static uint64_t records_estimated_bytes(const struct warm_usage *warm)
@@ -56,8 +58,8 @@ static uint64_t memory_needed_bytes(const struct hot_stats *hot, const struct wa
 static bool memory_has_room(const struct tiers_fit_tier *fit, const struct hot_stats *hot,
                             const struct warm_usage *warm)
 {
-    /* Evictions outweigh the estimate, since one shard may be full before the others. They count
-     * until deletes or a larger budget have made plenty of room. */
+    /* Real evictions override the estimate, since one shard may be full before the others. After
+     * evictions, report room only once deletes or a larger budget have made plenty of it. */
     if (hot->evictions > 0 && !memory_holds_all(hot, warm)) {
         return fit->bytes <= fit->moves_from_bytes / 4;
     }
@@ -66,7 +68,8 @@ static bool memory_has_room(const struct tiers_fit_tier *fit, const struct hot_s
 
 static bool warm_has_room(const struct tiers_fit_tier *fit, const struct warm_usage *warm)
 {
-    /* An index beyond its share moves no value, but makes the tier outgrow its budget. */
+    /* Check the index's share, too. An oversized index causes no demotion, but makes the tier
+     * exceed its budget. */
     return warm->cold_keys == 0 && fit->bytes <= fit->moves_from_bytes &&
            warm->index_bytes <= engine_index_room(fit->moves_from_bytes);
 }

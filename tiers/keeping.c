@@ -1,4 +1,15 @@
-/* See keeping.h. */
+/* In-memory bookkeeping for *kept versions*: replaced versions of keys that the engine holds until
+ * the program has read them (include/tiers/kept.h).
+ *
+ * This file queues three kinds of requests, which the engine's background thread later applies to
+ * the index (mover/kept.c):
+ * - Pending versions, which the next flushes must keep.
+ * - Released versions, which must be removed.
+ * - Erasures: key ranges in which a purge must remove the kept versions.
+ *
+ * Failures: without memory, a version to be kept counts as lost, and a released version stays. An
+ * erasure that cannot be queued covers all keys.
+ */
 #include "keeping.h"
 
 #include "base/array.h"
@@ -51,7 +62,8 @@ void tiers_keep_limit(struct tiers *tiers, uint64_t bytes_max)
     atomic_store(&tiers->kept->bytes_max, bytes_max);
 }
 
-/* Under the mutex, so that a version counts at least once while its flush ends. */
+/* Adds up the stored and the pending versions. Both are read under the mutex, so that a version
+ * whose flush is just ending is counted at least once. */
 void tiers_kept_count(struct tiers *tiers, struct tiers_kept_status *ret_status)
 {
     struct kept *kept = tiers->kept;
@@ -67,15 +79,18 @@ void tiers_kept_count(struct tiers *tiers, struct tiers_kept_status *ret_status)
     pthread_mutex_unlock(&kept->mutex);
 }
 
-/* ---- Before the flush ---- */
+/* ---- Pending versions, which wait for the flush ---- */
 
 static struct kept_pending **chain_of(struct kept *kept, const void *key, size_t key_len)
 {
     return &kept->chains[record_key_hash(TIERS_SPACE_USER, key, key_len) % KEPT_CHAINS];
 }
 
-/* A version that its own generation replaces never reaches the index. It gets no note, so that the notes take less memory
- * than the dirty records. */
+/* Queues the version that is being replaced as pending.
+ *
+ * A version that is written and replaced within the same flush never reaches the index. It is
+ * counted as lost and not queued, so that the queue takes less memory than the unflushed records.
+ */
 bool tiers_keep(struct tiers *tiers)
 {
     struct kept *kept = tiers->kept;
@@ -127,7 +142,8 @@ bool kept_pending_find(struct kept *kept, const void *key, size_t key_len, uint6
     return pending != NULL;
 }
 
-/* The oldest one is the last of its chain. */
+/* Frees the pending versions up to log index `index`, oldest first. The oldest version is always
+ * the last of its hash chain, so unlinking it just ends the chain. */
 void kept_pending_remove(struct kept *kept, uint64_t index)
 {
     for (;;) {
@@ -148,7 +164,7 @@ void kept_pending_remove(struct kept *kept, uint64_t index)
     }
 }
 
-/* ---- Removing ---- */
+/* ---- Releasing and purging versions ---- */
 
 void tiers_kept_release(struct tiers *tiers, const struct tiers_kept *version)
 {

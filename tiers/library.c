@@ -1,5 +1,8 @@
-/* See tiers/library.h. Finds out what is wrong with a file before the dynamic linker does. That one
- * calls a library for another processor "No such file", and crashes on an incomplete one. */
+/* Loads a policy from a shared library (tiers/library.h).
+ *
+ * The file is checked before the dynamic linker sees it. The linker would report a library for
+ * another processor as "No such file", and would crash on a truncated file.
+ */
 #include "tiers/library.h"
 
 #include "base/error_text.h"
@@ -19,6 +22,7 @@
 static const char no_library[] =
     "not a shared library; build one with: cc -shared -fPIC -o mine.so mine.c";
 
+/* Checks the file's ELF header. Returns why this program cannot load the file, or NULL. */
 static const char *contents_problem(int fd)
 {
     ElfW(Ehdr) header = {0};
@@ -31,7 +35,8 @@ static const char *contents_problem(int fd)
     if (memcmp(header.e_ident, ELFMAG, SELFMAG) != 0) {
         return no_library;
     }
-    /* Any address in this program leads to the program's own header. */
+    /* Compare with this program's own ELF header, which dladdr finds from any address in the
+     * program. */
     if (dladdr(no_library, &program) != 0) {
         const ElfW(Ehdr) *own = program.dli_fbase;
         if (header.e_ident[EI_CLASS] != own->e_ident[EI_CLASS] ||
@@ -42,7 +47,7 @@ static const char *contents_problem(int fd)
     if (header.e_type != ET_DYN) {
         return no_library;
     }
-    /* Linkers put the table of sections last. */
+    /* Detect a truncated file by its section table, which linkers put at the end. */
     if (header.e_shoff > (uint64_t)status.st_size) {
         return "the file is incomplete; copy or build it again";
     }

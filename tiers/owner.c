@@ -1,4 +1,13 @@
-/* See owner.h. A mark is one line: MARK_MAGIC, and the number twice in hexadecimal. A damaged one counts as absent. */
+/* Checks that a cold directory belongs to an index, before the engine deletes or truncates any
+ * segment in it (owner.h).
+ *
+ * 1. If both directories have the same *mark*, they belong to one store. A mark is a file with one
+ *    line: MARK_MAGIC, and a random number twice in hexadecimal. A damaged mark counts as absent.
+ * 2. Otherwise the records of one segment are compared with the index.
+ * 3. In both cases, the newest segments must have no record that is newer than the index.
+ *
+ * A mismatch is TIERS_CORRUPT. The check changes no file.
+ */
 #include "owner.h"
 
 #include "base/error_text.h"
@@ -20,7 +29,7 @@
 
 #define MARK_MAGIC "tiers-store 1"
 #define MARK_BYTES 64
-/* So many records in their places are proof enough. */
+/* A segment belongs to the index once this many of its records are where the index expects them. */
 #define MATCHES_ENOUGH 16384
 
 /* ---- Marks ---- */
@@ -32,7 +41,7 @@ static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
                : -1;
 }
 
-/* 0: there is none. */
+/* Returns the number in the directory's mark, or 0 if the mark is missing or damaged. */
 static uint64_t mark_read(const char *directory)
 {
     char path[PATH_MAX], text[MARK_BYTES] = "";
@@ -79,7 +88,8 @@ int owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text, size_t 
                          strerror(cause));
         return uring_status(cause);
     }
-    /* Other errors say that the file system does not lock directories. */
+    /* Ignore errors other than EWOULDBLOCK: they mean that the file system cannot lock directories.
+     */
     if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         close(fd);
         error_text_print(error_text, error_text_size, "another store uses %s", cold_dir);
@@ -89,18 +99,19 @@ int owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text, size_t 
     return 0;
 }
 
-/* ---- Records ---- */
+/* ---- Comparing records with the index ---- */
 
-/* What the index says about the records of one segment. */
+/* The result of comparing the records of one segment with the index. */
 struct tally {
     uint64_t records;
-    uint64_t held;                 /* The index has the same version, in any place */
-    uint64_t placed, placed_bytes; /* It points to the record */
-    bool contradicted;             /* It points there for another value */
+    uint64_t held;                 /* Records whose version the index has, at any location */
+    uint64_t placed, placed_bytes; /* Number and size of the records to which the index points */
+    bool contradicted; /* The index points to a record, but expects a different value there */
     bool damaged;
-    bool hidden; /* The index is damaged where it has some key */
+    bool hidden; /* Damage in the index has made the look-up of some record's key fail */
 };
 
+/* Looks up the record's key in the index, and adds the outcome to `tally`. */
 static int record_compare(struct warm_read *read, const struct cold_item *record,
                           struct tally *tally)
 {
@@ -143,7 +154,9 @@ static int segment_compare(struct cold *cold, struct warm_read *read, uint64_t i
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-/* The live records of the segment must be where the index expects them. Damage may hide some. */
+/* Decides from a segment with live records whether the directory belongs to the index. The live
+ * records must be where the index expects them. Some may be missing if the segment or the index is
+ * damaged. */
 static int live_segment_judge(struct cold *cold, struct warm_read *read,
                               const struct warm_segment *segment, bool *ret_is_own)
 {
@@ -152,7 +165,8 @@ static int live_segment_judge(struct cold *cold, struct warm_read *read,
     *ret_is_own = !tally.contradicted &&
                   (tally.placed == MATCHES_ENOUGH || tally.placed_bytes == segment->live_bytes ||
                    ((tally.damaged || tally.hidden) && (tally.placed > 0 || tally.records == 0)));
-    /* cold_open names a segment that is missing, or of a later format. */
+    /* Accept a segment that is missing or has a newer format. cold_open reports these cases later.
+     */
     *ret_is_own |= error == TIERS_STALE || error == TIERS_VERSION;
     if (error == 0 && !*ret_is_own && tally.hidden) {
         return TIERS_CORRUPT;
@@ -160,8 +174,9 @@ static int live_segment_judge(struct cold *cold, struct warm_read *read,
     return error == TIERS_STALE || error == TIERS_VERSION ? 0 : error;
 }
 
-/* For an index without cold values. Segments that it does not name must be what a crash leaves of one batch: copies
- * of values that the index has. */
+/* Decides whether the directory belongs to an index that has no cold values. Segments that the
+ * index does not list must look like the remains of one write batch after a crash: copies of values
+ * that the index still has. */
 static int leftovers_judge(struct cold *cold, struct warm_read *read,
                            const struct warm_segment *segments, size_t n, bool is_marked,
                            bool *ret_is_own)
@@ -183,7 +198,9 @@ static int leftovers_judge(struct cold *cold, struct warm_read *read,
     return error == 0 && !*ret_is_own && tally.hidden ? TIERS_CORRUPT : error;
 }
 
-/* Replicas may begin with the same records. They differ most in their newest segments. */
+/* Decides from the records whether the directory belongs to the index. Uses the newest segment with
+ * live records, because replicas may begin with the same records, and differ most in their newest
+ * segments. */
 static int records_judge(struct warm *warm, struct cold *cold, const struct warm_segment *segments,
                          size_t n, bool is_marked, bool *ret_is_own)
 {
@@ -206,9 +223,10 @@ static int records_judge(struct warm *warm, struct cold *cold, const struct warm
     return error;
 }
 
-/* ---- An index that is an older copy ---- */
+/* ---- Detecting an index that is older than the segments ---- */
 
-/* A segment that cannot be read proves nothing. */
+/* Returns true if the segment has an intact record newer than `revision`. A segment that cannot be
+ * read proves nothing, and gives false. */
 static bool segment_is_ahead(struct cold *cold, uint64_t id, uint64_t revision)
 {
     struct cold_scan *scan = NULL;
@@ -226,8 +244,9 @@ static bool segment_is_ahead(struct cold *cold, uint64_t id, uint64_t revision)
     return is_ahead;
 }
 
-/* Only values that the index has had go to the cold tier, so what a crash leaves is never ahead of it. Looks at the
- * newest two segments, if anything would be deleted or cut. */
+/* Returns true if the cold directory has records newer than the index. A crash cannot cause that,
+ * because a value reaches the index before it moves to the cold tier. Checks only the newest two
+ * segments, and only if opening would delete or truncate something. */
 static bool is_ahead(struct warm *warm, struct cold *cold, const struct warm_segment *segments,
                      size_t n)
 {

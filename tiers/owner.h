@@ -1,10 +1,12 @@
-/* Whether a cold directory belongs to an index. Opening deletes and cuts the segments that the index does not
- * account for, so it must know that first.
+/* Checks whether a cold directory belongs to an index. The engine must know this before it opens
+ * the cold tier, which deletes or truncates the segments that the index does not account for.
  *
- * Both directories have a file ".store" with the same random number. Without that proof, as in the directories of
- * releases 0.1 to 0.3, the records in the segments must agree with the index. A directory without records is nobody's.
+ * Both directories have a file ".store" with the same random number. Without that proof, as in the
+ * directories of releases 0.1 to 0.3, the records in the segments must agree with the index. A
+ * directory without records belongs to no store, so any index may use it.
  *
- * Runs on the caller's thread, before the engine starts. */
+ * Runs on the caller's thread, before the engine starts.
+ */
 #ifndef TIERS_OWNER_H
 #define TIERS_OWNER_H
 
@@ -12,14 +14,21 @@
 
 #define OWNER_MARK_NAME ".store"
 
-/* Locks the cold directory until *ret_lock_fd is closed. 0, TIERS_LOCKED, or an error of the file system. */
+/* Locks the cold directory until *ret_lock_fd is closed. Returns 0, TIERS_LOCKED, or an error of
+ * the file system. */
 int owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text, size_t error_text_size);
-/* `segments` are those of warm_segments. Changes nothing. 0: the cold tier may be opened. TIERS_CORRUPT, and it sets
- * *ret_is_mismatch: the directory is another store's, or newer than the index. Or an error of either tier. */
+/* Checks that the cold directory belongs to the index `warm`, and changes nothing. `segments` is
+ * the result of warm_segments.
+ *
+ * Returns 0 if the cold tier may be opened. Returns TIERS_CORRUPT and sets *ret_is_mismatch if the
+ * directory belongs to another store, or is newer than the index. May also return an error from
+ * reading either tier.
+ */
 int owner_check(struct warm *warm, const char *warm_dir, const struct cold_options *cold,
                 const struct warm_segment *segments, size_t n, bool *ret_is_mismatch,
                 char *error_text, size_t error_text_size);
-/* Marks the directories as a pair, unless they are. After a failure the next owner_check reads records. */
+/* Writes the same number into the ".store" files of both directories, unless they already match. A
+ * failure is ignored: the next owner_check then compares records instead. */
 void owner_mark(const char *warm_dir, const char *cold_dir);
 
 #endif

@@ -1,17 +1,22 @@
-/* Reads the index for the applier on other threads: see tiers/preload.h.
+/* Reads the index on other threads ahead of the applier, the one thread that changes keys: see
+ * tiers/preload.h.
  *
- * Each announcement becomes an item. At the start of a run, the applier looks up the keys whose pages are in
- * memory. It leaves the others and all ranges to a pool of threads. If the index does not fit into memory, it stops at the
- * first missing page. The pool is not the readers': neither their load nor the cold disk holds up writes.
+ * 1. Each key or range that the applier announces becomes an *item*.
+ * 2. tiers_preload_run starts a *run*. The applier itself looks up the keys whose pages are in
+ *    memory. If the index does not fit into memory, it stops at the first missing page.
+ * 3. A pool of threads reads the other keys, and all ranges. The pool is separate from the readers'
+ *    pool, so neither their load nor the cold disk holds up writes.
  *
- * An item has the version that its key had when its run began. A thread finds that version in any
- * later snapshot, because the key missed the hot tier, so its last change was durable. A write of the
- * key makes the item stale. Flushes and moves change nothing of that version.
+ * An item has the version that its key had when the run began. The key was not in the hot tier
+ * then, so its last change was durable, and a thread finds that version in any later snapshot. A
+ * write of the key makes the item stale. Flushes and moves between tiers do not change the version.
  *
- * An index beyond memory should be read once for a write. So an item also keeps what the flush needs, and a short value
- * that an observer of replaced versions wants. Most pages then need not enter the page cache.
+ * If the index is larger than memory, each write should read it only once. So an item also keeps
+ * the facts that the flush needs, and a short value if an observer of replaced versions wants it.
+ * Most pages then need not enter the page cache.
  *
- * Failures: an item stays unknown, and the applier meets the error itself. */
+ * Failures: the item stays unknown. The applier repeats the look-up, and gets the error itself.
+ */
 #include "engine.h"
 
 #include "base/array.h"
@@ -29,20 +34,23 @@
 #define KEY_BYTES_MAX  (16u << 20)
 #define RANGE_KEYS_MAX (1u << 18)
 #define ITEMS_FIRST    64
-/* The memory of more items than these is freed after use. */
+/* tiers_preload_clear frees the arrays if they have grown beyond this many items. */
 #define ITEMS_KEPT_MAX 1024
 /* While the index seems to be in memory, one announced key out of this many is checked. */
 #define SAMPLE_KEYS 64
-/* Of the records of replaced versions. */
+/* Memory limit for the records that a preload keeps for the observers of replaced versions. */
 #define RECORDS_BYTES_MAX (8u << 20)
-/* Keys go to at least this many threads, since each reads the pages of large values one by one. */
+/* Keys are spread over at least this many threads, since each thread reads the pages of large
+ * values one by one. */
 #define JOBS_MIN 4
 
 struct item {
     uint64_t hash;
-    struct engine_current current; /* Valid once `is_known`. The item owns its record */
-    uint32_t key_at;               /* In `keys`. The end of a range follows its first key */
-    uint32_t range_keys_max;       /* 0: the item is a key */
+    /* The key's version, valid once `is_known` is set. The item owns current.record. */
+    struct engine_current current;
+    /* Offset of the key in `keys`. For a range, the upper bound follows the lower bound there. */
+    uint32_t key_at;
+    uint32_t range_keys_max; /* Limit on the keys of a range; 0 if the item is a single key */
     uint16_t key_len, to_len;
     uint8_t space;
     bool is_stale;
@@ -50,16 +58,18 @@ struct item {
 };
 
 struct job {
-    struct reader_job job; /* First */
+    struct reader_job job; /* Must come first: job_run casts its address to struct job */
     struct tiers_preload *preload;
 };
 
 struct tiers_preload {
     struct tiers *tiers;
-    struct tiers_preload *next; /* In the engine's list */
+    struct tiers_preload *next; /* Next preload in the list tiers->preloads */
     struct item *items;
     size_t n, capacity;
-    uint32_t *slots; /* Hash table of the keys, twice `capacity`: an item's place + 1, or 0 */
+    /* Hash table of the keys, with 2 * `capacity` slots. A slot holds an item's index + 1, or 0 if
+     * it is free. */
+    uint32_t *slots;
     unsigned char *keys;
     size_t key_bytes, key_bytes_capacity;
     size_t n_unknown; /* Items since the last run that are left to the threads */
@@ -69,16 +79,18 @@ struct tiers_preload {
     unsigned sample_turn;
     struct warm_residency residency;
 
-    /* Shared with the threads. While they run, the arrays above do not move. */
-    uint64_t replaced_max; /* See tiers_apply_observe_replaced */
+    /* The fields below are shared with the pool's threads. While those threads run, the arrays
+     * above must not be reallocated. */
+    uint64_t replaced_max; /* Observers want the values of versions up to this revision */
     size_t taken_at_once;
     _Atomic uint64_t records_bytes;
-    atomic_size_t taken;         /* The next item for a thread */
-    _Atomic uint64_t range_keys; /* Read in this run */
+    atomic_size_t taken;         /* Index of the next item that a thread will take */
+    _Atomic uint64_t range_keys; /* Number of keys that the ranges have yielded in this run */
     _Atomic uint64_t progress;
     atomic_uint n_running;
     atomic_bool is_closing;
-    pthread_mutex_t mutex; /* Held while a job ends, so that closing can wait for that */
+    /* Held while a job ends, so that tiers_preload_close can wait for the jobs. */
+    pthread_mutex_t mutex;
     pthread_cond_t ended;
     struct job jobs[ENGINE_PRELOAD_THREADS];
 };
@@ -134,7 +146,8 @@ static bool items_grow(struct tiers_preload *preload)
     return true;
 }
 
-/* NULL: there is no room. */
+/* Appends an item, with copies of its key and of a range's upper bound. Returns NULL if the preload
+ * is full or memory runs out. */
 static struct item *item_add(struct tiers_preload *preload, enum tiers_space space, const void *key,
                              size_t key_len, const void *to, size_t to_len)
 {
@@ -187,7 +200,8 @@ void engine_preloaded_written(struct tiers *tiers, uint64_t hash, const struct t
 
 /* ---- Reading, on any thread ---- */
 
-/* NULL: nobody wants it, or there is no room. */
+/* Makes a record of the found version, for the observers of replaced versions. Returns NULL if no
+ * observer wants it, RECORDS_BYTES_MAX is reached, or the value is not short and warm. */
 static const struct tiers_record *record_keep(struct tiers_preload *preload,
                                               struct warm_read *snapshot, const struct query *query,
                                               const struct warm_item *found)
@@ -213,7 +227,8 @@ static void key_read(struct tiers_preload *preload, struct warm_read *snapshot, 
         warm_get_former(snapshot, query.space, query.key, query.key_len, &found, &former);
     if (error == 0) {
         item->current = engine_current_of(&found);
-        /* A large value has pages of its own, for which the applier must not wait. */
+        /* Keep only a value that is stored inline. A large value has pages of its own, for which
+         * the applier must not wait. */
         item->current.record = former.kind == RECORD_FORMER_INLINE
                                    ? record_keep(preload, snapshot, &query, &found)
                                    : NULL;
@@ -227,7 +242,8 @@ static bool is_past(const struct item *item, const void *to, const void *key, si
     return item->to_len > 0 && key_compare(key, key_len, to, item->to_len) >= 0;
 }
 
-/* Visits the pages that tiers_scan will visit. The applier reads the values of system keys, too. */
+/* Brings into memory the pages that tiers_scan will visit for a range. For system keys this
+ * includes the pages of the values, because the applier reads those, too. */
 static void range_read(struct tiers_preload *preload, struct warm_read *snapshot,
                        const struct item *item)
 {
@@ -249,7 +265,8 @@ static void range_read(struct tiers_preload *preload, struct warm_read *snapshot
     }
 }
 
-/* The disk gets the reads of all keys at once. Beyond memory, only the first page is cached. */
+/* Reads `n` items from the index. The missing pages of all keys are requested from the disk at
+ * once. If the index is larger than memory, only the first of these pages enters the page cache. */
 static void items_read(struct tiers_preload *preload, struct warm_read *snapshot,
                        struct item *items, size_t n)
 {
@@ -276,6 +293,8 @@ static void items_read(struct tiers_preload *preload, struct warm_read *snapshot
     }
 }
 
+/* Runs on a thread of the pool, and reads batches of items until none is left. The last job to end
+ * calls on_ready. */
 static void job_run(struct reader_job *job, struct warm_read *snapshot)
 {
     struct tiers_preload *preload = ((struct job *)job)->preload;
@@ -337,7 +356,8 @@ static void key_sample(struct tiers_preload *preload, enum tiers_space space, co
     snapshot_rest(preload->tiers);
 }
 
-/* Reads what needs no disk, and counts the rest. `n` is at most TIERS_PREFETCH_MAX. */
+/* Looks up the keys that need no disk read, and counts the other keys in n_unknown. `n` is at most
+ * TIERS_PREFETCH_MAX. */
 static void items_try(struct tiers_preload *preload, struct item *items, size_t n)
 {
     struct tiers *tiers = preload->tiers;
@@ -353,7 +373,8 @@ static void items_try(struct tiers_preload *preload, struct item *items, size_t 
         if (item->range_keys_max > 0) {
             continue;
         }
-        /* The hot tier may evict the key before the applier needs it. */
+        /* Copy the key's version from the hot tier now, because the key may be evicted before the
+         * applier needs it. */
         if (engine_current_hot(tiers, item->hash, item->space, key.bytes, key.len,
                                &item->current)) {
             atomic_init(&item->is_known, true);

@@ -1,5 +1,6 @@
-/* See tiers/resize.h. Whatever can fail comes first. Then the parts get their new sizes, and the
- * engine's threads find the new budgets at their next step. */
+/* Changes the budgets of a running engine (tiers/resize.h). All steps that can fail come first.
+ * Then the tiers get their new sizes, and the engine's threads see the new budgets at their next
+ * step. */
 #include "tiers/resize.h"
 
 #include "base/error_text.h"
@@ -8,8 +9,9 @@
 #include "fetcher/keep_warm.h"
 #include "mover/mover.h"
 
-/* A limit that fell below the unflushed writes would stop the applier until they are flushed. So it falls
- * at once to twice their bytes, and further by half of what a flush writes. */
+/* Lowers dirty_bytes_max by one step towards dirty_bytes_wanted. A limit below the current
+ * unflushed bytes would stop all writes until those bytes are flushed. So each step lowers it to
+ * twice the unflushed bytes, or by half of flush_bytes, whichever gives less. */
 void engine_dirty_limit_lower(struct tiers *tiers)
 {
     struct engine_budgets *budgets = &tiers->budgets;
@@ -20,7 +22,7 @@ void engine_dirty_limit_lower(struct tiers *tiers)
     }
     const uint64_t roomy = 2 * dirty_bytes(tiers->dirty), stepped = limit > step ? limit - step : 0;
     const uint64_t next = roomy < stepped ? roomy : stepped;
-    /* It fails if another resize has come. */
+    /* The exchange fails if a concurrent resize has changed the limit. That change then stays. */
     (void)atomic_compare_exchange_strong(&budgets->dirty_bytes_max, &limit,
                                          next > wanted ? next : wanted);
 }
@@ -50,9 +52,11 @@ int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char 
         error_text_print(error_text, error_text_size, "out of memory");
         return TIERS_NO_MEMORY;
     }
-    /* The heat takes a part of the hot tier. In the other order, more records would be evicted. */
+    /* engine_budgets_set resizes the access statistics, whose memory is deducted from the hot tier.
+     * So shrink them before the hot tier, and grow them after it. The opposite order would evict
+     * more records. */
     if (next.hot_bytes < tiers->budgets.hot_bytes) {
-        tiers_flush_soon(tiers); /* Only clean records can be evicted */
+        tiers_flush_soon(tiers); /* Only flushed records can be evicted */
         engine_budgets_set(tiers, &next);
         hot_resize(tiers->hot, next.hot_bytes);
     } else {

@@ -1,10 +1,13 @@
-/* The applier's ordered scan of metadata: see tiers_scan in tiers/tiers.h.
+/* Scans a range in key order for the applier, the one thread that changes keys: see tiers_scan in
+ * tiers/range.h.
  *
- * The applier changes nothing during the scan. So the dirty records and a snapshot of the index that
- * begins afterwards show its last change. The mover may flush and move values meanwhile.
+ * The scan takes a view of the unflushed records, then a snapshot of the index, and merges the two.
+ * The applier changes nothing meanwhile, so the result includes its last change. The background
+ * thread may flush and move values during the scan.
  *
- * Errors of the index are passed on, and a damaged value is one. May have to load pages of the index, as any look-up of the
- * applier does. */
+ * An error of the index or a damaged value ends the scan, which returns the error. Like any look-up
+ * of the applier, a scan may have to load pages of the index from disk.
+ */
 #include "engine.h"
 
 #include "damage.h"
@@ -13,6 +16,8 @@
 
 enum scan { SCAN_VALUES, SCAN_KEYS, SCAN_READABLE_KEYS };
 
+/* Calls `visit` for each row, starting at `from`. If `values` is true, it verifies each warm value,
+ * and lists a damaged one for repair. */
 static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key from,
                       const struct vacancy_start *start, bool values,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
@@ -42,6 +47,7 @@ static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key f
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
+/* Implements all variants of tiers_scan; `scan` selects the variant. */
 static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
                      const void *to, size_t to_len, enum scan scan,
                      int (*visit)(void *context, const struct tiers_row *row), void *context)
@@ -54,7 +60,8 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
         !engine_key_fits(tiers, from_len) || !engine_key_fits(tiers, to_len)) {
         return TIERS_INVALID;
     }
-    /* Outside a group the mover may close the active generation. */
+    /* Hold apply_mutex while opening the view, because the background thread may otherwise take the
+     * newest records for a flush. Inside a group, the applier already holds the mutex. */
     bool is_outside = !tiers->apply_group;
     if (is_outside) {
         pthread_mutex_lock(&tiers->apply_mutex);

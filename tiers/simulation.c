@@ -1,5 +1,5 @@
-/* An engine under a virtual clock: see tiers/testing.h. The caller's thread does the work of the mover and the
- * profiler, and the reads and writes of cold segments. */
+/* Runs an engine under a virtual clock: see tiers/testing.h. The caller's thread does the work of
+ * the engine's background threads, and the reads and writes of cold segments. */
 #include "engine.h"
 
 #include "mover/mover.h"
@@ -11,7 +11,8 @@
 
 #define NS_PER_US 1000
 
-/* On this disk only seeks take time, one microsecond each. So its clock counts them. */
+/* A disk model on which only seeks take time, one microsecond each. So its clock counts the seeks.
+ */
 static struct uring_model disk;
 
 int tiers_simulation_open(const struct tiers_options *options, struct tiers **ret_tiers,
@@ -30,7 +31,8 @@ void tiers_simulation_step(struct tiers *tiers)
     mover_simulate(tiers->mover);
 }
 
-/* See uring_faults. */
+/* Performs an I/O operation on the calling thread in place of io_uring, and counts its seeks and
+ * bytes. Skips syncs. This is the `before` hook of struct uring_faults. */
 static bool operation_do(void *context, const struct uring_op *op, uint32_t *length, int *result)
 {
     struct tiers_cold_traffic *traffic = context;

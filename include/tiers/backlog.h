@@ -1,23 +1,24 @@
-/* How far the flushes are behind the applier. A caller that slows down as the limit comes near never
- * has to pause for tiers_apply_ready. */
+/* Reports the flush backlog: changes that are applied in memory, but not yet written to disk. A
+ * caller that slows down as the backlog nears its limit never has to pause for tiers_apply_ready.
+ */
 #ifndef TIERS_BACKLOG_H
 #define TIERS_BACKLOG_H
 
 #include "tiers/tiers.h"
 
 #ifdef __cplusplus
-/* The function has the name of the struct that it fills in. */
+/* tiers_backlog names both a function and a struct, which makes C++ compilers warn. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 extern "C" {
 #endif
 
 struct tiers_backlog {
-    uint64_t bytes;     /* Applied, and not durable yet */
-    uint64_t bytes_max; /* Above this, tiers_apply_ready is false */
+    uint64_t bytes;     /* Size of the changes that are applied, but not yet durable */
+    uint64_t bytes_max; /* tiers_apply_ready is false while `bytes` exceeds this */
 };
 
-/* Takes no lock. Any thread. */
+/* Gets the current backlog and its limit. Takes no lock; any thread may call it. */
 void tiers_backlog(const struct tiers *tiers, struct tiers_backlog *ret_backlog);
 
 #ifdef __cplusplus

@@ -24,8 +24,12 @@ struct tiers_checkpoint;
 /* Takes a snapshot of the durable state. Any thread. Only one thread at a time may use the
  * checkpoint. TIERS_BUSY: the engine is saving what is left of a damaged file; try again soon. */
 int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
-/* The same after a flush, and the stream has no piece of a value that an earlier tiers_purge is to remove. It waits for
- * no purge. TIERS_PENDING: such a value may have trained a dictionary; try again after the next purge. */
+/* Flushes, and then works like tiers_checkpoint_open. The stream contains no part of any value that
+ * an earlier tiers_purge has asked to remove. Does not wait for that purge.
+ *
+ * Returns TIERS_PENDING if a compression dictionary may contain parts of such a value. Then try
+ * again after the next purge has finished.
+ */
 int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
 void tiers_checkpoint_close(struct tiers_checkpoint *checkpoint);
 
@@ -33,31 +37,40 @@ void tiers_checkpoint_close(struct tiers_checkpoint *checkpoint);
 void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
                                struct tiers_position *ret_position);
 
-/* From now on a lost value (tiers/repair.h) travels as a *marker*: its key, metadata and digest without its
- * bytes. Reads of that key fail at the receiver as they do here. Call it before the first writing.
+/* Allows the stream to contain lost values (tiers/repair.h). Each is sent as a *marker*: its key,
+ * metadata and digest, without its bytes. Reads of that key fail at the receiver, as they do here.
+ * Call this before the stream is first written.
  *
- * tiers_checkpoint_write treats a value that waits as a lost one, since its receiver can still repair it. */
+ * tiers_checkpoint_write also sends a marker for a value whose repair is postponed, since the
+ * receiver can still repair it.
+ */
 void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint);
 
-/* For a damaged index: the stream has the state that tiers_salvage would leave, and its state hash. The engine's own stays
- * as it is. Call it before the first writing. It reads the whole index, reports each loss, and borrows the options.
- * The results are those of tiers_salvage. */
+/* Makes the stream leave out the keys that a damaged index cannot read. The stream then has the
+ * state and state hash that tiers_salvage would produce. The engine's own state does not change.
+ *
+ * Call this before the stream is first written. It reads the whole index, reports each loss, and
+ * borrows `options`. Returns the same codes as tiers_salvage.
+ */
 int tiers_checkpoint_skip_hidden(struct tiers_checkpoint *checkpoint,
                                  const struct tiers_salvage_options *options);
 
-/* Learns of one value that the state lacks. Returns 0, or a negative code that ends the work. */
+/* Callback that is told of one lost or damaged value. Returns 0, or a negative code that aborts the
+ * operation. */
 typedef int (*tiers_checkpoint_report)(void *context, const struct tiers_damaged *damaged);
 
-/* Each later writing calls `lost` for each lost value, whether or not those are allowed. */
+/* Sets a callback that the tiers_checkpoint_write functions call for each lost value, with or
+ * without tiers_checkpoint_allow_lost. */
 void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
                                    tiers_checkpoint_report lost, void *context);
 
-/* Whether writes will soon find no room on the disk of warm_dir, because the checkpoint keeps LMDB from using
- * pages again. Then close it. A sink that blocks should ask about ten times a second. Any thread. */
+/* Returns true if the disk of warm_dir will soon be full, because the checkpoint keeps LMDB from
+ * reusing pages. The caller should then close the checkpoint. A sink that blocks should check this
+ * about ten times a second. Any thread may call it. */
 bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint);
 
-/* The caller's function that takes all `n` bytes. Returns 0, or a negative code that ends the
- * writing. May block. */
+/* Callback that must consume all `n` bytes of the stream. Returns 0, or a negative code that aborts
+ * the write. May block. */
 typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n);
 
 /* Writes the whole stream. Reads disks and blocks. The sink gets no damaged value.
@@ -68,16 +81,20 @@ typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n)
  *   other            0, the code of the sink, or another TIERS_ code */
 int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_sink sink,
                            void *context);
-/* The same without the first `skip` bytes, which an earlier call has written. Only the heat of the keys may differ from
- * that call's. While it skips, it calls the sink with n = 0. */
+/* Like tiers_checkpoint_write, but omits the first `skip` bytes, which an earlier call has written.
+ * The two streams may differ only in the heat (access statistics) of the keys. While skipping, it
+ * calls the sink with n = 0. */
 int tiers_checkpoint_write_from(struct tiers_checkpoint *checkpoint, uint64_t skip,
                                 tiers_checkpoint_sink sink, void *context);
 
-/* Writes the same state so that an interrupted copy can go on: without the first `skip` bytes, and
- * without the heat of the keys. So a checkpoint gives the same bytes each time, or fails with TIERS_BUSY.
+/* Writes a repeatable stream, so that an interrupted backup can resume. Omits the first `skip`
+ * bytes, and the heat (access statistics) of the keys. Each call on a checkpoint produces the same
+ * bytes, or fails with TIERS_BUSY.
  *
- * It is meant for backups. So a value that waits (tiers/repair.h) is TIERS_BUSY, and never a marker. At damage
- * in a cold segment it waits for the repair and goes on if it can; later writings then fail with TIERS_BUSY. */
+ * Because the stream is meant for backups, a value whose repair is postponed (tiers/repair.h)
+ * causes TIERS_BUSY, and never becomes a marker. If a cold segment is damaged, the call waits for
+ * the repair and continues if it can. Later writes of this checkpoint then fail with TIERS_BUSY.
+ */
 int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,
                                  tiers_checkpoint_sink sink, void *context);
 
@@ -98,58 +115,70 @@ int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
                              tiers_checkpoint_source source, void *context,
                              struct tiers_position *ret_position, char *error_text,
                              size_t error_text_size);
-/* The same, but calls `lost` (may be NULL) for each marker. Its code ends the installation. */
+/* Like tiers_checkpoint_install, but calls `lost` (may be NULL) for each marker of a lost value. If
+ * `lost` returns an error, the installation fails with that code. */
 int tiers_checkpoint_install_with(const char *warm_dir, const char *cold_dir,
                                   tiers_checkpoint_source source, void *context,
                                   tiers_checkpoint_report lost, void *lost_context,
                                   struct tiers_position *ret_position, char *error_text,
                                   size_t error_text_size);
-/* Learns the size of all cold segments before the first one is stored. The index is stored by then. Returns 0, or a
- * negative code that ends the installation. */
+/* Callback that lets the caller check for disk space. It gets the total size of the cold segments,
+ * after the index is stored and before the first segment is. Returns 0, or a negative code that
+ * aborts the installation. */
 typedef int (*tiers_checkpoint_room)(void *context, uint64_t cold_bytes);
-/* As tiers_checkpoint_install_with, but also asks `room`. All three functions get `context`. */
+/* Like tiers_checkpoint_install_with, but also calls `room`. All three callbacks get `context`. */
 int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
                                     tiers_checkpoint_source source, tiers_checkpoint_report lost,
                                     tiers_checkpoint_room room, void *context,
                                     struct tiers_position *ret_position, char *error_text,
                                     size_t error_text_size);
 
-/* A place in the stream of one checkpoint. */
+/* A byte offset in the stream of a particular checkpoint. */
 struct tiers_checkpoint_place {
-    uint64_t sender, ticket; /* The caller's name for the checkpoint. No other one may have it */
+    /* A pair of numbers, chosen by the caller, that identifies the checkpoint uniquely. */
+    uint64_t sender, ticket;
     uint64_t offset;
 };
-/* As tiers_checkpoint_install_within, but it makes its progress durable, unless the ticket is 0. A failure or a crash
- * loses about 3 % of the bytes so far, from 512 KiB to 256 MiB.
+/* Like tiers_checkpoint_install_within, but can resume: it saves its progress durably, unless
+ * from->ticket is 0. A failure or a crash loses about 3 % of the bytes received so far, from 512
+ * KiB to 256 MiB.
  *
- * The source begins at `from`: offset 0, or the place that tiers_checkpoint_installed gives. `lost` learns of earlier
- * markers again, and `room` only of the rest. TIERS_STALE: the directories lack the stream up to there; delete them. */
+ * `source` must begin at `from`: offset 0, or the place that tiers_checkpoint_installed returns. On
+ * resuming, `lost` is called for the earlier markers again, and `room` gets only the remaining
+ * size.
+ *
+ * Returns TIERS_STALE if the directories do not hold the stream up to `from`. Then delete them.
+ */
 int tiers_checkpoint_install_from(const char *warm_dir, const char *cold_dir,
                                   const struct tiers_checkpoint_place *from,
                                   tiers_checkpoint_source source, tiers_checkpoint_report lost,
                                   tiers_checkpoint_room room, void *context,
                                   struct tiers_position *ret_position, char *error_text,
                                   size_t error_text_size);
-/* Where an unfinished installation can resume. All zeros: nowhere. */
+/* Gets the place at which an unfinished installation can resume; all zeros if it cannot. */
 void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place);
 
-/* As tiers_checkpoint_install, but takes damaged values as they are: reads of their keys will fail. For a stream that
- * is the last copy of its state. */
+/* Like tiers_checkpoint_install, but stores damaged values as they are, so reads of their keys will
+ * fail. Use it if the stream is the last copy of its state. */
 int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,
                              tiers_checkpoint_source source, void *context,
                              struct tiers_position *ret_position, char *error_text,
                              size_t error_text_size);
 
-/* What tiers_checkpoint_verify tells its caller. Each function may be NULL. */
+/* Callbacks through which tiers_checkpoint_verify reports bad values. Each may be NULL. */
 struct tiers_checkpoint_findings {
-    tiers_checkpoint_report lost;    /* A marker */
-    tiers_checkpoint_report damaged; /* A value that is missing, or does not fit its digest */
+    tiers_checkpoint_report lost; /* Called for each marker of a lost value */
+    /* Called for each value that is missing, or does not match its digest. */
+    tiers_checkpoint_report damaged;
     void *context;
 };
 
-/* Makes the checks of tiers_checkpoint_install, with its results, but stores nothing. With `damaged` it goes on after a
- * damaged value. It needs about 64 MiB of memory. Beyond that, the keys of cold values wait in a file without a name in
- * `temporary_dir`. So do the compressed warm values of streams from releases up to 0.4. */
+/* Makes the same checks as tiers_checkpoint_install and returns the same codes, but stores nothing.
+ * If findings->damaged is set, it continues after a damaged value.
+ *
+ * Needs about 64 MiB of memory. Keys of cold values that do not fit there spill to an unnamed file
+ * in `temporary_dir`. So do the compressed warm values of streams from releases up to 0.4.
+ */
 int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context,
                             const char *temporary_dir,
                             const struct tiers_checkpoint_findings *findings,

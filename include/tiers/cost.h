@@ -23,7 +23,7 @@
 #include <stdint.h>
 
 #ifdef __cplusplus
-/* Some functions have the name of the struct that they fill in. */
+/* Some functions have the same name as a struct, which makes C++ compilers warn. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 extern "C" {
@@ -36,8 +36,8 @@ struct tiers_cost_point {
     double share; /* Share of all reads, 0 to 1 */
 };
 
-/* Points by ascending bytes. A share below the one before it is raised to that one. The curve
- * begins at (0, 0), which need not be given. */
+/* A curve, with its points sorted by ascending bytes. If a point's share is lower than the previous
+ * point's, the previous share is used. The curve begins at (0, 0), which need not be given. */
 struct tiers_cost_curve {
     size_t n;
     struct tiers_cost_point points[TIERS_COST_POINTS_MAX];
@@ -50,21 +50,23 @@ struct tiers_cost_tiers { /* One figure for each medium */
 };
 
 struct tiers_cost_input {
-    struct tiers_cost_tiers prices;    /* Per GB and month; 0 or more */
-    struct tiers_cost_tiers latencies; /* Of one read, in microseconds; memory <= ssd <= hdd */
-    double target_us;                  /* The latency that a split may have at most */
-    double quantile;      /* 0: the target is for the mean; else for this quantile, below 1 */
-    double hot_bytes_min; /* Smallest hot tier to consider */
-    double memory_bytes;  /* Memory that all data would take, overhead included */
-    double data_bytes;    /* SSD space that all values would take */
-    double index_bytes;   /* SSD space that keys and metadata take in any case */
+    struct tiers_cost_tiers prices; /* Price per GB and month; 0 or more */
+    /* Latency of one read, in microseconds; memory <= ssd <= hdd. */
+    struct tiers_cost_tiers latencies;
+    double target_us; /* The latency that a split may have at most */
+    double quantile;  /* The quantile (below 1) to which target_us applies; 0 selects the mean */
+    double hot_bytes_min;                /* Smallest hot tier to consider */
+    double memory_bytes;                 /* Memory that all data would take, overhead included */
+    double data_bytes;                   /* SSD space that all values would take */
+    double index_bytes;                  /* SSD space that keys and metadata take in any case */
     struct tiers_cost_curve hot_curve;   /* Ends at (memory_bytes, 1), which need not be given */
     struct tiers_cost_curve value_curve; /* Ends at (data_bytes, 1), which need not be given */
-    double hdd_bytes_per_byte; /* HDD space for values that take a byte of the SSD. 0: 1 */
+    /* Bytes that values take on the HDD for each byte that they take on the SSD; 0 means 1. */
+    double hdd_bytes_per_byte;
 };
 
 struct tiers_cost_split {
-    bool feasible; /* False: no split meets the target, and this is the fastest one */
+    bool feasible; /* False if no split meets the target; this split is then the fastest one */
     double hot_bytes;
     double warm_bytes; /* Values only, without the index */
     double cold_bytes;
@@ -77,14 +79,16 @@ struct tiers_cost_split {
 
 struct tiers_cost {
     struct tiers_cost_split cheapest;
-    double memory_cost; /* Of holding all data in memory, without any disk */
+    double memory_cost; /* Cost of holding all data in memory, without any disk */
 };
 
-/* Returns 0, or TIERS_INVALID if a figure is negative, not finite or out of order. */
+/* Finds the cheapest split that meets the target latency. Returns 0, or TIERS_INVALID if a figure
+ * is negative, not finite or out of order. */
 int tiers_cost(const struct tiers_cost_input *input, struct tiers_cost *ret_cost);
 
-/* Cost and latency of one given split, for comparisons. `warm_bytes` counts values only. `feasible`
- * tells whether the split meets the target. Errors as for tiers_cost. */
+/* Computes the cost and latency of a given split, for comparisons. `warm_bytes` counts values only.
+ * ret_split->feasible tells whether the split meets the target. Returns the same errors as
+ * tiers_cost. */
 int tiers_cost_of(const struct tiers_cost_input *input, double hot_bytes, double warm_bytes,
                   struct tiers_cost_split *ret_split);
 

@@ -1,7 +1,9 @@
 /* Returns unused disk space to the file system, while the engine goes on reading and writing.
  *
- * The engine does this by itself after large deletes. These functions ask for it at once, and also for
- * smaller gains. Any thread may call them, but not beside tiers_close. Neither waits for a disk. */
+ * The engine defragments by itself after large deletes. These functions start a round at once, even
+ * for a smaller gain. Any thread may call them, but not concurrently with tiers_close. Neither
+ * waits for a disk.
+ */
 #ifndef TIERS_DEFRAGMENT_H
 #define TIERS_DEFRAGMENT_H
 

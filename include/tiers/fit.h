@@ -1,4 +1,4 @@
-/* Whether all data fits into one tier, so that no value has to move down. */
+/* Measures whether all data fits into one tier, so that no value has to move to a slower tier. */
 #ifndef TIERS_FIT_H
 #define TIERS_FIT_H
 
@@ -9,7 +9,7 @@ extern "C" {
 #endif
 
 struct tiers_fit_tier {
-    uint64_t bytes;            /* What the data takes in this tier, with the tier's overhead */
+    uint64_t bytes;            /* Size of the data in this tier, including the tier's overhead */
     uint64_t moves_from_bytes; /* Values begin to leave the tier when `bytes` exceeds this */
 };
 
@@ -22,11 +22,12 @@ struct tiers_fit {
     struct tiers_fit_tier hot;
     /* `bytes` leaves out cold values, unflushed writes, and garbage that a merge will remove. */
     struct tiers_fit_tier warm;
-    /* The disk of warm_dir, less the room of tiers_room_keep, is too small for `warm.moves_from_bytes`. */
+    /* True if the disk of warm_dir, minus the reserve of tiers_room_keep, is smaller than
+     * `warm.moves_from_bytes`. */
     bool disk_fills_first;
 };
 
-/* Any thread. */
+/* Fills in *ret_fit from the engine's current sizes. Any thread may call this. */
 void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit);
 
 #ifdef __cplusplus

@@ -1,10 +1,11 @@
-/* Shared libraries that export a policy, as docs/guides/own-policy.md builds them.
+/* Loads shared libraries that export a policy. docs/guides/own-policy.md shows how to build one.
  *
  * A library runs with all rights of the process. If it calls tiers_rule_find or a function of
  * tiers/policy.h, the program must export that function to the dynamic linker.
  *
- * After a failure, error_text names the cause, but not the file. It may quote any bytes of the library.
- * Any thread. */
+ * After a failure, error_text names the cause, but not the file. The text may quote any bytes of
+ * the library. Any thread may call these functions.
+ */
 #ifndef TIERS_LIBRARY_H
 #define TIERS_LIBRARY_H
 
@@ -26,11 +27,12 @@ extern "C" {
  * Returns a handle of dlopen(3), or NULL. */
 void *tiers_library_open(const char *path, char *error_text, size_t error_text_size);
 
-/* Returns the placement policy that the library exports, or NULL. It has a rank function and a fit
- * name, and is valid while the library stays loaded. */
+/* Returns the placement policy that the library exports, or NULL. A returned policy has a rank
+ * function and a valid name. It can be used while the library stays loaded. */
 const struct tiers_rule *tiers_library_rule(void *handle, char *error_text, size_t error_text_size);
 
-/* Whether reports can show `name`, which may be NULL. `kind` is "policy" or "rule", for the message. */
+/* Checks that `name` is a valid name for a policy, so that reports can show it. NULL is invalid.
+ * `kind` is "policy" or "rule", and appears in the error message. */
 bool tiers_library_name_is_fit(const char *kind, const char *name, char *error_text,
                                size_t error_text_size);
 

@@ -1,5 +1,6 @@
-/* For callers that build lists from pages (tiers/range.h): what a list costs, and what it may move.
- * Functions that take a reader belong to its thread. */
+/* Helpers for callers that build lists from pages of keys (tiers/range.h). They estimate the cost
+ * of a list, and control how it affects the placement of values. Call a function that takes a
+ * reader only on that reader's thread. */
 #ifndef TIERS_LISTS_H
 #define TIERS_LISTS_H
 
@@ -12,36 +13,42 @@ extern "C" {
 /* The present budget of the hot or the warm tier, in bytes. */
 uint64_t tiers_reader_budget(const struct tiers_reader *reader, enum tiers_tier tier);
 
-/* Adds reads of a scan to the hits of a tier. Placement learns nothing of them. */
+/* Counts `n` reads of a scan in the hit statistics of a tier. They do not affect placement. */
 void tiers_reader_scanned(struct tiers_reader *reader, enum tiers_tier tier, size_t n);
 
-/* A cheap tiers_reader_touch for user keys that the hot or the warm tier has answered. It adds hits and
- * heat, which keeps values warm. It promotes warm ones only while the hot tier has free room. */
+/* A cheaper tiers_reader_touch, for user keys that were read from the hot or the warm tier. Counts
+ * the hits and raises the keys' heat, which keeps their values on the SSD. Copies warm values into
+ * the hot tier only while that has free room. */
 void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n);
 
-/* Within a `done` that has got TIERS_PENDING: about the most seeks that the first `keys_max` keys of
- * the range need, whatever their size. range->more tells whether keys follow those. */
+/* Estimates how many disk seeks the first `keys_max` keys of a range need at most, ignoring
+ * `bytes_max`. Call it only inside a range's `done` callback that has got TIERS_PENDING.
+ * range->more tells whether further keys follow. */
 size_t tiers_reader_range_seeks(const struct tiers_reader *reader);
 
-/* Keeps a cold value that the caller has read in memory, for a retry. It counts as no access. It takes
- * free memory, or else evicts records while *evict_bytes lasts, which it lowers. Never blocks. */
+/* Puts a cold value that the caller has read into the hot tier, so that a retry finds it there.
+ * This does not count as an access. If there is no free memory, it evicts other records, but only
+ * within the budget *evict_bytes, which it reduces. Never blocks. */
 void tiers_reader_stash(struct tiers_reader *reader, enum tiers_space space,
                         const struct tiers_access *access, uint64_t *evict_bytes);
-/* As tiers_reader_range_cancel, but stashes the cold values that the page has read or is reading. */
+/* Like tiers_reader_range_cancel, but passes the cold values that the page has read, or is still
+ * reading, to tiers_reader_stash. */
 void tiers_reader_range_abandon(struct tiers_reader *reader, struct tiers_range *range,
                                 uint64_t evict_bytes);
 
-/* ---- For one cache of lists. Any thread ---- */
+/* ---- Support for a single cache of lists in the caller. Any thread may call these ---- */
 
-/* The applier calls it for each change of a user key, before tiers_revision_applied or a page shows that
- * change. It must not use the engine. NULL ends it. Not within a group. */
+/* Sets a callback that the applier calls for each change of a user key; NULL removes it. The
+ * callback runs before tiers_revision_applied or a page shows the change, and must not use the
+ * engine. Do not call this function inside a group of changes. */
 void tiers_observe_keys(struct tiers *tiers,
                         void (*changed)(void *context, const void *key, size_t key_len),
                         void *context);
-/* The most memory that the hot tier can lend now. */
+/* Returns the most memory that the hot tier can now lend through tiers_hot_loan_set. */
 uint64_t tiers_hot_loan_max(struct tiers *tiers);
-/* The hot tier leaves so much of its budget to the caller, and evicts records if it must. */
+/* Sets how many bytes of its memory budget the hot tier lends to the caller. The hot tier evicts
+ * records if it must. */
 void tiers_hot_loan_set(struct tiers *tiers, uint64_t bytes);
 
 #ifdef __cplusplus

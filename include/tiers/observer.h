@@ -1,5 +1,5 @@
-/* A random sample of the reads of one reader, with their keys: for lists of the most read keys.
- * All functions belong to the reader's thread. */
+/* Reports a random sample of one reader's reads, with their keys, so that the caller can list the
+ * most read keys. Call all functions on the reader's thread. */
 #ifndef TIERS_OBSERVER_H
 #define TIERS_OBSERVER_H
 
@@ -13,23 +13,24 @@ extern "C" {
 #define TIERS_OBSERVED_SHARE 64
 
 struct tiers_observed {
-    const void *key; /* Valid during the call */
+    const void *key; /* Valid only during the callback */
     size_t key_len;
-    enum tiers_tier tier; /* That answered */
-    uint32_t weight;      /* It stands for weight * TIERS_OBSERVED_SHARE reads */
+    enum tiers_tier tier; /* The tier that answered the read */
+    uint32_t weight;      /* This sample stands for weight * TIERS_OBSERVED_SHARE reads */
 };
 
-/* Runs inside the read. It must not use the reader. */
+/* Callback for a sampled read. It runs inside the read, and must not use the reader. */
 typedef void tiers_observer(void *context, const struct tiers_observed *read);
 
-/* Samples the hits of user keys, those of tiers_reader_touch included. Peeks and absent keys do not
- * count. NULL ends it. */
+/* Sets the reader's observer; NULL removes it. The observer gets a sample of the hits on user keys,
+ * including those of tiers_reader_touch. Peeks and reads of absent keys are not sampled. */
 void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer, void *context);
 
-/* For reads of tiers_reader_hits_add, whose keys only the caller knows. True once in
- * TIERS_OBSERVED_SHARE calls, at random, and never without an observer. */
+/* Decides whether to sample a read that the caller counts with tiers_reader_hits_add, where only
+ * the caller knows the key. Returns true once in TIERS_OBSERVED_SHARE calls, at random, and never
+ * without an observer. */
 bool tiers_reader_observer_draw(struct tiers_reader *reader);
-/* Passes a read to the observer, after a draw that was true. */
+/* Passes a read to the observer. Call it after tiers_reader_observer_draw has returned true. */
 void tiers_reader_observer_tell(struct tiers_reader *reader, const struct tiers_observed *read);
 
 #ifdef __cplusplus

@@ -31,27 +31,30 @@ extern "C" {
  * Time passes in ticks. A tick is the time in which a twelfth of the SSD's values could have been
  * replaced. So a policy works alike at any request rate and size. */
 struct tiers_key_use {
-    uint8_t count;   /* Reads, older ones counting less */
-    uint8_t recency; /* TIERS_RANK_MAX, less the ticks since the last access */
-    uint8_t gap;     /* Ticks from the read before to the last access; or TIERS_RANK_MAX */
+    uint8_t count;   /* Number of reads; older reads count less */
+    uint8_t recency; /* TIERS_RANK_MAX minus the ticks since the last access */
+    uint8_t gap;     /* Ticks between the last access and the read before it, or TIERS_RANK_MAX */
     bool written;    /* The last access was an overwrite */
-    /* The reads to expect for a byte of the value, as the engine has learned from all keys with a like history.
-     * 10 is one read of `mean_bytes` in twelve ticks, and each doubling adds 2. The default policy ranks by this alone. */
+    /* Expected reads per byte of the value, as the engine has learned from all keys with a similar
+     * history. The scale is logarithmic: 10 means one read in twelve ticks of a value of
+     * `mean_bytes`, and each doubling adds 2. The default policy ranks by this field alone. */
     uint8_t density;
-    bool listed; /* Its only known read was part of a list, or a hit in memory after its creation */
+    /* The key's only known read was part of a list, or a hit in memory after the key's creation. */
+    bool listed;
     uint8_t reserved[2];
-    uint32_t stored_bytes; /* Of the value, after compression */
-    uint32_t mean_bytes;   /* Of the values on the SSD; 0: unknown */
+    uint32_t stored_bytes; /* Size of the value after compression */
+    uint32_t mean_bytes;   /* Mean size of the values on the SSD; 0 if unknown */
 };
 
 struct tiers_rule {
     const char *name;
-    /* 0 to TIERS_RANK_MAX. A higher result counts as TIERS_RANK_MAX. */
+    /* Returns the key's rank, 0 to TIERS_RANK_MAX. A higher result counts as TIERS_RANK_MAX. */
     unsigned (*rank)(const struct tiers_key_use *use);
-    /* True: a cold read promotes its value, unless the rank is 0. False: the value must clearly outrank
-     * those that leave. */
+    /* If true, reading a cold value promotes it, unless its rank is 0. If false, the value must
+     * clearly outrank the values that are being demoted. */
     bool eager;
-    /* Without `eager`: one rank more is enough. False suits counts, which differ by chance. */
+    /* If true, and `eager` is false, a lead of one rank is enough for promotion. Leave it false if
+     * the ranks are read counts, which differ by chance. */
     bool exact;
 };
 
@@ -61,9 +64,9 @@ const struct tiers_rule *tiers_rule_find(const char *name);
 /* Grows whenever a library that was built with an older header would no longer work. */
 #define TIERS_RULE_INTERFACE_VERSION 1
 
-/* What a shared library offers under the symbol `tiers_rule_exported`. */
+/* The type of the symbol `tiers_rule_exported`, which a shared library defines. */
 struct tiers_rule_export {
-    uint32_t interface_version; /* The first member in every version */
+    uint32_t interface_version; /* Stays the first field in every version of this struct */
     const struct tiers_rule *rule;
 };
 

@@ -61,7 +61,7 @@ extern "C" {
 struct policy_node {
     struct policy_node *next;
     struct policy_node *previous;
-    /* Set by the owner before insert. Lets the policy recognise a key that has left */
+    /* Set by the owner before insert. Lets the policy recognise a key that it has evicted. */
     uint64_t key_hash;
     uint32_t size; /* Set by the owner before insert; constant until removal */
     uint8_t list;  /* Which list of the policy has the node; 0: none */
@@ -73,16 +73,16 @@ struct policy;
 /* The functions of one policy. None is NULL except those marked as optional. */
 struct policy_type {
     const char *name;
-    /* Returns NULL if out of memory. */
+    /* Creates an instance of the policy. Returns NULL if out of memory. */
     struct policy *(*create)(uint64_t capacity);
-    /* Forgets the entries that are still inside, without touching them. */
+    /* Frees the instance. Does not touch the entries that it still holds. */
     void (*destroy)(struct policy *policy);
     /* The owner has admitted a new entry. Depending on the policy it may be evicted before older
      * ones. */
     void (*insert)(struct policy *policy, struct policy_node *node);
     /* An entry was read, or rewritten in place. */
     void (*hit)(struct policy *policy, struct policy_node *node);
-    /* An entry leaves. `evicted`: because `victim` named it; else for another reason. */
+    /* Called when an entry leaves. `evicted` is true if it leaves because `victim` named it. */
     void (*remove)(struct policy *policy, struct policy_node *node, bool evicted);
     /* Names the entry to evict next; NULL if there is none. May clear reference bits and move
      * entries between queues, as the policy's algorithm requires. Has no other effect on later
@@ -93,12 +93,13 @@ struct policy_type {
     void (*prepare)(struct policy *policy, uint64_t key_hash, uint32_t size);
     /* Optional. Whether an entry of this size may be cached. NULL: any size up to the capacity. */
     bool (*admits)(const struct policy *policy, uint32_t size);
-    /* Optional. The capacity has changed. */
+    /* Optional. Called when the capacity has changed. */
     void (*resize)(struct policy *policy, uint64_t capacity);
-    /* Optional. Bytes of memory beside the nodes that grow with use, such as lists of evicted keys.
-     * NULL: less than 256 bytes in all. The result may change with every call except `hit`. */
+    /* Optional. Returns the bytes of memory that grow with use, apart from the nodes: lists of
+     * evicted keys, for example. May be NULL if the policy needs less than 256 bytes in all. The
+     * result may change with every call except `hit`. */
     size_t (*bytes)(const struct policy *policy);
-    /* Estimate of `bytes` for each entry inside, for predictions. */
+    /* Estimated result of `bytes` per cached entry, used to predict memory use. */
     uint32_t bytes_per_entry;
     /* The owner may leave out a hit on an entry that was inserted or hit very recently. This saves
      * writes to memory where hits are frequent. "Very recently": since then the policy was told of
@@ -115,8 +116,9 @@ const struct policy_type *tiers_policy_find(const char *name);
 /* The built-in policy with number `i`, or NULL past the end. For help texts and comparisons. */
 const struct policy_type *tiers_policy_at(size_t i);
 
-/* The same for the built-in policies that serve for comparisons only: fifo, lfu and lirs.
- * tiers_policy_find knows them. tiers_curve, the option "auto" and the ensemble leave them out. */
+/* Like tiers_policy_at, for the built-in policies that serve only for comparisons: fifo, lfu and
+ * lirs. tiers_policy_find knows them. tiers_curve, the option "auto" and the ensemble below leave
+ * them out. */
 const struct policy_type *tiers_policy_extra_at(size_t i);
 
 /* An ensemble: runs the policies of tiers_policy_at side by side as simulated caches, and keeps the
@@ -132,17 +134,17 @@ extern const struct policy_type tiers_policy_auto;
 /* A number that changes how a policy works. tierbench takes it as in `s3fifo:small=0.2`. */
 struct tiers_policy_parameter {
     const char *name; /* Letters, digits and _ */
-    double usual;     /* The value that policy_type.create uses */
+    double usual;     /* The default value, which policy_type.create uses */
     double least;
     double most;
-    bool whole;       /* It must be a whole number */
-    const char *help; /* A few words, or NULL */
+    bool whole;       /* The value must be an integer */
+    const char *help; /* A short description, or NULL */
 };
 
 struct tiers_policy_tuning {
     /* As policy_type.create. `values` has a valid value for each parameter, in their order. */
     struct policy *(*create)(uint64_t capacity, const double *values);
-    /* The first one without a name ends the list. */
+    /* The first parameter without a name ends the list. */
     struct tiers_policy_parameter parameters[TIERS_POLICY_PARAMETERS_MAX];
 };
 
@@ -157,20 +159,22 @@ const struct tiers_policy_tuning *tiers_policy_tuning_of(const struct policy_typ
  * its name must stay valid and unchanged until the process ends. No other thread may use the
  * library during the call. The engine trusts the policy: it does not check the contract.
  *
- * tiers_policy_at, tiers_curve and the option "auto" keep to the built-in policies. For a registered
- * one, tiers_cost_measure uses the curve of "lru". It may have the name of a policy of
- * tiers_policy_extra_at, and then hides that one from tiers_policy_find.
+ * tiers_policy_at, tiers_curve and the option "auto" use only the built-in policies. For a
+ * registered policy, tiers_cost_measure uses the curve of "lru". A registered policy may reuse a
+ * name from tiers_policy_extra_at; tiers_policy_find then returns the registered policy.
  *
- * True also if this very `type` is known already. False: its name or a required function is
- * missing, the name is taken or is "auto", or TIERS_POLICY_REGISTERED_MAX are registered. */
+ * Returns true on success, or if the same `type` is known already. Returns false if the name or a
+ * required function is missing, the name is taken or is "auto", or TIERS_POLICY_REGISTERED_MAX
+ * policies are registered.
+ */
 bool tiers_policy_register(const struct policy_type *type);
 
 /* Grows whenever a library that was built with an older header would no longer work. */
 #define TIERS_POLICY_INTERFACE_VERSION 1
 
-/* What a shared library offers under the symbol `tiers_policy_exported`. */
+/* The type of the symbol `tiers_policy_exported`, which a shared library defines. */
 struct tiers_policy_export {
-    uint32_t interface_version; /* The first member in every version */
+    uint32_t interface_version; /* Stays the first field in every version of this struct */
     const struct policy_type *type;
 };
 
@@ -182,7 +186,7 @@ struct tiers_policy_export {
     const struct tiers_policy_export tiers_policy_exported = {TIERS_POLICY_INTERFACE_VERSION,      \
                                                               &(type)}
 
-/* Exports the parameters of that policy too, for `tierbench --policy ./mine.so:key=value`. Its
+/* Exports the parameters of the library's policy, for `tierbench --policy ./mine.so:key=value`. The
  * argument is a struct tiers_policy_tuning. */
 #define TIERS_POLICY_EXPORT_TUNING(tuning)                                                         \
     TIERS_POLICY_EXTERN __attribute__((visibility("default")))                                     \

@@ -1,4 +1,5 @@
-/* Keeps the applier from waiting for the SSD. tiers/tiers.h includes this header.
+/* Prefetches parts of the index, so that the applier (the one thread that changes keys) does not
+ * wait for the SSD. tiers/tiers.h includes this header.
  *
  * A put, a delete, a look-up and a scan read the index, whose pages may not be in memory. So the
  * applier first announces the keys and ranges that it will need. Threads of the engine read them in
@@ -6,7 +7,8 @@
  * tiers_preload_clear. The pages of ranges stay as long as the kernel keeps them.
  *
  * A preload changes no result and reports no error: the applier itself reads whatever is missing.
- * All of these are applier functions. */
+ * Only the applier may call these functions.
+ */
 #ifndef TIERS_PRELOAD_H
 #define TIERS_PRELOAD_H
 
@@ -18,32 +20,36 @@ extern "C" {
 
 struct tiers_preload;
 
-/* 0 or TIERS_NO_MEMORY. Close it before the engine. */
+/* Creates a preload, which must be closed before the engine. Returns 0 or TIERS_NO_MEMORY. */
 int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload);
-/* Cancels its reads, and waits for those that the disk has got. Accepts NULL. */
+/* Cancels the preload's reads, waits for those already sent to the disk, and frees the preload.
+ * Accepts NULL. */
 void tiers_preload_close(struct tiers_preload *preload);
 
-/* False while the index seems to be in memory. Announcements then only check a sample of the pages.
- * If one is missing, this becomes true, and the caller should announce everything again. */
+/* Returns false while the index seems to be in memory. Announcements then only check a sample of
+ * the pages. Once a sampled page is missing, this returns true, and the caller should announce
+ * everything again. */
 bool tiers_preload_is_needed(const struct tiers_preload *preload);
 
-/* Announce a key, or a range as tiers_scan takes it, of which the applier reads `keys_max` keys at
- * most. Arguments are copied. Not while reads are under way.
+/* These two functions announce a key or a range that the applier will read. The bounds of a range
+ * are as for tiers_scan, and the applier will read at most `keys_max` of its keys. Arguments are
+ * copied. Do not call them while reads are under way.
  *
- * False: it was not noted, because no preload is needed or this one is full. It holds 131072 keys and
- * ranges, with 16 MiB of keys. */
+ * Both return false if they ignore the announcement, because no preload is needed or this one is
+ * full. A preload holds 131072 keys and ranges, with 16 MiB of keys.
+ */
 bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, const void *key,
                        size_t key_len);
 bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, const void *from,
                          size_t from_len, const void *to, size_t to_len, uint32_t keys_max);
 
-/* Starts the reads for the announcements so far. True: nothing is left to wait for. False: call it
- * again after on_ready, which one of the reading threads calls. No further range is begun once
- * ranges have yielded 262144 keys. */
+/* Starts the reads for the announcements so far. Returns true if there is nothing left to wait for.
+ * Otherwise call it again after the on_ready callback, which runs on one of the reading threads. No
+ * further range is begun once ranges have yielded 262144 keys. */
 bool tiers_preload_run(struct tiers_preload *preload);
-/* 0: no read is under way. Otherwise a number that grows as long as the disk answers. */
+/* Returns 0 if no read is under way, or else a counter that grows as long as the disk answers. */
 uint64_t tiers_preload_progress(const struct tiers_preload *preload);
-/* Forgets all announcements. Not while reads are under way. */
+/* Forgets all announcements. Do not call it while reads are under way. */
 void tiers_preload_clear(struct tiers_preload *preload);
 
 #ifdef __cplusplus

@@ -1,8 +1,10 @@
-/* Removes the bytes of replaced and deleted versions from the engine's files, while it goes on reading and
- * writing.
+/* Removes the bytes of replaced and deleted versions from the engine's files, while the engine goes
+ * on reading and writing.
  *
- * The program numbers its requests from 1 on, and keeps the recent ones. It repeats them in order after each
- * opening, since the engine stores only the number of the last one that is done. */
+ * The program gives its requests serial numbers from 1 on, and remembers the recent requests. It
+ * repeats them in order after each tiers_open, since the engine stores only the serial of the last
+ * finished purge.
+ */
 #ifndef TIERS_PURGE_H
 #define TIERS_PURGE_H
 
@@ -27,16 +29,21 @@ extern "C" {
  * 0, TIERS_INVALID (serial 0, or NULL with a length), TIERS_STOPPED. */
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
                 const void *to, size_t to_len);
-/* The same for a request that was made at an earlier revision. Kept versions (tiers/kept.h) stay if a later one has replaced them. */
+/* Like tiers_purge, for a request that was made at an earlier `revision`. Kept versions
+ * (tiers/kept.h) that were replaced after that revision are not removed. */
 int tiers_purge_at(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
                    size_t from_len, const void *to, size_t to_len);
 
-/* The last serial whose purge, and all before it, is durably done; 0: none. Any thread, without a lock.
+/* Returns the serial up to which all purges are durably done, or 0 if none is. Takes no lock; any
+ * thread may call it.
  *
- * An engine that was installed from a checkpoint begins with the number that its source had at the snapshot.
- * The directories of the receiver's earlier engine are the program's to delete. */
+ * An engine that was installed from a checkpoint begins with the serial that its source had at the
+ * snapshot. The program itself must delete the directories of the receiver's earlier engine.
+ */
 uint64_t tiers_purged(const struct tiers *tiers);
-/* The last serial that was asked for, or is done. Until it is done, a checkpoint may have its bytes: see tiers_checkpoint_open_purged. Any thread. */
+/* Returns the highest serial that was requested or is done. Until that purge is done, a checkpoint
+ * may contain the bytes to be purged: see tiers_checkpoint_open_purged. Any thread may call this.
+ */
 uint64_t tiers_purge_last(struct tiers *tiers);
 /* Whether a purge waits for a disk that is full, suspended or failing. Any thread. */
 bool tiers_purge_is_stuck(struct tiers *tiers);

@@ -28,10 +28,11 @@ extern "C" {
 #define TIERS_DAMAGED_MAX   4096
 #define TIERS_AWAITED_BYTES 128
 
-/* One version of one key. A copy is good if its record has this digest. */
+/* Identifies a damaged version of a key. A copy is good if its record has this digest. */
 struct tiers_damaged {
     enum tiers_space space;
-    bool is_retry; /* From tiers_repair_take: an attempt has failed, so no reader waits */
+    /* Set by tiers_repair_take if an earlier attempt has failed, so that no reader waits. */
+    bool is_retry;
     uint32_t value_len;
     uint64_t revision;
     uint64_t digest;
@@ -39,54 +40,78 @@ struct tiers_damaged {
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
 };
 
-/* From now on the caller makes the attempts. `found` runs on the finder's thread when there is a new damaged value,
- * or when the index turns out to be damaged. It must neither block nor call the engine.
+/* Tells the engine that the caller makes the repair attempts from now on. `found` is called when
+ * there is a new damaged value, or when the index turns out to be damaged. It runs on the thread
+ * that found the damage, and must neither block nor call the engine. A previously set callback does
+ * not run after this call.
  *
- * NULL, which is the default without tiers_options.repairs: nobody makes attempts. Those under way fail, and every damaged value is lost at
- * once. An earlier `found` does not run after the call. */
+ * If `found` is NULL, nobody makes attempts: those under way fail, and every damaged value is lost
+ * at once. This is the default without tiers_options.repairs.
+ */
 void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void *context);
 
-/* Begins an attempt, first for the values that a reader waits for. The caller must end it with tiers_repair_put,
- * tiers_repair_fail or tiers_repair_postpone. TIERS_NOT_FOUND: none is due. Lost values become due without a call of
- * `found`, so ask about ten times a second, too.
+/* Takes a damaged value from the list, and begins an attempt to repair it. Values that a reader
+ * waits for come first. The caller must end the attempt with tiers_repair_put, tiers_repair_fail or
+ * tiers_repair_postpone.
  *
- * An attempt should end with a read of this engine's own copy: memory may have it, or the disk may read it now. */
+ * Returns TIERS_NOT_FOUND if no attempt is due. Lost values become due without a call of `found`,
+ * so also poll about ten times a second.
+ *
+ * As its last step, an attempt should read this engine's own copy: memory may have it, or the disk
+ * may be able to read it now.
+ */
 int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged);
-/* The same, but only for a value that a reader waits for. */
+/* Like tiers_repair_take, but takes only a value that a reader waits for. */
 int tiers_repair_take_awaited(struct tiers *tiers, struct tiers_damaged *ret_damaged);
-/* Whether a reader waits for this attempt. One may come after the attempt has begun. */
+/* Returns true if a reader waits for this attempt. A reader may start waiting after the attempt has
+ * begun. */
 bool tiers_repair_is_awaited(struct tiers *tiers, const struct tiers_damaged *damaged);
-/* Copies the value. 0: the attempt has ended, and readers get the value at once. TIERS_CORRUPT: it does not fit
- * the digest. TIERS_NO_MEMORY. After both the attempt goes on. */
+/* Supplies the bytes of a damaged value, which are copied. On success it returns 0, the attempt
+ * ends, and readers get the value at once. Returns TIERS_CORRUPT if the value does not match the
+ * digest, or TIERS_NO_MEMORY. After either error the attempt stays open. */
 int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,
                      size_t value_len);
 void tiers_repair_fail(struct tiers *tiers, const struct tiers_damaged *damaged);
-/* `awaited` names those who have not answered, and is copied. A lost value stays lost. */
+/* Ends an attempt as postponed. `awaited` names the holders of a copy who have not answered, and is
+ * copied. A value that is already lost stays lost. */
 void tiers_repair_postpone(struct tiers *tiers, const struct tiers_damaged *damaged,
                            const char *awaited);
 
-/* The number of values that wait. `ret_awaited`, unless NULL, gets whom the first one waits for, or "". */
+/* Returns the number of values whose repair is postponed. `ret_awaited`, unless NULL, gets the
+ * `awaited` text of the first such value, or "". */
 size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AWAITED_BYTES]);
 /* Copies the first lost values, at most `n_max`, and returns their number. tiers_stats counts all of them. */
 size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max);
 
-/* Whether the index itself is damaged. Only a new state mends that, or tiers/salvage.h.
+/* Returns true if the index itself is damaged. The only remedies are a new copy of the state, or a
+ * salvage (tiers/salvage.h).
  *
- * With tiers_options.repairs the engine *endures* blocks and items that fail their checks. It opens, serves the other
- * keys, flushes, demotes, and merges newer runs. Purges wait. A change of a key that the damage hides fails its group
- * or its flush, unless it is allowed below. Other damage stops the engine when the mover meets it. */
+ * With tiers_options.repairs the engine keeps running although blocks or items of the index fail
+ * their checks. It opens, serves the other keys, flushes, demotes, and merges newer runs. Purges
+ * wait. The damage *hides* the keys that it makes unreadable. A change of a hidden key fails its
+ * group or its flush, unless tiers_index_allow_overwrites allows it. Other damage stops the engine
+ * when its background work meets it.
+ */
 bool tiers_index_is_damaged(const struct tiers *tiers);
-/* For a program without other copies: a put or a delete of a user key then succeeds although damage hides the key. A put
- * creates it anew, with version 2. The state hash still includes the hidden version, so the index counts as damaged until a salvage.
- * Such an index also stores its system keys and dictionaries twice, and reads the copy that is intact. */
+/* Allows a put or a delete of a user key that damage in the index hides. This is meant for a
+ * program without other copies of the state. A put creates the key anew, with version 2. The state
+ * hash still includes the hidden version, so the index counts as damaged until a salvage.
+ *
+ * The index then also stores its system keys and dictionaries twice, and reads the copy that is
+ * intact.
+ */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
-/* As tiers_apply_begin, for the first group on a salvaged state: the index stays. The group is durable no later than the
- * next one. */
+/* Begins the first group of changes on a salvaged state. Works like tiers_apply_begin, but the log
+ * index does not advance. The group is durable no later than the next group. */
 void tiers_amend_begin(struct tiers *tiers);
 
-/* The applier, in a group, where overwrites are allowed. Hides a user key as damage would, for a change whose result is
- * unknown. Observers get a tombstone for which tiers_record_is_hidden holds. Errors as for tiers_delete. */
+/* Makes a user key unreadable, as damage would. Use it for a change whose result is unknown.
+ * Observers get a tombstone for which tiers_record_is_hidden is true.
+ *
+ * Only the applier may call this, inside a group, and only with tiers_index_allow_overwrites.
+ * Returns the same errors as tiers_delete.
+ */
 int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision);
 
 static inline bool tiers_record_is_hidden(const struct tiers_record *record)
@@ -94,7 +119,8 @@ static inline bool tiers_record_is_hidden(const struct tiers_record *record)
     return record->tombstone && tiers_record_meta(record)->flags != 0;
 }
 
-/* As tiers_scan_keys for user keys, but it passes damage. It may show an outdated version of a hidden key. */
+/* Like tiers_scan_keys for user keys, but skips damaged parts of the index. May show an outdated
+ * version of a key that the damage hides. */
 int tiers_scan_readable(struct tiers *tiers, const void *from, size_t from_len, const void *to,
                         size_t to_len, int (*visit)(void *context, const struct tiers_row *row),
                         void *context);
@@ -102,23 +128,28 @@ int tiers_scan_readable(struct tiers *tiers, const void *from, size_t from_len, 
 #define TIERS_HIDDEN_MAX       16
 #define TIERS_HIDDEN_KEY_BYTES 256
 
-/* User keys that damage in the index may hide. Longer keys are cut. */
+/* A user key, or a range of them, that damage in the index may hide. Keys longer than
+ * TIERS_HIDDEN_KEY_BYTES are truncated. */
 struct tiers_hidden {
-    bool is_range;              /* Else only `last` */
-    size_t after_len, last_len; /* 0: no bound */
+    bool is_range;              /* True: the range (after, last]. False: only the key `last` */
+    size_t after_len, last_len; /* A length of 0 means that this side has no bound */
     unsigned char after[TIERS_HIDDEN_KEY_BYTES], last[TIERS_HIDDEN_KEY_BYTES];
 };
 
-/* Copies the first places that the scrubber has found, and returns their number. It hurries once the index is damaged. */
+/* Copies the first hidden keys and ranges that the scrubber has found, and returns their number.
+ * The scrubber speeds up once the index is known to be damaged. */
 size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TIERS_HIDDEN_MAX]);
 /* Whether damage in the index hides the user key `from`, or one of the next `keys_max` keys before `to`. An empty `to`
  * is no bound. It waits for the SSD, so ask only if the index is damaged. */
 bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,
                        size_t to_len, size_t keys_max);
 
-/* On the reader's thread. From now on its reads and pages that meet a damaged value wait for the attempt, as they
- * would for the cold disk. They get TIERS_CORRUPT only if the value is lost or waits. tiers_reader_get_wait and
- * tiers_reader_peek_durable never wait. Do not call it for the reader that looks for good copies. */
+/* Makes this reader's reads and pages wait for the repair attempt when they meet a damaged value,
+ * as they would wait for the cold disk. They get TIERS_CORRUPT only if the value is lost, or its
+ * repair is postponed. tiers_reader_get_wait and tiers_reader_peek_durable never wait for a repair.
+ *
+ * Call this on the reader's thread. Do not call it for the reader that looks for good copies.
+ */
 void tiers_reader_await_repairs(struct tiers_reader *reader);
 
 #ifdef __cplusplus

@@ -1,9 +1,13 @@
-/* For a caller that keeps earlier versions of keys: gets it a version that the applier replaces or deletes,
- * without a read on the applier's thread.
+/* Gives access to the version of a key that a write replaces or deletes, for a caller that keeps
+ * earlier versions. This needs no extra disk read on the applier's thread (the one thread that
+ * changes keys).
  *
- * A version that is in memory, or short and on the SSD, is handed over at once. For any other the caller has two ways. It lets
- * the engine keep the version (tiers/kept.h). Or it holds the successor's flush back (tiers_flush_limit), and reads the
- * version with tiers_reader_peek_durable on a thread of its own. */
+ * A version that is in memory, or short and on the SSD, is handed over at once. For any other
+ * version the caller has two choices:
+ * - Let the engine keep the version (tiers/kept.h).
+ * - Delay the flush of the new version (tiers_flush_limit), and read the old version with
+ *   tiers_reader_peek_durable on another thread.
+ */
 #ifndef TIERS_REPLACED_H
 #define TIERS_REPLACED_H
 
@@ -13,23 +17,28 @@
 extern "C" {
 #endif
 
-/* `by` is the new version or the tombstone; `revision` that of the replaced version. `record` is that version
- * if it is at hand, else NULL. It is whenever it is not durable. Both records are borrowed. */
+/* Callback for a version that is being replaced. `by` is the new version or the tombstone.
+ * `revision` is the revision of the replaced version. `record` is the replaced version, or NULL if
+ * it is not readily available; it is never NULL if `is_durable` is false. Both records are
+ * borrowed. */
 typedef void (*tiers_replaced)(void *context, const struct tiers_record *by, uint64_t revision,
                                const struct tiers_record *record, bool is_durable);
 
-/* An applier function. `replaced` is called inside each later change of a user key whose version is of
- * `revision_max` or earlier. With 0 it is never called. */
+/* Sets a callback that runs inside each later change of a user key, if the replaced version's
+ * revision is at most `revision_max`. A `revision_max` of 0 disables the callback. Only the applier
+ * may call this. */
 void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
                                   tiers_replaced replaced, void *context);
 
-/* An applier function. `former` is called inside each later change of a user key whose version is in memory,
- * with that version, borrowed. NULL: never. */
+/* Sets a callback that runs inside each later change of a user key, if the replaced version is in
+ * memory. The callback borrows that version. NULL removes the callback. Only the applier may call
+ * this. */
 void tiers_apply_observe_former(struct tiers *tiers,
                                 void (*former)(void *context, const struct tiers_record *record),
                                 void *context);
 
-/* An applier function. While they are wanted, preloads bring short values of the warm tier into memory for `former`. */
+/* Sets whether preloads (tiers/preload.h) also read short warm values into memory, so that the
+ * `former` callback gets them. Only the applier may call this. */
 void tiers_apply_want_formers(struct tiers *tiers, bool are_wanted);
 
 struct tiers_former {
@@ -38,8 +47,9 @@ struct tiers_former {
     uint32_t value_len;
 };
 
-/* Only inside the `changed` of tiers_apply_observe: the version that the change has replaced, in whichever tier.
- * False: the key was absent. */
+/* Gets the metadata of the version that the current change replaces, whichever tier has it. Returns
+ * false if the key was absent. Call it only inside the `changed` callback of tiers_apply_observe.
+ */
 bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_former);
 
 /* As tiers_reader_peek, but finds the version that would survive a crash now. */
@@ -47,17 +57,18 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
                               size_t key_len, struct tiers_read *read,
                               const struct tiers_record **ret_record);
 
-/* As tiers_reader_peek, but may wait for the warm tier's disk. TIERS_PENDING: only the cold disk has the value, and
- * no read has begun. */
+/* Like tiers_reader_peek, but may block on the warm tier's disk. If only the cold disk has the
+ * value, it returns TIERS_PENDING and starts no read. */
 int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, const void *key,
                            size_t key_len, const struct tiers_record **ret_record);
 
-/* The metadata of a key's present version. Counts as no access. May wait for the warm tier's disk, but never for the
- * cold one. TIERS_NOT_FOUND: there is no such key. */
+/* Gets the metadata of a key's current version, or returns TIERS_NOT_FOUND. Does not count as an
+ * access. May block on the warm tier's disk, but never on the cold disk. */
 int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,
                            size_t key_len, struct tiers_meta *ret_meta);
 
-/* The same, but it returns TIERS_BUSY if it would most likely wait for that disk. */
+/* Like tiers_reader_peek_meta, but returns TIERS_BUSY if it would most likely block on the warm
+ * tier's disk. */
 int tiers_reader_peek_meta_cached(struct tiers_reader *reader, enum tiers_space space,
                                   const void *key, size_t key_len, struct tiers_meta *ret_meta);
 

@@ -1,4 +1,4 @@
-/* How the engine uses free room on its disks. */
+/* Controls how the engine uses the free space on its disks. Any thread may call these functions. */
 #ifndef TIERS_ROOM_H
 #define TIERS_ROOM_H
 
@@ -8,17 +8,22 @@
 extern "C" {
 #endif
 
-/* The engine brings no cold values back in the background unless the disk of warm_dir has clearly more
- * than `bytes` free. It compacts more eagerly while the cold disk has less than twice that. At first 0.
- * Flushes and demotion do not heed it. Any thread. */
+/* Sets the reserve of disk space that the engine tries to leave free; the default is 0.
+ *
+ * - The engine moves cold values back in the background only if the disk of warm_dir has clearly
+ *   more than `bytes` free.
+ * - It compacts more eagerly while the cold disk has less than twice `bytes` free.
+ * - Flushes and demotion ignore the reserve.
+ */
 void tiers_room_keep(struct tiers *tiers, uint64_t bytes);
 
-/* Whether the disk of warm_dir has less than twice that free. An open checkpoint keeps deletes from making room. Any
- * thread. */
+/* Returns true if the disk of warm_dir has less free space than twice the reserve of
+ * tiers_room_keep. Note that deletes free no space while a checkpoint is open. */
 bool tiers_room_is_short(const struct tiers *tiers);
 
-/* Whether cold values return by themselves while a quarter of warm_bytes is free. They do unless this says
- * otherwise, but not in the first 5 seconds after tiers_open. Any thread. */
+/* Sets whether the engine moves cold values back to the warm tier in the background while a quarter
+ * of warm_bytes is free. This is on by default, but does not begin until 5 seconds after
+ * tiers_open. */
 void tiers_room_fill(struct tiers *tiers, bool fills);
 
 #ifdef __cplusplus

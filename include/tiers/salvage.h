@@ -1,15 +1,20 @@
-/* Salvage: makes a sound index from a damaged one, for a program that has no other copy of the state.
+/* Salvage: builds an intact index from a damaged one by giving up the unreadable keys. It is meant
+ * for a program that has no other copy of the state.
  *
- * It writes a new index beside the old one, and renames it. So it needs room for a second copy, and may be stopped at
- * any time. The position stays. The state hash is that of the new content.
+ * A salvage writes a new index beside the old one, and then renames it. So it needs disk space for
+ * a second copy, and may be stopped at any time. The log index and the revision do not change. The
+ * state hash is computed anew.
  *
- *   damaged                  what is given up
- *   the item of a user key   The key gets a lost value (tiers/repair.h) and new metadata, without claims or an end.
- *   a block                  The keys that only this block had. Nobody knows them, only their range. Keys that older
- *                            runs have in that range may be outdated, so they count as damaged, too.
- *   a system key or value    The caller decides: see tiers_salvage_role.
+ * The loss depends on what is damaged:
+ * - The index entry of a user key: the key gets a lost value (tiers/repair.h) and new metadata,
+ *   without lease, lock or expiry time.
+ * - A block of the index: the keys that only this block had are gone. Only their range is known.
+ *   Entries of older runs in that range may be outdated, so they count as damaged, too.
+ * - A system key or its value: the caller decides; see tiers_salvage_role.
  *
- * Damaged values of users stay as they are. Damage in LMDB's own structure needs tiers/reindex.h first. */
+ * Damaged values of user keys stay as they are. Damage in LMDB's own structure needs
+ * tiers/reindex.h first.
+ */
 #ifndef TIERS_SALVAGE_H
 #define TIERS_SALVAGE_H
 
@@ -19,11 +24,14 @@
 extern "C" {
 #endif
 
+/* Tells the salvage what to do with a damaged system key. */
 enum tiers_salvage_role {
-    TIERS_SALVAGE_VITAL, /* No right state exists without it */
-    TIERS_SALVAGE_SPARE, /* It may go */
-    TIERS_SALVAGE_REFERS, /* The same. Its value is a user key, and it goes if that key is given up */
-    TIERS_SALVAGE_REPLACED, /* It must exist, but may have another value */
+    TIERS_SALVAGE_VITAL, /* The state is not valid without this key: the salvage fails */
+    TIERS_SALVAGE_SPARE, /* The key may be dropped */
+    /* The key may be dropped. Its value names a user key, and it is also dropped if that user key
+     * is given up. */
+    TIERS_SALVAGE_REFERS,
+    TIERS_SALVAGE_REPLACED, /* The key must exist, but may get a substitute value */
 };
 
 #define TIERS_STAND_IN_BYTES_MAX 64
@@ -32,30 +40,38 @@ struct tiers_loss {
     enum tiers_space space;
     bool is_range;
     bool is_vital;
-    struct tiers_key key;    /* Of a range: it begins behind this key. Empty: with the first one */
-    struct tiers_key before; /* Of a range: it ends before this key. Empty: with the last one */
+    /* The lost key. For a range: its exclusive lower bound, or empty if there is none. */
+    struct tiers_key key;
+    struct tiers_key before; /* For a range: its exclusive upper bound, or empty if there is none */
 };
 
 struct tiers_salvage_options {
     const char *warm_dir;
-    bool is_preview; /* It only reports */
-    /* The role of a system key. */
+    bool is_preview; /* Only report the losses, and change nothing */
+    /* Returns the role of a system key. */
     enum tiers_salvage_role (*role)(const void *key, size_t key_len);
-    /* Whether a range of system keys may go, although nobody knows them. NULL: none may. */
+    /* Returns true if the unknown system keys in this range may be dropped. If the callback is
+     * NULL, no such range may be dropped. */
     bool (*range_is_spare)(const struct tiers_loss *range);
-    /* Makes the value of a key that is TIERS_SALVAGE_REPLACED, and returns its length. */
+    /* Writes the substitute value of a key with the role TIERS_SALVAGE_REPLACED, and returns its
+     * length. */
     size_t (*stand_in)(const void *key, size_t key_len, uint64_t revision,
                        unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX]);
     /* Runs for each loss, before anything is written. */
     void (*on_loss)(void *context, const struct tiers_loss *loss);
     void *context;
-    /* This system key gets an empty value, so that the program knows a salvaged state. May be NULL */
+    /* Name of a system key that the salvage stores with an empty value, so that the program can
+     * recognise a salvaged state. May be NULL. */
     const char *mark;
 };
 
-/* The engine must be closed. Reads the whole index. 0: it was damaged, and is sound now unless this is a preview.
- * TIERS_NOT_FOUND: there is nothing to salvage. TIERS_CORRUPT: it cannot be salvaged, or a loss is vital. After
- * another error, too, error_text says why. */
+/* Reads the whole index, and salvages it if it is damaged. The engine must be closed. After a
+ * failure, error_text says why.
+ *
+ *   0                 the index was damaged, and is now intact unless this is a preview
+ *   TIERS_NOT_FOUND   there is nothing to salvage
+ *   TIERS_CORRUPT     the index cannot be salvaged, or a vital key would be lost
+ */
 int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
                   size_t error_text_size);
 

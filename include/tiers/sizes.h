@@ -1,4 +1,5 @@
-/* For a caller that keeps sums of the sizes of user keys. No value is read for them. Applier functions. */
+/* Reports the value sizes of user keys, for a caller that keeps totals of them. No value has to be
+ * read. Only the applier (the one thread that changes keys) may call these functions. */
 #ifndef TIERS_SIZES_H
 #define TIERS_SIZES_H
 
@@ -8,17 +9,19 @@
 extern "C" {
 #endif
 
-/* In the place of a value's length: there is no such key. */
+/* A special value length, which means that the key does not exist. */
 #define TIERS_ABSENT SIZE_MAX
 
-/* The key is borrowed. Either length may be TIERS_ABSENT. */
+/* Callback that gets the length of a key's value before and after a change. Either length may be
+ * TIERS_ABSENT. The key is borrowed. */
 typedef void (*tiers_resized)(void *context, const void *key, size_t key_len, size_t former_len,
                               size_t value_len);
 
-/* `resized` is called inside each later change of a user key. NULL: never. */
+/* Sets a callback that runs inside each later change of a user key. NULL removes it. */
 void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void *context);
 
-/* The length of a user key's value after the last change, or TIERS_ABSENT. Otherwise as tiers_lookup_meta. */
+/* Gets the current length of a user key's value, or TIERS_ABSENT if there is no such key. Otherwise
+ * works like tiers_lookup_meta. */
 int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size_t *ret_value_len);
 
 #ifdef __cplusplus

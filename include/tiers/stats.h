@@ -1,4 +1,4 @@
-/* What an engine tells about itself: counters, predicted hit rates, and where its data lies.
+/* Statistics of an engine: counters, predicted hit rates, and the placement of its data.
  * tiers/tiers.h includes this header. */
 #ifndef TIERS_STATS_H
 #define TIERS_STATS_H
@@ -6,7 +6,7 @@
 #include "tiers/tiers.h"
 
 #ifdef __cplusplus
-/* Some functions have the name of the struct that they fill in. */
+/* Some functions have the same name as a struct, which makes C++ compilers warn. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 extern "C" {
@@ -119,16 +119,19 @@ struct tiers_stats {
 #undef TIERS_MEMBER_
 };
 
-/* Any thread. The figures are taken one after the other while the engine works, not at one
- * moment. */
+/* Gets all counters and gauges. They are read one after the other while the engine works, so they
+ * are not an atomic snapshot. Any thread may call this. */
 void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats);
 
-/* Bytes that `tier` occupies on its disk but will use again or give back. To judge whether a disk
- * has room for more writes, add them to its free space. Any thread; does not access a disk.
+/* Returns the bytes that `tier` occupies on its disk, but will reuse or give back. To judge whether
+ * a disk has room for more writes, add them to its free space. Does not access a disk; any thread
+ * may call it.
  *
- *   warm   free pages of the LMDB file that have not gone back to the file system; none beside a checkpoint
+ *   warm   free pages of the LMDB file that have not gone back to the file system; 0 while a
+ *          checkpoint is open, unless tiers_room_keep has set a reserve
  *   cold   deleted segments that are still being read, or not yet given back
- *   hot    0 */
+ *   hot    0
+ */
 uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier);
 
 /* Predicted hit rates of the hot tier, for other sizes and other eviction policies. The engine
@@ -141,7 +144,9 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier);
 struct tiers_curve_point {
     uint64_t hot_bytes;
     double sample_rate; /* Share of the keys that is sampled for this size */
-    double reads; /* Reads behind the prediction, old ones counting less; 0: nothing is known yet */
+    /* Number of reads on which the prediction is based, where old reads count less. 0 means that
+     * nothing is known yet. */
+    double reads;
 };
 
 struct tiers_curve_policy {
@@ -151,15 +156,15 @@ struct tiers_curve_policy {
 
 struct tiers_curve {
     struct tiers_curve_point points[TIERS_CURVE_POINTS]; /* By ascending hot_bytes */
-    size_t point_now; /* The point for the engine's own hot_bytes */
+    size_t point_now; /* Index of the point for the engine's current hot_bytes */
     size_t n_policies;
     struct tiers_curve_policy policies[TIERS_CURVE_POLICIES_MAX];
-    uint64_t keys_tracked;    /* In all simulated caches together */
+    uint64_t keys_tracked;    /* Total number of keys in all simulated caches */
     uint64_t samples;         /* Accesses replayed so far */
     uint64_t samples_dropped; /* Accesses lost because they came too fast */
 };
 
-/* Any thread. Reads of absent keys do not count. */
+/* Gets the predicted hit rates. Reads of absent keys do not count. Any thread may call this. */
 void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
 
 /* Where the data lies, which tiers answer the reads, and what the engine last decided about it.
@@ -172,12 +177,13 @@ void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
 struct tiers_placement_tier {
     uint64_t bytes;
     uint64_t budget_bytes; /* 0: limited by the disk only */
-    /* User keys with their value here. Once flushed, keys in hot count in a lower tier too */
+    /* User keys with their value in this tier. Flushed keys of the hot tier also count in a lower
+     * tier. */
     uint64_t keys;
 };
 
 struct tiers_placement_hits {
-    uint64_t span_ms; /* Length of the time in which these reads came */
+    uint64_t span_ms; /* Length of the period that these counts cover */
     uint64_t hot;
     uint64_t warm;
     uint64_t cold;
@@ -187,14 +193,15 @@ struct tiers_placement_hits {
 struct tiers_placement_policy {
     const char *name; /* The policy in use. All strings here are constants */
     bool automatic;
-    const char *reason; /* Why it is in use, by the last decision */
-    const char *best;   /* The policy with the best prediction at that time */
+    const char *reason; /* Why the last decision chose this policy */
+    const char *best;   /* The policy with the best prediction at the last decision */
     double gain; /* How much higher the hit rate of `best` was predicted to be, from 0 to 1 */
-    uint64_t in_use_ms; /* Since opening or the last switch */
+    uint64_t in_use_ms; /* Time since the engine was opened, or last switched the policy */
     uint64_t switches;
 };
 
-/* The last decision about which keys may move up. The engine decides once a second. */
+/* The last decision about which keys may move to a faster tier. The engine decides once a second.
+ */
 struct tiers_placement_control {
     uint32_t cold_read_permille_max; /* The target, from tiers_options */
     const char *reason;              /* Reason for promote_heat_min; a constant string */
@@ -206,14 +213,15 @@ struct tiers_placement_control {
 
 #define TIERS_PLACEMENT_RULES_MAX 8
 
-/* The name of placement policy number `i`, a constant string; NULL behind the last. Any thread. */
+/* Returns the name of placement policy number `i` as a constant string, or NULL if `i` is past the
+ * end. Any thread may call this. */
 const char *tiers_placement_rule_at(size_t i);
 
 /* The placement policy, which decides what values stay in the warm tier. The strings are constants. */
 struct tiers_placement_rule {
     const char *name;
     bool automatic;
-    const char *reason; /* Why it is in use */
+    const char *reason; /* Why this policy is in use */
     uint64_t switches;
     /* For each policy, the predicted share of cold reads among the recent reads that the hot tier did not
      * answer. `n_predicted` is 0 without a prediction. */
@@ -225,8 +233,9 @@ struct tiers_placement {
     struct tiers_placement_tier hot;
     struct tiers_placement_tier warm;
     struct tiers_placement_tier cold;
-    struct tiers_placement_hits total; /* Since opening */
-    /* The last 10 seconds, minute and five minutes; less if the engine was opened later. */
+    struct tiers_placement_hits total; /* Reads since the engine was opened */
+    /* Reads of the last 10 seconds, minute and five minutes. A window is shorter if the engine has
+     * not run that long. */
     struct tiers_placement_hits windows[TIERS_PLACEMENT_WINDOWS];
     struct tiers_placement_policy policy;
     struct tiers_placement_control control;
@@ -238,7 +247,7 @@ struct tiers_placement {
     struct tiers_placement_rule rule;
 };
 
-/* Any thread. */
+/* Gets the current placement of the data, and the decisions about it. Any thread may call this. */
 void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement);
 
 /* The most memory that this process can ever have. *ret_container_bytes is the limit of its control

@@ -19,14 +19,14 @@ struct tiers_disk_model {
     uint64_t bytes_per_second; /* 0: transfers take no time */
 };
 
-/* All engines of the process then behave as if their cold segments were on this one disk. Each
- * read, write and sync of a segment is really done, but completes no earlier than on the model. No
- * thread waits that would not wait for a real disk. NULL removes the model. Call it while no engine
- * is open; the model is copied. */
+/* Makes all engines of the process behave as if their cold segments were on one simulated disk.
+ * Each read, write and sync of a segment is really done, but completes no earlier than on the
+ * model. No thread waits that would not wait for a real disk. NULL removes the model. Call it while
+ * no engine is open; the model is copied. */
 void tiers_cold_model_set(const struct tiers_disk_model *model);
 
-/* True: engines opened from now on do without io_uring, as on a system that refuses it. Threads
- * then read and write their cold segments. */
+/* If `refuse` is true, engines opened from now on do not use io_uring, as on a system that forbids
+ * it. Threads then read and write their cold segments. */
 void tiers_io_uring_refuse(bool refuse);
 
 /* As tiers_open, for a simulation on one thread under the clock `now_ms` of the options. The engine
@@ -40,13 +40,14 @@ int tiers_simulation_open(const struct tiers_options *options, struct tiers **re
 void tiers_simulation_step(struct tiers *tiers);
 
 struct tiers_cold_traffic {
-    uint64_t seeks; /* As in tiers_disk_model */
+    uint64_t seeks; /* Seeks, counted by the rules of tiers_disk_model */
     uint64_t read_bytes;
     uint64_t written_bytes;
 };
 
-/* Adds all work on cold segments of the process to `traffic`, which is borrowed. The calling thread
- * then reads and writes them itself, and skips their syncs. Only for simulations. NULL ends it. */
+/* Starts counting all I/O of the process on cold segments in `traffic`, which is borrowed. NULL
+ * stops the counting. Meanwhile, a thread that requests such I/O performs it itself, and syncs are
+ * skipped. Use this only in simulations. */
 void tiers_cold_traffic_count(struct tiers_cold_traffic *traffic);
 
 #ifdef __cplusplus

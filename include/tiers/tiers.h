@@ -31,7 +31,7 @@
 #include <stdint.h>
 
 #ifdef __cplusplus
-/* Some functions have the name of the struct that they fill in. */
+/* Some functions have the same name as a struct, which makes C++ compilers warn. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 extern "C" {
@@ -78,18 +78,18 @@ struct tiers_meta {
     uint64_t create_revision; /* Revision of the change that created the key */
     uint64_t mod_revision;    /* Revision of the last change; serves as ETag */
     uint64_t version;         /* 1 at creation, +1 with each later put */
-    uint64_t flags;           /* The caller's own */
+    uint64_t flags;           /* Stored for the caller; the engine does not interpret it */
     /* Unix time in milliseconds; 0: never. The engine stores it, but deletes nothing by itself */
     uint64_t expires_ms;
 };
 
-/* What leases claim of a key. Most keys have no claims. All of it is part of the replicated
- * state. */
+/* The *claims* of a key: its lease and its lock. Most keys have neither. All fields are part of the
+ * replicated state. */
 struct tiers_claims {
-    uint64_t lease;      /* The key ends with this lease; 0: with none */
+    uint64_t lease;      /* The lease to which the key is attached; 0: none */
     uint64_t holder;     /* The lease that holds the key as a lock; 0: none */
     uint64_t lock_index; /* How often the key was locked */
-    uint64_t lock_token; /* Revision of the last time */
+    uint64_t lock_token; /* Fencing token: the revision at which the key was last locked */
 };
 
 /* One version of one key, in memory. Records never change and are reference-counted: a reader may
@@ -103,14 +103,14 @@ struct tiers_record {
 #if defined(__STDC_VERSION__) && __STDC_VERSION__ >= 201112L
     _Atomic uint32_t references;
 #else
-    uint32_t references; /* Of the same size. Only the library uses it */
+    uint32_t references; /* Same size as the atomic field above. Only the library uses it */
 #endif
     uint32_t value_len;
     uint16_t key_len;
     uint8_t space; /* enum tiers_space */
     bool tombstone : 1;
     bool has_claims : 1;
-    bool has_note_ : 1; /* For the engine */
+    bool has_note_ : 1; /* Private to the engine */
     uint32_t charge;    /* Bytes of memory that this record takes, allocator overhead included */
 #ifndef __cplusplus
     unsigned char bytes[];
@@ -122,7 +122,8 @@ struct tiers_record_tail {
     struct tiers_meta meta;
 };
 
-/* Only for its alignment: the tail begins at a multiple of the offset of `tail` in this struct. */
+/* Helps to compute the alignment of struct tiers_record_tail, which equals the offset of `tail` in
+ * this struct. */
 struct tiers_record_tail_alignment_ {
     char before;
     struct tiers_record_tail tail;
@@ -156,7 +157,7 @@ static inline uint64_t tiers_record_digest(const struct tiers_record *record)
     return tiers_record_tail(record)->digest;
 }
 
-/* NULL: the key has no claims. */
+/* Returns the key's lease and lock, or NULL if it has neither. */
 static inline const struct tiers_claims *tiers_record_claims(const struct tiers_record *record)
 {
     return record->has_claims ? (const struct tiers_claims *)(tiers_record_tail(record) + 1) : NULL;
@@ -186,13 +187,14 @@ struct tiers_key {
 struct tiers_rule;
 
 struct tiers_options {
-    /* Both are created if absent. The strings may be freed after tiers_open */
+    /* Both directories are created if absent. The strings may be freed after tiers_open. */
     const char *warm_dir;
     const char *cold_dir;
     /* Memory for records, their table and the eviction policy. At least 1 MiB */
     uint64_t hot_bytes;
-    /* Target for the used pages of the LMDB file. At least 1 MiB. Old versions may add an eighth while many writes
-     * come. If the index takes more than three quarters, values still get a quarter */
+    /* Target size for the used pages of the LMDB file; at least 1 MiB. Under many writes, old
+     * versions may exceed it by an eighth. Values always get a quarter of it, even if the index
+     * takes more than three quarters. */
     uint64_t warm_bytes;
     /* Hard limit of the LMDB file: its address range. 0: 1 TiB, or less if address space is
      * limited */
@@ -205,8 +207,8 @@ struct tiers_options {
     /* A flush begins when a write has waited this long. 0: 1000, or up to 8000 while thousands of
      * keys wait and more keep coming */
     uint32_t flush_interval_ms;
-    /* Reads in progress per tiers_reader: this many from the SSD, and as many from the cold disk.
-     * 0: 64. At most 4096 */
+    /* Limit on the reads in progress per tiers_reader. It applies separately to the SSD and to the
+     * cold disk. 0 means 64; the maximum is 4096. */
     uint32_t read_depth_max;
     /* Threads that look up keys in the warm tier when its pages are not in memory. All readers
      * share them, and the engine starts them when it needs them. 0: 32. At most 256. */
@@ -223,9 +225,9 @@ struct tiers_options {
      * engine moves values to the warm tier more readily. 0: 50. */
     uint32_t cold_read_permille_max;
 
-    /* Limits on background work at the cold disk, in bytes per second; 0: no limit. The first one
-     * covers demotion and compaction together. It is ignored while the warm tier exceeds its target
-     * by an eighth. */
+    /* Limits on background I/O on the cold disk, in bytes per second; 0: no limit.
+     * cold_write_bytes_per_second_max covers demotion and compaction together. It is ignored while
+     * the warm tier exceeds its target by an eighth. */
     uint64_t cold_write_bytes_per_second_max;
     uint64_t compact_bytes_per_second_max; /* Reads and writes of compaction */
     uint64_t scrub_bytes_per_second_max;
@@ -243,30 +245,31 @@ struct tiers_options {
      * during the call only. */
     void (*on_event)(void *context, enum tiers_event_level level, const char *event,
                      const char *detail);
-    /* All groups up to `index` are durable: the log may forget them. */
+    /* Called when all groups up to `index` are durable, so that the log may drop them. */
     void (*on_durable)(void *context, uint64_t index);
-    /* The applier may go on: tiers_apply_ready was false, and is true again. Or a preload has
-     * ended, and its thread calls: see tiers/preload.h. */
+    /* Called when the applier may continue: tiers_apply_ready was false, and is true again. Also
+     * called when a preload has finished, on the preload's thread: see tiers/preload.h. */
     void (*on_ready)(void *context);
     /* The engine has stopped for good, after a failed fsync or because its index is damaged. The
      * process should end. Called at most once. */
     void (*on_failed)(void *context, int error, const char *detail);
-    /* Milliseconds of a monotonic clock. NULL: CLOCK_MONOTONIC. Unlike the others it is called on
-     * any thread. */
+    /* Returns the milliseconds of a monotonic clock. NULL selects CLOCK_MONOTONIC. Unlike the other
+     * callbacks, it may be called on any thread. */
     uint64_t (*now_ms)(void *context);
 
     /* The warm tier compresses no value before tiers_compression_begin. Until then, releases 0.1 and
      * 0.2 can read its file and its checkpoints. No effect on a state whose compression has begun. */
     bool compression_deferred;
 
-    /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then exceeds
-     * warm_bytes. Such values that are cold return in the background. A prefix is as long as a
-     * key may be. They may be freed after tiers_open. */
+    /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then
+     * exceeds warm_bytes. Matching values that are already cold return in the background. A prefix
+     * has the same maximum length as a key. The prefixes may be freed after tiers_open. */
     const struct tiers_key *keep_warm;
     size_t n_keep_warm;
 
-    /* The placement policy, which decides what values stay in the warm tier, by a name of tiers_placement_rule_at.
-     * NULL: the engine adapts its placement to the load. */
+    /* Name of the placement policy, which decides which values stay in the warm tier.
+     * tiers_placement_rule_at lists the names. NULL: the engine adapts its placement to the load.
+     */
     const char *placement;
 
     /* Allows keys of up to TIERS_LONG_KEY_BYTES_MAX bytes. Once the state has had a key above
@@ -274,13 +277,15 @@ struct tiers_options {
      * tiers_open refuses a state that has such a key, with TIERS_VERSION. */
     bool long_keys;
 
-    /* The warm tier keeps the layout of release 0.3 until tiers_runs_begin, so that this release can read its
-     * file and its checkpoints. That layout takes more space and many more writes. compression_deferred keeps
-     * it, too, while it lasts. No effect on a state that has runs. */
+    /* Keeps the warm tier in the layout of release 0.3 until tiers_runs_begin, so that release 0.3
+     * can read its file and its checkpoints. That layout takes more space and many more writes than
+     * the newer sorted runs. compression_deferred also keeps the old layout, until compression
+     * begins. Has no effect on a state that already has runs. */
     bool runs_deferred;
 
-    /* The program will call tiers_repair_attend (tiers/repair.h), and damaged values wait for that. tiers_open
-     * accepts a cold segment whose header is damaged, and the scrubber checks the warm values at once. */
+    /* Set this if the program will call tiers_repair_attend (tiers/repair.h). Damaged values then
+     * wait for that call instead of counting as lost. Also, tiers_open accepts a cold segment whose
+     * header is damaged, and the scrubber checks the warm values at once. */
     bool repairs;
 
     /* A placement policy of your own (tiers/placement.h), instead of `placement`. It must stay valid and unchanged
@@ -308,11 +313,12 @@ int tiers_close(struct tiers *tiers);
 /* Ends compression_deferred, for good. Values that are stored already are compressed in the
  * background. Any thread. */
 void tiers_compression_begin(struct tiers *tiers);
-/* Ends both compression_deferred and runs_deferred, for good. Stored keys move in the background. Any
- * thread. */
+/* Ends both compression_deferred and runs_deferred permanently. Stored keys are converted to the
+ * new layout in the background. Any thread may call this. */
 void tiers_runs_begin(struct tiers *tiers);
-/* With runs_deferred, values of 2 to 8 KiB take whole pages of the warm tier until this call. Once they share pages,
- * releases up to 0.4 refuse the tier and its checkpoints. Any thread. */
+/* Lets values of 2 to 8 KiB share pages of the warm tier, instead of taking whole pages each. The
+ * call is needed only with runs_deferred. Once values share pages, releases up to 0.4 refuse the
+ * tier and its checkpoints. Any thread may call this. */
 void tiers_wide_begin(struct tiers *tiers);
 
 /* ---------------------------------------------------------------------------- applier functions */
@@ -322,13 +328,15 @@ void tiers_wide_begin(struct tiers *tiers);
  * there or none. */
 void tiers_apply_begin(struct tiers *tiers, uint64_t index);
 void tiers_apply_end(struct tiers *tiers);
-/* For an applier that cannot finish its group. Ends the open group, if there is one, so that none of its changes
- * becomes durable. Later changes, flushes and pages fail, instead of waiting for the end of the group. */
+/* Aborts the open group, if there is one, so that none of its changes becomes durable. Use it if
+ * the applier cannot finish the group. Later changes, flushes and range reads then fail, instead of
+ * waiting for the end of the group. */
 void tiers_apply_abandon(struct tiers *tiers);
 
-/* Takes the next revision of the store. Only inside a group. */
+/* Increments the store's revision, and returns it. Call it only inside a group. */
 uint64_t tiers_revision_next(struct tiers *tiers);
-/* Takes all revisions up to this one at once; none if it was taken already. Only inside a group. */
+/* Advances the store's revision to `revision`, unless it is already that high. Call it only inside
+ * a group. */
 void tiers_revision_skip(struct tiers *tiers, uint64_t revision);
 
 /* Creates or replaces a key. Only inside a group. `revision` comes from tiers_revision_next;
@@ -341,14 +349,16 @@ int tiers_put(struct tiers *tiers, enum tiers_space space, const void *key, size
               const void *value, size_t value_len, uint64_t flags, uint64_t expires_ms,
               uint64_t revision);
 
-/* As tiers_put, which removes the key's claims. NULL: no claims. */
+/* Like tiers_put, but also sets the key's lease and lock. If `claims` is NULL, they are removed, as
+ * tiers_put does. */
 int tiers_put_claimed(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                       const void *value, size_t value_len, uint64_t flags, uint64_t expires_ms,
                       const struct tiers_claims *claims, uint64_t revision);
 
-/* As tiers_put_claimed, but the caller sets all metadata: the key becomes what it was elsewhere or
- * earlier. Later puts count on from there. TIERS_INVALID also if `meta` is impossible: it has a revision
- * later than the store's, a creation after the last change, or version 0. */
+/* Like tiers_put_claimed, but the caller sets all metadata, to copy a key from another store or to
+ * restore an earlier version. Later puts continue from that version number. Also returns
+ * TIERS_INVALID if `meta` is impossible: it has a revision later than the store's, a creation after
+ * the last change, or version 0. */
 int tiers_put_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                    const void *value, size_t value_len, const struct tiers_meta *meta,
                    const struct tiers_claims *claims);
@@ -358,18 +368,18 @@ int tiers_put_meta(struct tiers *tiers, enum tiers_space space, const void *key,
 int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  uint64_t revision, bool *ret_existed);
 
-/* The metadata of a key after the last change, inside or outside a group. TIERS_NOT_FOUND: there is
- * no such key. */
+/* Gets the current metadata of a key, or returns TIERS_NOT_FOUND. May be called inside or outside a
+ * group, and sees all changes so far. */
 int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                       struct tiers_meta *ret_meta);
 
-/* The same with the claims, which are zeros if the key has none. */
+/* Like tiers_lookup_meta, but also gets the key's lease and lock; all zeros if it has neither. */
 int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  struct tiers_meta *ret_meta, struct tiers_claims *ret_claims);
 
-/* `changed` gets the record of each later change of a key, inside the call that makes it. A
- * tombstone stands for a deleted key, and has the revision of the delete. NULL: nobody wants
- * them. */
+/* Sets a callback that gets the new record of each later change of a key, inside the call that
+ * makes the change. A deleted key is passed as a tombstone with the revision of the delete. NULL
+ * removes the callback. */
 void tiers_apply_observe(struct tiers *tiers,
                          void (*changed)(void *context, const struct tiers_record *record),
                          void *context);
@@ -396,8 +406,8 @@ void tiers_prefetch(struct tiers *tiers, enum tiers_space space, const struct ti
 /* A state of the store. Two nodes that applied the same log up to the same index have equal
  * positions. */
 struct tiers_position {
-    uint64_t index;      /* Of the last group in this state */
-    uint64_t revision;   /* The last one taken */
+    uint64_t index;      /* Log index of the last group in this state */
+    uint64_t revision;   /* The latest revision */
     uint64_t state_hash; /* Sum of the digests of all keys: equal states have equal hashes */
 };
 
@@ -405,12 +415,15 @@ struct tiers_position {
  * thread. */
 void tiers_position_applied(struct tiers *tiers, struct tiers_position *ret_position);
 void tiers_position_durable(struct tiers *tiers, struct tiers_position *ret_position);
-/* The revision of tiers_position_applied alone. It takes no lock. */
+/* Returns only the revision of tiers_position_applied, and takes no lock. */
 uint64_t tiers_revision_applied(const struct tiers *tiers);
 
-/* The revision of the last deletion in the user space since tiers_open, also in a group that is
- * still open; 0: none. A key that a read has just missed was absent at every revision from this one
- * up to the one applied before the read. Any thread. */
+/* Returns the revision of the last deletion of a user key since tiers_open, or 0 if there was none.
+ * A deletion in a group that is still open counts, too. Any thread may call this.
+ *
+ * If a read has just found a key absent, the key was absent from this revision up to the revision
+ * that was applied before the read.
+ */
 uint64_t tiers_revision_deleted(const struct tiers *tiers);
 
 /* Makes all changes applied before the call durable, and waits for that. Any thread, but not inside
@@ -419,19 +432,23 @@ int tiers_flush(struct tiers *tiers);
 /* Starts a flush now, without waiting for flush_interval_ms or flush_bytes, and returns at once. If
  * the last flush failed, the engine waits until it tries again. Any thread. */
 void tiers_flush_soon(struct tiers *tiers);
-/* From now on no group from `index` on becomes durable, until another call sets a higher limit.
- * UINT64_MAX, which is the default: there is no limit. For a caller that has to store something of
- * its own before. tiers_flush waits for the limit. tiers_close flushes nothing if that would exceed
- * it: the log then brings those groups again. Any thread. */
+/* Holds flushes back: no group from `index` on becomes durable, until another call sets a higher
+ * limit. Use it if the caller must store data of its own first. UINT64_MAX, the default, means no
+ * limit. Any thread may call this.
+ *
+ * tiers_flush waits until the limit is raised. tiers_close flushes nothing if the flush would pass
+ * the limit; the caller then replays those groups from its log.
+ */
 void tiers_flush_limit(struct tiers *tiers, uint64_t index);
-/* Nobody may raise the limit any more. So from now on tiers_flush does not wait for it, but returns
- * TIERS_STOPPED. Any thread. */
+/* Tells the engine that the limit of tiers_flush_limit will never be raised. From now on, a
+ * tiers_flush that the limit blocks returns TIERS_STOPPED instead of waiting. Any thread may call
+ * this. */
 void tiers_flush_limit_abandon(struct tiers *tiers);
 
 /* -------------------------------------------------------------------------------------- reading */
 
-/* Reads for one thread. Each reader takes a slot of LMDB's reader table, an io_uring and an
- * eventfd. */
+/* The handle through which one thread reads. Each reader takes a slot of LMDB's reader table, an
+ * io_uring and an eventfd. */
 struct tiers_reader;
 
 int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader);
@@ -449,8 +466,8 @@ int tiers_reader_fd(const struct tiers_reader *reader);
  * record. It may start and cancel other reads. */
 struct tiers_read {
     void (*done)(struct tiers_read *read, int status, const struct tiers_record *record);
-    void *owner;      /* For the caller */
-    void *operation_; /* For the engine */
+    void *owner;      /* Free for the caller's use */
+    void *operation_; /* Private to the engine */
 };
 
 /* Reads a key. Counts as an access, and may move the value to a faster tier.
@@ -468,7 +485,7 @@ int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space, const 
                      size_t key_len, struct tiers_read *read,
                      const struct tiers_record **ret_record);
 
-/* As tiers_reader_get, but counts as no access and moves nothing. */
+/* Like tiers_reader_get, but does not count as an access, and moves no value between tiers. */
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                       size_t key_len, struct tiers_read *read,
                       const struct tiers_record **ret_record);
@@ -476,18 +493,19 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
 struct tiers_access {
     const void *key;
     size_t key_len;
-    const void
-        *value; /* As the caller has read it, which spares a read of the cold disk; or NULL */
+    /* The value that the caller has read, or NULL. Passing it saves a read of the cold disk. */
+    const void *value;
     size_t value_len;
 };
 
-/* Counts an access to each key as tiers_reader_get does, and returns nothing. For keys that were read
- * in another way: by a page, or from a cache of the caller's. Never blocks, and borrows nothing.
- * Reads from a disk go on in later calls of tiers_reader_complete, and take at most half of
- * read_depth_max. */
+/* Counts an access to each key as tiers_reader_get does, but returns no values. Use it for keys
+ * that were read in another way: by a range read, or from the caller's own cache. Never blocks, and
+ * keeps no pointer to its arguments. Any disk reads that it starts continue in later calls of
+ * tiers_reader_complete, and take at most half of read_depth_max. */
 void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
                         const struct tiers_access *accesses, size_t n);
-/* Adds reads that a cache of the caller's has answered to the hits of the hot tier. Moves nothing. */
+/* Counts `n` reads that the caller's own cache has answered as hits of the hot tier. Moves no value
+ * between tiers. */
 void tiers_reader_hits_add(struct tiers_reader *reader, size_t n);
 
 /* Calls `done` for reads that have completed; call it when the descriptor is readable. It handles a
@@ -498,8 +516,9 @@ void tiers_reader_complete(struct tiers_reader *reader);
 /* Cancels a read in progress: `done` will not run, and `read` may be freed after the call. */
 void tiers_reader_cancel(struct tiers_reader *reader, struct tiers_read *read);
 
-/* The tier that answered the last successful read of this reader. Ask right after tiers_reader_get
- * has returned 0, or inside `done` with status 0. After TIERS_BUSY: the tier that had no room. */
+/* tiers_reader_tier returns the tier that answered the reader's last successful read. Call it right
+ * after tiers_reader_get has returned 0, or inside `done` with status 0. After TIERS_BUSY it
+ * returns the tier that was busy. */
 enum tiers_tier { TIERS_TIER_HOT, TIERS_TIER_WARM, TIERS_TIER_COLD };
 enum tiers_tier tiers_reader_tier(const struct tiers_reader *reader);
 

@@ -1,16 +1,21 @@
 /* The write path of the cold tier: see cold.h.
  *
- * A record gets the next offset of the active segment. It is encoded into the filling buffer, one
- * of a few large ones (cold/write.c); full buffers are written while the next one fills. cold_sync
- * pads the partial buffer to a whole block, waits for the writes and calls fsync. The next record
- * then begins with the next block, so that synced bytes are never written again.
+ * 1. A record gets the next offset of the *active* segment, the one file that is open for appends.
+ * 2. The record is encoded into one of a few large buffers (cold/write.c). Full buffers are written
+ *    while the next one fills.
+ * 3. cold_sync pads the partial buffer to a whole block, waits for the writes and calls fsync. The
+ *    next record then begins with the next block, so that synced bytes are never written again.
  *
- * A failed write voids all records since the last sync. Every further append and sync returns the
- * same error, until cold_abandon drops those records. After a failed fsync nobody knows what is on
- * the disk: appends, syncs and scans return TIERS_STOPPED from then on. If the disk is watched, a failed
- * fsync only voids the records. cold_abandon seals their file, so that the fsync is never repeated.
+ * A failed write invalidates all records since the last sync. Every further append and sync returns
+ * the same error, until cold_abandon drops those records.
  *
- * Runs on the mover thread, except for the functions that cold.h marks "any thread".
+ * After a failed fsync nobody knows what is on the disk: appends, syncs and scans return
+ * TIERS_STOPPED from then on. But if the program monitors the disk (tiers_cold_watch), a failed
+ * fsync only invalidates the records. cold_abandon then seals their file, so that the fsync is
+ * never repeated.
+ *
+ * Runs on the engine's background thread, the mover, except for the functions that cold.h allows on
+ * any thread.
  */
 #include "cold/cold.h"
 
@@ -128,8 +133,8 @@ uint64_t cold_appended_bytes(const struct cold *cold)
 
 /* ------------------------------------------------------------------------------- open and close */
 
-/* Continues with the dictionary of the newest segment that has one. The cold tier also works
- * without. */
+/* Makes the dictionary of the newest segment that has one the current dictionary. Failures are
+ * ignored, since the cold tier also works without a dictionary. */
 static void dictionary_find(struct cold *cold)
 {
     const struct cold_files *files = &cold->files;
@@ -286,6 +291,8 @@ static bool dictionary_fits(const struct cold *cold)
            cold->segment_bytes / DICTIONARY_SHARE >= cold->dictionary->n_bytes;
 }
 
+/* Creates a segment file, and makes it the active segment. It gets the current dictionary if that
+ * is small enough. */
 static int active_create(struct cold *cold)
 {
     uint64_t id = cold->next_id++;
@@ -307,7 +314,8 @@ static int active_create(struct cold *cold)
     return 0;
 }
 
-/* Makes sure that an active segment with room exists, and that the list of touched ones has it. */
+/* Makes sure that there is an active segment with room, and that it is in `touched`, the list of
+ * segments for the next sync. Returns TIERS_BUSY if that list is full. */
 static int active_prepare(struct cold *cold)
 {
     bool full =

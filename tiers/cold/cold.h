@@ -1,15 +1,17 @@
 /* The cold tier: values that are seldom read, in append-only segment files on a large disk.
  *
  * A segment file has a header block and then records (cold/record.h) back to back. Its name is the
- * segment id in 16 hex digits, and ".seg". Appended records gather in large aligned buffers.
- * io_uring writes them, or threads do where io_uring is refused (uring.h). cold_sync makes all
- * appended records durable: first the data, then the directory if a file is new. Only after that
- * may anybody store their locations. A sealed segment never changes, but it may lose its tail.
+ * segment id in 16 hex digits, and ".seg". Only the *active* segment takes new records. All others
+ * are *sealed*: they never change, except that they may be truncated.
  *
- * The mover thread appends, syncs, scans and deletes. A producer thread may append, sync and scan
- * in its place while it prepares the mover's next batch (demote_batch.h, compact_batch.h). Each
- * reader thread has its own cold_reader. cold_segment_delete unlinks a file at once, but its
- * descriptor stays open until the last reader has finished with it.
+ * Appended records gather in large aligned buffers. io_uring writes them, or threads do where
+ * io_uring is refused (uring.h). cold_sync makes all appended records durable: first the data, then
+ * the directory if a file is new. Only after that may anybody store their locations.
+ *
+ * The *mover*, the engine's background thread, appends, syncs, scans and deletes. A producer thread
+ * may append, sync and scan in its place while it prepares the mover's next batch (demote_batch.h,
+ * compact_batch.h). Each reader thread has its own cold_reader. cold_segment_delete unlinks a file
+ * at once, but its descriptor stays open until the last reader has finished with it.
  */
 #ifndef TIERS_COLD_COLD_H
 #define TIERS_COLD_COLD_H
@@ -20,10 +22,10 @@
 struct cold;
 struct cold_reader;
 
-/* Where a record lies. Plain data; items of the warm index store it. */
+/* The location of a record. It is plain data, which the entries of the warm index store. */
 struct cold_location {
     uint64_t segment;
-    uint64_t offset; /* Of the record's first byte in the file */
+    uint64_t offset; /* File offset of the record's first byte */
     uint32_t bytes;  /* Size of the stored record, with its header */
 };
 
@@ -33,13 +35,14 @@ struct cold_options {
     const char *directory;
     uint64_t segment_bytes; /* A segment is sealed beyond this size */
     bool direct_io;         /* Use O_DIRECT where the file system allows it */
-    uint32_t read_depth;    /* Reads under way at the disk, per cold_reader */
-    uint32_t read_queue;    /* Further reads that may wait */
-    uint64_t read_bytes;    /* Of the records under way, for all readers together. 0: no limit */
-    /* A segment that is missing, short or has a damaged header fails only its own reads and scans. cold_open still
-     * refuses a directory that has none of the known ones */
+    uint32_t read_depth;    /* Limit on the concurrent disk reads of one cold_reader */
+    uint32_t read_queue;    /* Limit on the additional reads that wait in a reader's queue */
+    /* Limit on the total size of the records that all readers are reading; 0: no limit. */
+    uint64_t read_bytes;
+    /* If true, a segment that is missing, too short or has a damaged header fails only its own
+     * reads and scans. cold_open still refuses a directory that has none of the known segments. */
     bool accepts_damage;
-    bool as_found; /* Only to scan: takes all segment files for known ones, and changes none */
+    bool as_found; /* Open only for scanning: treat all segment files as known, and change none */
 };
 
 /* A segment that the index knows. cold_open deletes other segment files: a crash left them behind.
@@ -57,20 +60,23 @@ struct cold_known {
  * TIERS_NO_MEMORY. */
 int cold_open(const struct cold_options *options, const struct cold_known *known, size_t n_known,
               uint64_t next_id, struct cold **ret_cold, char *error_text, size_t error_text_size);
-/* Abandons all records since the last cold_sync. Close all readers first. */
+/* Closes the cold tier, and drops all records since the last cold_sync. Close all readers first. */
 void cold_close(struct cold *cold);
-/* Any thread. Replaces cold_options.read_bytes by a limit above 0. */
+/* Changes the limit cold_options.read_bytes; `bytes` must be above 0. Any thread may call this. */
 void cold_read_bytes_set(struct cold *cold, uint64_t bytes);
 
-/* ---- Mover ---- */
+/* ---- Functions for the mover's thread ---- */
 
 /* Buffers one record, and returns its future location. Copies key, meta and value. Compresses the
- * value with zstd if that pays. May write full buffers to the disk.
+ * value with zstd if that saves enough. May write full buffers to the disk. Errors:
  *
- * TIERS_NO_SPACE, TIERS_IO, TIERS_ACCESS, TIERS_NO_MEMORY (memory or descriptors): the records
- * since the last successful cold_sync are void. Call cold_abandon; until then, a failed write is
- * returned again. TIERS_BUSY: call cold_sync first (see there). TIERS_INVALID: a size is out of
- * range; nothing was done. TIERS_STOPPED: an fsync has failed, now or earlier; this is final. */
+ * - TIERS_NO_SPACE, TIERS_IO, TIERS_ACCESS, TIERS_NO_MEMORY (memory or descriptors): the records
+ *   since the last successful cold_sync are invalid. Call cold_abandon; until then, each call
+ *   returns the error of a failed write again.
+ * - TIERS_BUSY: too many segments wait for a sync; call cold_sync first.
+ * - TIERS_INVALID: a size is out of range; nothing was done.
+ * - TIERS_STOPPED: an fsync has failed, now or earlier; this is final.
+ */
 int cold_append(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
                 const struct tiers_meta *meta, const void *value, size_t value_len,
                 struct cold_location *ret_location);
@@ -79,16 +85,18 @@ int cold_append(struct cold *cold, enum tiers_space space, const void *key, size
 struct cold_frame {
     const void *bytes; /* A zstd frame that is shorter than the value. NULL: there is none */
     size_t n_bytes;
-    uint32_t dictionary; /* The id of the one that it needs; 0: none */
+    uint32_t dictionary; /* Id of the dictionary that the frame needs; 0: none */
 };
 
-/* Like cold_append. Stores the frame of the value, if it fits the segment's dictionary. */
+/* Like cold_append, but stores `frame` instead of compressing the value again, if the frame's
+ * dictionary matches the segment's. */
 int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
                       const struct tiers_meta *meta, const void *value, size_t value_len,
                       const struct cold_frame *frame, struct cold_location *ret_location);
 
-/* While it `holds`, appends are written only at a sync or when all buffers are full, so that reads between them cost
- * no seeks. Those writes let readers go between them. */
+/* Sets whether writes are deferred. While `holds` is true, appended records are written only at a
+ * sync or when all buffers are full. So alternating reads and appends cause no extra seeks. The
+ * deferred writes are issued a few at a time, so that readers can use the disk in between. */
 void cold_hold(struct cold *cold, bool holds);
 /* Any thread. Whether a cold_reader has read within the last seconds. */
 bool cold_is_in_demand(const struct cold *cold);
@@ -109,29 +117,33 @@ void cold_flush(struct cold *cold);
 #define COLD_TOUCHED_MAX 64
 int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n);
 
-/* Whether there are enough samples of small values to train a zstd dictionary. */
+/* Returns true if there are enough samples of small values to train a zstd dictionary. */
 bool cold_dictionary_due(const struct cold *cold);
-/* Trains a dictionary, which takes a fraction of a second. 0: it saves *ret_saved_percent of the
- * bytes of such values, and new segments carry it. TIERS_NOT_FOUND: it does not pay.
- * TIERS_NO_MEMORY. */
+/* Trains a dictionary from the sampled values, which takes a fraction of a second. On success, new
+ * segments use it, and *ret_saved_percent is the share of bytes that it saves on such values.
+ * Returns TIERS_NOT_FOUND if it would save too little, or TIERS_NO_MEMORY. */
 int cold_dictionary_train(struct cold *cold, unsigned *ret_saved_percent);
-/* New segments carry this dictionary, which the cold tier retains. An active segment that has none
- * ends with the next append. */
+/* cold_dictionary_use sets the dictionary for new segments, and takes a reference to it. If the
+ * active segment has no dictionary, the next append begins a new segment. */
 struct cold_dictionary;
 void cold_dictionary_use(struct cold *cold, struct cold_dictionary *dictionary);
-/* The one that new segments carry, borrowed until it changes. NULL: none. */
+/* Returns the dictionary for new segments, or NULL. The pointer is valid until that dictionary is
+ * replaced or dropped. */
 const struct cold_dictionary *cold_dictionary_current(const struct cold *cold);
-/* New segments carry none, until the next values have trained one. */
+/* Drops the current dictionary. New segments have none until later values have trained a new one.
+ */
 void cold_dictionary_drop(struct cold *cold);
-/* Drops the values that were gathered for a training. */
+/* Drops the sample values that were gathered to train a dictionary. */
 void cold_samples_forget(struct cold *cold);
-/* The checksum of a segment's dictionary. TIERS_NOT_FOUND: it has none. Other errors as for cold_scan_next. */
+/* Gets the checksum of a segment's dictionary. Returns TIERS_NOT_FOUND if the segment has none.
+ * Other errors are as for cold_scan_next. */
 int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum);
 
 /* Frees the space of deleted segments that have no reader any more. */
 void cold_sweep(struct cold *cold);
 
-/* Call it when there is nothing to append for a while: frees the extra buffers of urgent work. */
+/* Frees the extra write buffers that a burst of appends has used. Call it when there will be
+ * nothing to append for a while. */
 void cold_rest(struct cold *cold);
 
 /* Drops all records since the last cold_sync. Seals the active segment at its last synced size, and
@@ -142,18 +154,23 @@ void cold_abandon(struct cold *cold);
 /* Seals the active segment, if there is one. All its records must be synced. */
 void cold_seal(struct cold *cold);
 
-/* What the disk can take before it is short of space. `kept_bytes`: see tiers_room_keep. */
+/* Returns how many more bytes fit on the disk before it counts as short of space. `kept_bytes` is
+ * the reserve of tiers_room_keep. */
 uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes);
-/* Sets room aside for copies that will free more than they take. Returns how much of `bytes` fits. Appends
- * use that room while `uses` is set; other appends leave it free, beside the reserve. There is one claim at a
- * time. */
+/* Reserves disk space for compaction, whose copies will free more than they take. Returns how much
+ * of `bytes` it could reserve. There is only one such claim at a time, and cold_room_claim_end ends
+ * it.
+ *
+ * Appends may use the claimed space after cold_room_claim_use(cold, true). Other appends leave it
+ * free, in addition to the cold tier's fixed reserve.
+ */
 uint64_t cold_room_claim(struct cold *cold, uint64_t bytes);
 void cold_room_claim_use(struct cold *cold, bool uses);
 void cold_room_claim_end(struct cold *cold);
 
 /* The sealed segment with the lowest id above `id`; 0: none. */
 uint64_t cold_segment_after(struct cold *cold, uint64_t id);
-/* The same, but the active one counts if a part of it is durable. */
+/* Like cold_segment_after, but includes the active segment if a part of it is durable. */
 uint64_t cold_segment_durable_after(struct cold *cold, uint64_t id);
 /* An id above those of all segments so far. */
 uint64_t cold_segment_next_id(const struct cold *cold);
@@ -163,18 +180,22 @@ bool cold_segment_active(const struct cold *cold, uint64_t id);
  * complete; later ones get TIERS_STALE. Frees the space in pieces, so that the disk does not block
  * other work for long. Ignores an unknown id. */
 void cold_segment_delete(struct cold *cold, uint64_t id);
-/* Drops the records of a sealed segment from `bytes` on, where a block and a record begin. The index must
- * have the new size. Reads under way complete; later ones of those records, and open scans, get
- * TIERS_STALE. Do not shorten or delete the segment again before cold_dropped_bytes is 0. After a
- * failure the next cold_open frees the space. */
+/* Truncates a sealed segment to `bytes`, which must be the start of both a block and a record. The
+ * index must already have the new size.
+ *
+ * Reads under way complete. Later reads of the dropped records, and open scans, get TIERS_STALE. Do
+ * not shorten or delete the segment again before cold_dropped_bytes is 0. After a failure the next
+ * cold_open frees the space.
+ */
 void cold_segment_shorten(struct cold *cold, uint64_t id, uint64_t bytes);
 
-/* Deletes the files, and cuts off the tails, that earlier failures have left, as cold_open does. Call it while
- * cold_dropped_bytes is 0. Errors as for cold_open. */
+/* Cleans up after earlier failures, as cold_open does: deletes unknown segment files, and truncates
+ * known ones to their durable size. Call it only while cold_dropped_bytes is 0. Returns the same
+ * errors as cold_open. */
 int cold_tidy(struct cold *cold);
 
-/* One sentence that names file and cause of the last failure of a function of this section. Valid
- * until the next failure; "" before the first one. */
+/* Returns one sentence with the file and the cause of the last failure in one of the mover's
+ * functions, or "" if none has failed. The text is valid until the next failure. */
 const char *cold_error_text(const struct cold *cold);
 
 struct cold_item {
@@ -183,35 +204,43 @@ struct cold_item {
     const void *key;
     size_t key_len;
     struct tiers_meta meta;
-    const void *value; /* Decompressed */
+    const void *value; /* The uncompressed value */
     size_t value_len;
-    struct cold_frame frame; /* Only for encoding */
+    /* The value in compressed form, if available. Used only for encoding. */
+    struct cold_frame frame;
 };
-/* Reads the records of a segment that are durable now, in large sequential reads. Several scans may be open.
- * The caller may append, sync and delete meanwhile. TIERS_STALE: no such segment.
- * TIERS_CORRUPT: its file is gone. TIERS_NO_MEMORY, TIERS_ACCESS, TIERS_IO,
- * TIERS_STOPPED. */
+/* A scan reads the records of a segment in large sequential reads. It covers the records that were
+ * durable when it was opened. Several scans may be open, and the caller may append, sync and delete
+ * meanwhile.
+ *
+ * cold_scan_open returns TIERS_STALE if there is no such segment, and TIERS_CORRUPT if its file is
+ * gone. Other errors: TIERS_NO_MEMORY, TIERS_ACCESS, TIERS_IO, TIERS_STOPPED.
+ */
 struct cold_scan;
 int cold_scan_open(struct cold *cold, uint64_t id, struct cold_scan **ret_scan);
 void cold_scan_close(struct cold_scan *scan); /* NULL is ignored */
-/* Returns the next record. Its pointers are valid until the next call for any scan.
+/* Gets the next record. Its pointers are valid until the next call for any scan. Errors:
  *
- * TIERS_NOT_FOUND: there are no more records. TIERS_CORRUPT: the scan met damage, or a block that
- * the disk cannot read. cold_error_text names file and offset, and the next call continues with the
- * next intact record. That may be a part of the damaged one's value: only the index tells what is live.
- * TIERS_STALE: the segment was deleted. TIERS_VERSION, TIERS_IO,
- * TIERS_NO_MEMORY, TIERS_STOPPED: the scan cannot continue. */
+ * - TIERS_NOT_FOUND: there are no more records.
+ * - TIERS_CORRUPT: the scan met damage, or a block that the disk cannot read. cold_error_text names
+ *   file and offset, and the next call continues with the next intact record. Bytes inside a
+ *   damaged record's value may look like such a record; only the index tells which records are
+ *   live.
+ * - TIERS_STALE: the segment was deleted.
+ * - TIERS_VERSION, TIERS_IO, TIERS_NO_MEMORY, TIERS_STOPPED: the scan cannot continue.
+ */
 int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item);
 /* cold_scan_next in two steps. cold_scan_peek finds the next record and returns the fields of its
  * header, without the value (NULL). Nothing has verified them; even the end of the record may be
  * wrong. cold_scan_read verifies that record and reads it. */
 int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item);
 int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item);
-/* The next call returns the last record again. */
+/* Puts the last record back, so that the next cold_scan_next or cold_scan_peek returns it again. */
 void cold_scan_return(struct cold_scan *scan);
 /* Bytes that the scan has read from the disk. */
 uint64_t cold_scan_bytes_read(const struct cold_scan *scan);
-/* Whether the scan has seen the bytes that it reported as damaged. If not, a later one may find them intact. */
+/* Tells whether a scan could really read the bytes that it reported as damaged. After read errors
+ * or a short file, a later scan may find these bytes intact. */
 enum cold_sight {
     COLD_SAW_ALL,
     COLD_SAW_READ_ERRORS,
@@ -219,58 +248,66 @@ enum cold_sight {
 };
 enum cold_sight cold_scan_sight(const struct cold_scan *scan);
 
-/* Any thread. Opens a segment's file for reading through the page cache. The caller owns *ret_fd.
- * TIERS_STALE: no such segment. TIERS_NO_MEMORY: out of descriptors. TIERS_ACCESS, TIERS_IO. */
+/* Opens a segment's file for reading through the page cache. The caller owns *ret_fd. Any thread
+ * may call this. Errors: TIERS_STALE (no such segment), TIERS_NO_MEMORY (out of descriptors),
+ * TIERS_ACCESS, TIERS_IO. */
 int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd);
 
-/* Any thread. Whether a reader can read the segment without opening its file or loading its dictionary.
- * Always true unless the disk is watched. */
+/* Returns true if a reader can read the segment without opening its file or loading its dictionary.
+ * Always returns true unless tiers_cold_watch was called. Any thread may call this. */
 bool cold_segment_is_prepared(struct cold *cold, uint64_t id);
-/* Any thread. Makes that true, and may wait for the disk. TIERS_IO: the disk is suspended, and another
- * thread waits for it already. Other failures show when the segment is read. */
+/* Opens the segment's file and loads its dictionary, so that cold_segment_is_prepared becomes true.
+ * May block on the disk; any thread may call this. Returns TIERS_IO if the disk is suspended and
+ * another thread already waits for it. Other failures show when the segment is read. */
 int cold_segment_prepare(struct cold *cold, uint64_t id);
 
 /* Bytes of all records ever appended, abandoned ones included. */
 uint64_t cold_appended_bytes(const struct cold *cold);
 
-uint64_t cold_bytes(const struct cold *cold);    /* Any thread */
-uint64_t cold_segments(const struct cold *cold); /* Any thread */
+/* Returns the durable size of all segments. Any thread may call this. */
+uint64_t cold_bytes(const struct cold *cold);
+/* Returns the number of segments. Any thread may call this. */
+uint64_t cold_segments(const struct cold *cold);
 
-/* Any thread. Bytes of deleted segments and tails whose space is not free yet. */
+/* Returns the bytes of deleted segments and truncated tails whose disk space is not free yet. Any
+ * thread may call this. */
 uint64_t cold_dropped_bytes(const struct cold *cold);
 
-/* Any thread. Why threads do the work of io_uring, or some of it: one sentence, valid until
- * cold_close. NULL: io_uring does it all. */
+/* Returns one sentence that explains why threads do some or all of the I/O in place of io_uring, or
+ * NULL if io_uring does it all. The text is valid until cold_close. Any thread may call this. */
 const char *cold_io_uring_refusal(const struct cold *cold);
 
-/* ---- Readers: one thread each ---- */
+/* ---- Readers. Each belongs to one thread ---- */
 
 /* Called when a read completes. `item` is valid during the call; it is NULL unless status is 0.
  * TIERS_CORRUPT: the checksum is wrong, or key or revision are not those of the request. TIERS_IO,
  * TIERS_NO_MEMORY. The function may submit further reads, but must not reap or wait. */
 typedef void (*cold_read_done)(void *owner, int status, const struct cold_item *item);
 
-/* `event_fd` is borrowed; -1: none, for a caller that only waits. The reader never reads from it:
- * the caller empties it before cold_reader_reap. */
+/* Opens a reader, which signals completed reads on the borrowed `event_fd`. Pass -1 if the caller
+ * only uses cold_reader_wait. The reader never reads from the descriptor: the caller drains it
+ * before cold_reader_reap. */
 int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_reader);
-/* Waits for the reads under way. Calls `done` with TIERS_STOPPED for them and for the waiting
- * ones. */
+/* Waits for the reads under way, and frees the reader. Calls `done` with TIERS_STOPPED for each
+ * unfinished request, whether queued or under way. */
 void cold_reader_close(struct cold_reader *reader);
 
 /* Starts to read a synced record, or queues the request. Queued requests go to the disk at the next
- * flush, reap or wait, sorted by place, neighbours together. event_fd becomes readable when a read
- * has completed or can start. The key is borrowed until `done`.
+ * flush, reap or wait. They are sorted by location, and neighbours share one read. event_fd becomes
+ * readable when a read has completed or can start. The key is borrowed until `done`. Errors:
  *
- * TIERS_BUSY: read_depth and read_queue are exhausted, or read_bytes; the latter never stops a
- * reader that has nothing under way.
- * TIERS_STALE: compaction has dropped the record; look the key up again. TIERS_CORRUPT: the
- * location is impossible. TIERS_STOPPED: the reader is being closed. TIERS_NO_MEMORY (memory or
- * descriptors), TIERS_ACCESS, TIERS_IO. */
+ * - TIERS_BUSY: read_depth and read_queue are exhausted, or read_bytes is. read_bytes never stops a
+ *   reader that has nothing under way.
+ * - TIERS_STALE: compaction has dropped the record; look the key up again.
+ * - TIERS_CORRUPT: the location is impossible.
+ * - TIERS_STOPPED: the reader is being closed.
+ * - TIERS_NO_MEMORY (memory or descriptors), TIERS_ACCESS, TIERS_IO.
+ */
 int cold_reader_submit(struct cold_reader *reader, const struct cold_location *location,
                        enum tiers_space space, const void *key, size_t key_len,
                        uint64_t mod_revision, cold_read_done done, void *owner);
-/* Submits start no read until the next flush, which the caller owes. So neighbours that are submitted
- * one by one become one read. */
+/* Makes cold_reader_submit only queue its requests, so that requests for neighbouring records can
+ * merge into one read. The caller must end this with cold_reader_flush. */
 void cold_reader_hold(struct cold_reader *reader);
 /* Sends queued requests to the disk, as many as read_depth allows, with one system call. Use it
  * after several submits; otherwise they wait for the next completed read. */

@@ -1,4 +1,5 @@
-/* The loaded dictionaries: see cold/dictionaries.h. */
+/* An LRU cache of zstd dictionaries, which loads a missing dictionary from its segment file: see
+ * cold/dictionaries.h. */
 #include "cold/dictionaries.h"
 
 #include "base/file.h"
@@ -86,7 +87,8 @@ static int blocks_read(struct cold_files *files, const struct cold_file *file, u
     return (size_t)n == n_bytes ? 0 : TIERS_CORRUPT;
 }
 
-/* Loads the dictionary behind the segment's header, if it has the id `id` (0: any). */
+/* Loads the dictionary that follows the segment's header. It must have the id `id`, unless that is
+ * 0. `bytes` is an aligned scratch buffer. */
 static int dictionary_load(struct cold_dictionaries *set, struct cold_files *files,
                            const struct cold_file *file, uint32_t id, unsigned char *bytes,
                            struct cold_dictionary **ret_dictionary)

@@ -1,8 +1,8 @@
-/* The loaded dictionaries, shared by the writer and all readers.
+/* A cache of loaded zstd dictionaries, shared by the cold tier's writer and all readers.
  *
- * The set keeps the COLD_DICTIONARIES_KEPT that were used most recently. It reads a missing one
- * from the segment that needs it. That read blocks, but happens seldom. Any thread. One lock guards
- * the set; it is a leaf, and is not held during I/O.
+ * The cache keeps the COLD_DICTIONARIES_KEPT dictionaries that were used most recently. It reads a
+ * missing one from the segment that needs it. That read blocks, but happens seldom. Any thread may
+ * use the cache. One lock guards it; while that is held, no other lock is taken and no I/O is done.
  */
 #ifndef TIERS_COLD_DICTIONARIES_H
 #define TIERS_COLD_DICTIONARIES_H
@@ -26,14 +26,18 @@ void cold_dictionaries_close(struct cold_dictionaries *set);
 /* Adds a dictionary. The set takes its own reference. */
 void cold_dictionaries_put(struct cold_dictionaries *set, struct cold_dictionary *dictionary);
 
-/* Returns the dictionary `id` of an acquired segment file (0: whichever it has), with a reference
- * for the caller. TIERS_NOT_FOUND: the segment has none. TIERS_CORRUPT: it has a different one, or
- * the header or the dictionary is damaged. TIERS_VERSION, TIERS_IO, TIERS_NO_MEMORY. */
+/* Gets the dictionary of a segment file from cold_files_acquire. `id` is the expected id, or 0 to
+ * accept any. The caller releases the dictionary.
+ *
+ * Returns TIERS_NOT_FOUND if the segment has no dictionary. Returns TIERS_CORRUPT if the id
+ * differs, or if the header or the dictionary is damaged. Other errors: TIERS_VERSION, TIERS_IO,
+ * TIERS_NO_MEMORY.
+ */
 int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *files,
                           const struct cold_file *file, uint32_t id,
                           struct cold_dictionary **ret_dictionary);
 
-/* Whether this one is loaded. */
+/* Returns true if the dictionary with this id is in the cache. */
 bool cold_dictionaries_has(struct cold_dictionaries *set, uint32_t id);
 
 #endif

@@ -1,8 +1,9 @@
-/* Dictionaries, and the samples for their training: see cold/dictionary.h.
+/* Samples values, and trains zstd dictionaries from them: see cold/dictionary.h.
  *
- * One value in SAMPLE_EVERY is copied until there are enough samples. Three quarters of them train
- * a candidate. The others judge it: they are compressed with the current dictionary and with the
- * candidate. A value that does not shrink counts with its full size.
+ * 1. One value in SAMPLE_EVERY is copied, until there are enough samples.
+ * 2. Three quarters of the samples train a candidate dictionary.
+ * 3. The other samples are *held back* to test it. They are compressed both with the current
+ *    dictionary and with the candidate. A value that does not shrink counts with its full size.
  *
  * After a success, the next samples are taken only after VALUE_BYTES_BEFORE bytes of values. Each
  * failure in a row doubles that number.
@@ -19,28 +20,29 @@
 #include <zdict.h>
 #include <zstd.h>
 
-#define COMPRESSION        3
-#define SAMPLES_BYTES      (1u << 20)
-#define SAMPLES_MAX        8192
-#define SAMPLES_MIN        256                           /* Fewer say little about other values */
-#define SAMPLE_BYTES_MAX   (SAMPLES_BYTES / SAMPLES_MIN) /* Longer values give their beginning */
+#define COMPRESSION   3
+#define SAMPLES_BYTES (1u << 20)
+#define SAMPLES_MAX   8192
+#define SAMPLES_MIN   256 /* Fewer samples would not be representative */
+/* A longer value is truncated to this size when it is sampled. */
+#define SAMPLE_BYTES_MAX   (SAMPLES_BYTES / SAMPLES_MIN)
 #define SAMPLE_EVERY       8
 #define VALUE_MIN          32
-#define HELD_BACK          4 /* One sample in this many only judges */
+#define HELD_BACK          4 /* One sample in this many is held back for the test */
 #define VALUE_BYTES_BEFORE ((uint64_t)1 << 30)
 #define WAIT_DOUBLINGS_MAX 8
 
 struct cold_samples {
-    unsigned char *bytes; /* SAMPLES_BYTES while gathering, else NULL */
+    unsigned char *bytes; /* The samples, back to back: SAMPLES_BYTES while sampling, else NULL */
     size_t n_bytes;
     size_t sizes[SAMPLES_MAX];
     size_t n;
-    unsigned char *origins; /* One for each sample */
+    unsigned char *origins; /* The key of each sample: a length byte, then the key's bytes */
     size_t origins_bytes, origins_capacity;
-    uint64_t seen;        /* Values */
-    uint64_t seen_bytes;  /* Of values, since the last training */
+    uint64_t seen;        /* Number of values that were eligible for sampling */
+    uint64_t seen_bytes;  /* Total size of the values offered since the last training */
     uint64_t begin_bytes; /* Sampling begins after this many bytes */
-    unsigned failures;    /* In a row */
+    unsigned failures;    /* Number of consecutive trainings that gave no dictionary */
 };
 
 /* --------------------------------------------------------------------------------- a dictionary */
@@ -152,7 +154,7 @@ void cold_samples_take(struct cold_samples *samples, const void *key, size_t key
     if (samples->bytes == NULL) {
         samples->bytes = malloc(SAMPLES_BYTES);
     }
-    /* Without memory there are no samples this time. */
+    /* Truncate a long key. Skip the sample if memory runs out. */
     key_len = key_len < COLD_ORIGIN_BYTES_MAX ? key_len : COLD_ORIGIN_BYTES_MAX;
     if (samples->bytes == NULL || !array_reserve(&samples->origins, &samples->origins_capacity,
                                                  samples->origins_bytes + 1 + key_len)) {
@@ -166,7 +168,8 @@ void cold_samples_take(struct cold_samples *samples, const void *key, size_t key
     samples->sizes[samples->n++] = value_len;
 }
 
-/* Bytes of the judging samples, compressed with `dictionary` (NULL: without). 0: out of memory. */
+/* Returns the total size of the held-back samples after compression with `dictionary`, which may be
+ * NULL. Returns 0 if out of memory. */
 static uint64_t held_back_bytes(const struct cold_samples *samples, size_t first,
                                 const unsigned char *bytes,
                                 const struct cold_dictionary *dictionary)
@@ -188,6 +191,8 @@ static uint64_t held_back_bytes(const struct cold_samples *samples, size_t first
     return total;
 }
 
+/* Trains a candidate, and compares it with `current` on the held-back samples. Returns
+ * TIERS_NOT_FOUND if the training fails or the candidate saves too little. */
 static int dictionary_train(struct cold_samples *samples, const struct cold_dictionary *current,
                             struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent)
 {

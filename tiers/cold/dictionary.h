@@ -1,12 +1,12 @@
 /* zstd dictionaries for small values: they store once what many values have in common.
  *
  * The cold tier trains a dictionary from values on their way to the disk, and keeps it only if it
- * saves enough. Every segment begun while the dictionary is current has a copy behind its header
+ * saves enough. Every segment begun while the dictionary is current has a copy after its header
  * (cold/header.h). So a segment can be read, moved to another node and deleted on its own. Records
  * name their dictionary by its id. The warm tier trains its dictionaries in the same way.
  *
- * Memory holds one copy, shared by reference counts. No I/O. Dictionaries: any thread. Samples: the
- * mover.
+ * Memory holds one reference-counted copy of a dictionary, which any thread may use. Samples belong
+ * to the engine's background thread, the mover. No function here does I/O.
  */
 #ifndef TIERS_COLD_DICTIONARY_H
 #define TIERS_COLD_DICTIONARY_H
@@ -18,10 +18,11 @@
 
 #define COLD_DICTIONARY_BYTES_MAX (16u << 10)
 
-/* Longer values repeat enough within themselves. */
+/* Longer values are compressed without a dictionary: they have enough repetition of their own. */
 #define COLD_DICTIONARY_VALUE_MAX (8u << 10)
 
-/* An origin is a u8 length and the key of a sample. Of a longer key it has only this many bytes. */
+/* An *origin* records which key a sample came from: a length byte, followed by the key. Longer keys
+ * are truncated to this many bytes. */
 #define COLD_ORIGIN_BYTES_MAX 127
 
 struct cold_dictionary {
@@ -32,14 +33,16 @@ struct cold_dictionary {
     unsigned char *bytes;
     struct ZSTD_CDict_s *compressor;
     struct ZSTD_DDict_s *decompressor;
-    /* Those of the samples that have trained it (warm/purge.h). NULL: it was loaded */
+    /* The origins of the training samples, which a purge needs (warm/purge.h). NULL if the
+     * dictionary was loaded from disk. */
     unsigned char *origins;
     size_t origins_bytes;
 };
 
 uint32_t cold_dictionary_id(uint64_t checksum);
 
-/* Copies the bytes. The caller owns the only reference. 0, TIERS_NO_MEMORY. */
+/* Makes a dictionary from a copy of `bytes`. The caller owns the only reference. Returns 0 or
+ * TIERS_NO_MEMORY. */
 int cold_dictionary_new(const void *bytes, size_t n_bytes, struct cold_dictionary **ret_dictionary);
 void cold_dictionary_retain(struct cold_dictionary *dictionary);
 void cold_dictionary_release(struct cold_dictionary *dictionary); /* NULL is ignored */
@@ -48,29 +51,33 @@ void cold_dictionary_release(struct cold_dictionary *dictionary); /* NULL is ign
 
 struct cold_samples;
 
-/* NULL: out of memory. Uses little memory until sampling begins. */
+/* Creates an empty set of samples, which uses little memory until sampling begins. Returns NULL if
+ * out of memory. */
 struct cold_samples *cold_samples_new(void);
 void cold_samples_free(struct cold_samples *samples);
 
-/* Shows a value to the sampler, which may copy it. */
+/* Offers a value as a sample. Only some of the offered values are copied. */
 void cold_samples_add(struct cold_samples *samples, const void *key, size_t key_len,
                       const void *value, size_t value_len);
 
-/* The same, but the sampler leaves no value out while it has room. */
+/* Like cold_samples_add, but copies every value as long as there is room. */
 void cold_samples_take(struct cold_samples *samples, const void *key, size_t key_len,
                        const void *value, size_t value_len);
 
-/* Drops the samples. With `soon`, new ones are taken at once. */
+/* Drops the samples. If `soon` is true, sampling resumes at once, without the pause that follows a
+ * training. */
 void cold_samples_drop(struct cold_samples *samples, bool soon);
 
 /* Whether there are enough samples to train. */
 bool cold_samples_ready(const struct cold_samples *samples);
 
-/* Trains a dictionary from the samples, and drops them. Takes a fraction of a second.
+/* cold_samples_train trains a dictionary from the samples, and drops the samples. It takes a
+ * fraction of a second. In all cases the next sampling begins only after many more values.
  *
- * 0: *ret_dictionary saves at least COLD_DICTIONARY_SAVES_PERCENT compared with `current` (NULL: no
- * dictionary), measured on samples that did not train it. TIERS_NOT_FOUND: it does not pay.
- * TIERS_NO_MEMORY. In all cases the next sampling begins only after many more values. */
+ * On success, *ret_dictionary saves at least COLD_DICTIONARY_SAVES_PERCENT compared with `current`
+ * (NULL: no dictionary), measured on samples that did not train it. Returns TIERS_NOT_FOUND if it
+ * would save less, or TIERS_NO_MEMORY.
+ */
 #define COLD_DICTIONARY_SAVES_PERCENT 10
 int cold_samples_train(struct cold_samples *samples, const struct cold_dictionary *current,
                        struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent);

@@ -1,12 +1,13 @@
-/* The segment files of the cold tier: see cold/files.h.
+/* The registry of the cold tier's segment files, and their descriptors: see cold/files.h.
  *
- * Deleting while others read: cold_files_delete removes the segment from the registry and unlinks
- * its file, so that nobody finds it any more. Readers that acquired it before keep the descriptor.
- * After the last of them the mover closes it, and the file system frees the space.
+ * A segment can be deleted while others read it. cold_files_delete removes it from the registry and
+ * unlinks its file, so that nobody finds it any more. Readers that acquired it before keep the
+ * descriptor. After the last reader, the mover (the engine's background thread) closes the file,
+ * and the file system frees the space.
  *
  * Freeing may make the file system discard blocks on the disk, and wait. The disk may do nothing
- * else meanwhile. So no reader closes a deleted file, and the mover cuts large files piece by
- * piece. Others can use the disk between two pieces.
+ * else meanwhile. So no reader closes a deleted file, and the mover truncates large files step by
+ * step. Others can use the disk between two steps.
  */
 #include "cold/files.h"
 
@@ -22,7 +23,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A disk that frees 5 GB/s blocks others for some milliseconds per piece. */
+/* Large files are truncated in steps of this size. On a disk that frees 5 GB/s, one step blocks
+ * other I/O for a few milliseconds. */
 #define CUT_BYTES ((uint64_t)16 << 20)
 
 /* --------------------------------------------------------------------------------- the registry */
@@ -79,13 +81,14 @@ static void file_free(struct cold_file *file)
     free(file);
 }
 
-/* Frees the space of an unlinked file, or of a tail. */
+/* Frees the disk space of an unlinked file, or of a shortened segment's tail, in steps. Then frees
+ * `file`. */
 static void file_remove(struct cold_file *file)
 {
     uint64_t bytes = file->bytes;
     while (file->cut_fd != -1 && bytes > file->kept_bytes + CUT_BYTES) {
         bytes -= CUT_BYTES;
-        /* If a cut fails, all the rest goes at once. */
+        /* If a step fails, the code below frees all the remaining space at once. */
         if (file_truncate(file->cut_fd, bytes) != 0) {
             break;
         }
@@ -164,7 +167,8 @@ void cold_files_close(struct cold_files *files)
 
 /* ------------------------------------------------------------------------- for the mover thread */
 
-/* Opens a segment file, without O_DIRECT if the file system refuses it. -1: see errno. */
+/* Opens a segment file, without O_DIRECT if the file system refuses that flag. Returns the
+ * descriptor, or -1 with errno set. */
 static int open_maybe_direct(struct cold_files *files, const char *name, int flags)
 {
     if (atomic_load(&files->direct)) {
@@ -220,7 +224,8 @@ void cold_files_publish(struct cold_files *files, struct cold_file *file, uint64
     pthread_mutex_unlock(&files->lock);
 }
 
-/* Needs the lock. The file has left the registry. */
+/* Marks a file that has left the registry as deleted, and queues it for cold_files_sweep if it has
+ * no user. Its first `kept_bytes` stay on disk. The caller holds the lock. */
 static void file_drop(struct cold_files *files, struct cold_file *file, uint64_t kept_bytes)
 {
     atomic_fetch_sub(&files->bytes, file->bytes - kept_bytes);
@@ -260,7 +265,8 @@ bool cold_files_delete(struct cold_files *files, uint64_t id)
 {
     pthread_mutex_lock(&files->lock);
     size_t i = items_find(files, id);
-    struct cold_file *file = NULL; /* Only the mover frees it */
+    /* Stays valid after the unlock, because only this thread frees files. */
+    struct cold_file *file = NULL;
     if (i < files->n && files->items[i]->id == id) {
         file = files->items[i];
         files->n--;
@@ -321,7 +327,9 @@ uint64_t cold_files_after(struct cold_files *files, uint64_t id, uint64_t but)
     return found;
 }
 
-/* Segments are deleted by name. So a verdict on an open file would otherwise hit the good copy in its place. */
+/* Reopens the segment if its name now refers to another file of full size, such as a restored copy.
+ * Segments are deleted by name. Without this, damage found in the old file would get the good copy
+ * deleted. */
 void cold_files_follow(struct cold_files *files, const struct cold_file *file)
 {
     char name[COLD_NAME_BYTES];
@@ -351,7 +359,7 @@ void cold_files_cut(struct cold_files *files, const struct cold_file *file)
     (void)close(fd);
 }
 
-/* ----------------------------------------------------------------------------------- any thread */
+/* ------------------------------------------------------------------------------- for any thread */
 
 int cold_files_acquire(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
                        uint64_t *ret_bytes)
@@ -375,8 +383,8 @@ int cold_files_acquire(struct cold_files *files, uint64_t id, struct cold_file *
         cold_name_print(id, name);
         int fd = open_maybe_direct(files, name, O_RDONLY);
         int error = fd == -1 ? errno : 0;
-        /* Without direct I/O, the page cache must not read beyond the record. Scans read large
-         * pieces anyway. */
+        /* Turn off read-ahead, so that the page cache does not read beyond a record when direct I/O
+         * is off. Scans read large pieces anyway. */
         if (error == 0) {
             (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
         }

@@ -1,11 +1,14 @@
-/* Opening the directory of segment files: see cold_files_open in cold/files.h.
+/* Opens the directory of segment files: see cold_files_open in cold/files.h.
  *
- * The happy path: list the segments that the index knows. Check that each file exists and is long
- * enough. Check the newest headers. Last, cut off the rest of a crash beyond their ends, and delete
- * the files that the index does not know. The caller has proved that they are its own (owner.h).
+ * 1. Register the segments that the index knows.
+ * 2. Check that each file exists and is long enough, and check the newest headers.
+ * 3. Truncate any bytes that a crash has left beyond a segment's recorded end.
+ * 4. Delete the files that the index does not know. The caller has verified that the directory
+ *    belongs to this index (owner.h).
  *
- * A refusal changes no segment. Its message is one sentence that names the file. Runs before any
- * other thread starts; the mover repeats the last steps for a purge.
+ * If a check fails, no segment is changed, and the message is one sentence that names the file.
+ * Opening runs before any other thread starts. A purge later repeats steps 3 and 4 on the engine's
+ * background thread.
  */
 #include "cold/files.h"
 
@@ -70,7 +73,8 @@ static int by_name(const struct dirent **a, const struct dirent **b)
     return strcmp((*a)->d_name, (*b)->d_name);
 }
 
-/* Returns 0 or an errno value. */
+/* Registers a segment file that the index does not know, with its size on disk. Ignores a file that
+ * is not regular, or is shorter than a block. Returns 0 or an errno value. */
 static int leftover_take(struct cold_files *files, uint64_t id, const char *name)
 {
     struct stat status;
@@ -82,7 +86,8 @@ static int leftover_take(struct cold_files *files, uint64_t id, const char *name
                                                                                            : ENOMEM;
 }
 
-/* Deletes the segment files that are not known, or takes them as they are. */
+/* Deletes the segment files that the index does not know. If `takes` is true, it registers them
+ * instead. */
 static int leftovers_settle(struct cold_files *files, bool takes, char *error_text,
                             size_t error_text_size)
 {
@@ -114,7 +119,8 @@ static int leftovers_settle(struct cold_files *files, bool takes, char *error_te
                : status;
 }
 
-/* Checks the size of a known segment. `cuts`: also cuts off bytes that a crash left beyond it. */
+/* Checks the size of a known segment. If `cuts` is true, it also truncates any bytes that a crash
+ * has left beyond that size. */
 static int known_check_size(struct cold_files *files, const struct cold_file *file, bool cuts,
                             char *error_text, size_t error_text_size)
 {
@@ -139,7 +145,8 @@ static int known_check_size(struct cold_files *files, const struct cold_file *fi
                  name, size, file->bytes);
         return TIERS_CORRUPT;
     }
-    /* Blocks allocated before a crash may lie beyond the end. */
+    /* Check the allocated size, too: blocks that were preallocated before a crash may lie beyond
+     * the file's end. */
     uint64_t allocated = (uint64_t)status.st_blocks * 512;
     if (!cuts || (size == file->bytes && allocated <= file->bytes + ALLOCATED_SLACK)) {
         return 0;
@@ -206,7 +213,7 @@ static int known_check_header(struct cold_files *files, const struct cold_file *
     return status;
 }
 
-/* Whether one of the known segments is there, or none is known. */
+/* Returns true if at least one known segment has its file, or if the index knows no segment. */
 static bool has_any(const struct cold_files *files)
 {
     for (size_t i = 0; i < files->n; i++) {
@@ -279,12 +286,13 @@ int cold_files_open(struct cold_files *files, const struct cold_options *options
         status = known_check_size(files, files->items[i], false, error_text, error_text_size);
         if (status == 0 && files->n - i <= HEADERS_CHECKED_MAX) {
             status = known_check_header(files, files->items[i], error_text, error_text_size);
-            /* Scans tell a bad sector from errors that pass. */
+            /* Tolerate a read error here. Later scans find out whether it is a bad sector or
+             * temporary. */
             status = status == TIERS_IO && files->accepts_damage ? 0 : status;
         }
         status = status == TIERS_CORRUPT && files->accepts_damage ? 0 : status;
     }
-    /* Last, so that a refused open has changed nothing. */
+    /* Truncate and delete files only after all checks, so that a refused open changes nothing. */
     status = status == 0 ? tails_cut(files, NULL, error_text, error_text_size) : status;
     if (status != 0) {
         goto fail;

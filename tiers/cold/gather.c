@@ -1,4 +1,16 @@
-/* See cold/gather.h. No block is read twice in a row: for a hard disk, one block back is a seek. */
+/* Reads records of many segments into memory in disk order, and returns them in the caller's order
+ * (cold/gather.h).
+ *
+ * 1. cold_gather_add reserves memory for each record. One allocation holds the locations (`places`)
+ *    at its start, and the records at its end.
+ * 2. cold_gather_read sorts the locations by segment and offset, and reads neighbours together. A
+ *    record may span several reads. No block is read twice in a row, because going back one block
+ *    costs a hard disk a seek.
+ * 3. After the last read, the locations return to their original order. cold_gather_get then
+ *    verifies and decodes each record.
+ *
+ * If a read fails, the unread records of that segment are left out.
+ */
 #include "cold/gather.h"
 
 #include "base/number.h"
@@ -8,20 +20,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Sorting this many takes some tens of milliseconds. */
+/* Limit on the number of records. Sorting this many locations takes some tens of milliseconds. */
 #define PLACES_MAX (1u << 18)
-/* With the copy that qsort makes. */
+/* Memory needed for each location, including the temporary copy that qsort makes. */
 #define PLACE_BYTES (2 * sizeof(struct gather_place))
-/* A read goes on over a gap of this size. */
+/* Records with a gap of up to this size between them share one read. */
 #define GAP_BYTES (64u << 10)
 
 struct cold_gather {
     struct cold *cold;
     size_t capacity;
-    struct gather_place *places; /* At the start of the memory. Size 0: left out */
+    /* The records' locations, at the start of the memory. A location with `bytes` 0 was left out.
+     */
+    struct gather_place *places;
     size_t n, n_read, n_taken;
-    size_t used;        /* By the records, which fill the memory from its end */
-    uint32_t part_read; /* Bytes of the first record that is not complete */
+    size_t used;        /* Bytes reserved for the records, which fill the memory from its end */
+    uint32_t part_read; /* Bytes already read of the first incomplete record */
     unsigned char *buffer;
 };
 
@@ -118,7 +132,8 @@ static int blocks_read(struct cold_gather *gather, uint64_t segment, uint64_t be
     return status;
 }
 
-/* Copies what the buffer has of the next records. */
+/* Copies the next unread records, or parts of them, from the buffer to their reserved memory. The
+ * buffer holds bytes `begin` to `end` of the segment. */
 static void records_fill(struct cold_gather *gather, uint64_t segment, uint64_t begin, uint64_t end)
 {
     for (; is_in(gather, gather->n_read, segment); gather->n_read++, gather->part_read = 0) {

@@ -1,5 +1,10 @@
-/* Records of many segments in memory: read in disk order, and returned in the order in which they were added.
- * Add all, read all, take all, clear. It keeps no file between two calls. Mover thread. */
+/* Reads records of many segments into memory in disk order, and returns them in the order in which
+ * they were added.
+ *
+ * To use it, add all locations, and call cold_gather_read until everything is read. Then take each
+ * record with cold_gather_get and cold_gather_advance, and finally call cold_gather_clear. No file
+ * is held between two calls. Runs on the engine's background thread, the mover.
+ */
 #ifndef TIERS_COLD_GATHER_H
 #define TIERS_COLD_GATHER_H
 
@@ -7,30 +12,40 @@
 
 struct cold_gather;
 
-/* A record's location, and a number that grows in the order of adding. */
+/* A record's location. `at` grows with each added record, so sorting by it restores their order. */
 struct gather_place {
     uint64_t segment, offset;
     uint32_t bytes, at;
 };
 
-/* Into disk order. */
+/* Sorts locations into disk order: by segment, and then by offset. */
 void gather_places_sort(struct gather_place *places, size_t n);
 
-/* It takes `bytes` of memory, below 4 GiB, and a buffer of 2 MiB. NULL: out of memory. */
+/* Allocates a cold_gather with `bytes` of memory (below 4 GiB) for records, plus a read buffer of 2
+ * MiB. Returns NULL if out of memory. */
 struct cold_gather *cold_gather_new(struct cold *cold, size_t bytes);
-/* NULL is ignored. */
+/* Frees the cold_gather. Accepts NULL. */
 void cold_gather_free(struct cold_gather *gather);
 void cold_gather_clear(struct cold_gather *gather);
 
-/* False: it is full. It passes over a record that could never fit. */
+/* Adds a record to be read. Returns false if the memory is full. A record that could never fit is
+ * skipped, and the result is true. */
 bool cold_gather_add(struct cold_gather *gather, const struct cold_location *location);
 
-/* One read of at most a megabyte; adds its size to *bytes. TIERS_NOT_FOUND: all is read. After any other error
- * the unread records of *ret_segment are left out, and the work may go on. TIERS_STALE: they were dropped. */
+/* Performs the next disk read, of at most a megabyte, and adds its size to *bytes. Returns
+ * TIERS_NOT_FOUND once all records are read.
+ *
+ * After any other error, the unread records of segment *ret_segment are left out, and the caller
+ * may continue. TIERS_STALE means that the segment was deleted or truncated.
+ */
 int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_segment);
 
-/* The present record, verified and with its frame, valid as for cold_scan_next. TIERS_NOT_FOUND: there is none
- * left. Other errors concern only this record, whose location is set. TIERS_STALE: it was dropped or left out. */
+/* Verifies and decodes the current record, and also sets its compressed `frame`. The pointers stay
+ * valid as for cold_scan_next. Returns TIERS_NOT_FOUND after the last record.
+ *
+ * Other errors concern only this record, and ret_item->location is still set. TIERS_STALE means
+ * that its segment was deleted, or that cold_gather_read has left it out.
+ */
 int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item);
 void cold_gather_advance(struct cold_gather *gather);
 

@@ -31,7 +31,7 @@
 
 /* Writes the file name of segment `id`: 16 hex digits and ".seg". */
 void cold_name_print(uint64_t id, char name[COLD_NAME_BYTES]);
-/* False: not the name of a segment file. */
+/* Parses the id from a segment's file name. Returns false for any other name. */
 bool cold_name_parse(const char *name, uint64_t *ret_id);
 
 /* The dictionary's fields in a header. */
@@ -42,7 +42,8 @@ struct cold_header {
 
 /* Writes the header of segment `id`. `block` has COLD_BLOCK_BYTES. */
 void cold_header_write(uint64_t id, const struct cold_header *header, unsigned char *block);
-/* 0, TIERS_CORRUPT, or TIERS_VERSION: intact, but of an unknown format version. */
+/* Verifies and decodes the header block of segment `id`. Returns 0, TIERS_CORRUPT, or TIERS_VERSION
+ * if the header is intact but has an unknown format version. */
 int cold_header_read(uint64_t id, const unsigned char *block, struct cold_header *ret_header);
 uint32_t cold_header_version(const unsigned char *block);
 

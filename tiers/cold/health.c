@@ -1,10 +1,11 @@
-/* See cold/health.h.
+/* Decides whether the cold disk works (cold/health.h). A check takes these steps:
  *
- * A check looks for the directory and for one segment, another each time. Then it tries a file of its
- * own, so that it also notices a disk that nobody uses. Last it asks what the real work has met: a disk
- * may fail in parts only.
+ * 1. Look for the directory, and for one segment file: a different one each time.
+ * 2. Write and read a probe file, so that the check also notices the failure of an idle disk.
+ * 3. Consider the errors of recent real reads and writes, because a disk may fail only in parts.
  *
- * A lack of space, memory or descriptors is no failure of the disk. */
+ * A lack of space, memory or descriptors is no failure of the disk.
+ */
 #include "cold/health.h"
 
 #include "base/clock.h"
@@ -22,7 +23,8 @@
 #define PROBE_NAME ".probe"
 /* Unreadable places that are closer than this count as one. */
 #define PLACES_APART_BYTES (64u << 10)
-/* A failed write counts for this long. The mover tries again much earlier, if it still has work. */
+/* A failed write makes the check fail for this long. The engine retries the write much sooner, if
+ * it still has something to write. */
 #define WRITE_FAILED_MS 10000
 
 void cold_health_open(struct cold_health *health)
@@ -45,7 +47,7 @@ static bool is_failure(int error)
     return uring_status(error) == TIERS_IO || uring_status(error) == TIERS_ACCESS;
 }
 
-/* ---- What the real work meets ---- */
+/* ---- Recording the results of real reads and writes ---- */
 
 static bool is_near(const struct cold_place *one, const struct cold_place *other)
 {
@@ -54,8 +56,9 @@ static bool is_near(const struct cold_place *one, const struct cold_place *other
            other->offset < one->offset + one->bytes + PLACES_APART_BYTES;
 }
 
-/* A full list stays until the check can read one of its places. Otherwise a disk that fails every
- * other read would come and go. */
+/* Records the result of a read. A failure adds its place to the list of bad places, and a success
+ * clears the list. But a full list stays until the check can read one of its places again.
+ * Otherwise a disk that fails every other read would flap between healthy and failed. */
 void cold_health_read(struct cold_health *health, const struct cold_place *place, int error)
 {
     if (error == 0) {
@@ -90,7 +93,8 @@ void cold_health_written(struct cold_health *health, int error)
 
 /* ---- The check. Its steps return 0 or an errno value ---- */
 
-/* The open directory outlives an unmount, so its path must still lead to it. */
+/* Checks that the directory's path still leads to the directory that is open. The descriptor alone
+ * proves nothing, because it stays valid after an unmount. */
 static int directory_find(const struct cold_files *files)
 {
     struct stat opened;
@@ -101,7 +105,9 @@ static int directory_find(const struct cold_files *files)
     return opened.st_dev == named.st_dev && opened.st_ino == named.st_ino ? 0 : ENOENT;
 }
 
-/* Stays with a segment that it does not find, unless that counts as damage. */
+/* Checks that the next segment's file exists, cycling through all segments. After a failure, the
+ * next call checks the same segment again. With accepts_damage, a missing file is no failure, and
+ * its id goes to *ret_missing. */
 static int segment_find(struct cold *cold, char ret_name[COLD_NAME_BYTES], uint64_t *ret_missing)
 {
     uint64_t *found = &cold->health.segment_found;
@@ -110,7 +116,7 @@ static int segment_find(struct cold *cold, char ret_name[COLD_NAME_BYTES], uint6
     cold_name_print(id, ret_name);
     struct stat status;
     int error = id == 0 || fstatat(cold->files.directory_fd, ret_name, &status, 0) == 0 ? 0 : errno;
-    /* The mover may have deleted it meanwhile. */
+    /* Ignore the error if the engine itself has deleted the segment meanwhile. */
     if (error != 0 && cold_files_after(&cold->files, id - 1, 0) == id) {
         if (error != ENOENT || !cold->files.accepts_damage) {
             return error;
@@ -121,7 +127,8 @@ static int segment_find(struct cold *cold, char ret_name[COLD_NAME_BYTES], uint6
     return 0;
 }
 
-/* Overwrites one block, which costs the disk least. *ret_what names the step that has failed. */
+/* Writes the probe file, and reads it back. It overwrites a single block, which costs the disk
+ * least. After a failure, *ret_what names the failed step. */
 static int probe_try(struct cold *cold, const char **ret_what)
 {
     unsigned char block[COLD_BLOCK_BYTES] = {0};
@@ -157,7 +164,8 @@ static int place_read(struct cold *cold, const struct cold_place *place)
     return error;
 }
 
-/* Reads the places of a full list again. Nobody else changes such a list. */
+/* If the list of bad places is full, reads them again, and clears the list at the first success.
+ * Reading the list needs no lock, because no other thread changes a full list. */
 static int bad_places_try(struct cold *cold)
 {
     struct cold_health *health = &cold->health;

@@ -1,5 +1,6 @@
-/* Whether the cold disk works: what reads and writes have met, and a check of its own. Any thread,
- * unless marked otherwise. include/tiers/cold_disk.h has the contract. */
+/* Tracks whether the cold disk works, from the results of real reads and writes and from an active
+ * check. include/tiers/cold_disk.h has the contract. Any thread may call these functions, unless
+ * marked otherwise. */
 #ifndef TIERS_COLD_HEALTH_H
 #define TIERS_COLD_HEALTH_H
 
@@ -16,32 +17,36 @@ struct cold;
 
 struct cold_place {
     uint64_t segment, offset;
-    uint32_t bytes; /* Whole blocks */
+    uint32_t bytes; /* Length of the read; a multiple of the block size */
 };
 
 struct cold_health {
     atomic_bool watched, suspended;
-    _Atomic uint64_t reads, writes; /* Completed */
+    _Atomic uint64_t reads, writes; /* Numbers of completed operations */
     atomic_uint n_preparing;        /* Threads in cold_segment_prepare */
-    _Atomic int write_error;        /* errno of the last write or sync; 0: it has worked */
+    _Atomic int write_error;        /* errno of the last write or sync; 0 if it succeeded */
     _Atomic uint64_t write_failed_ms;
 
-    pthread_mutex_t lock; /* Guards changes of the bad places. A leaf, never held during I/O */
+    /* Guards changes of `bad` and `n_bad`. While it is held, no other lock is taken and no I/O is
+     * done. */
+    pthread_mutex_t lock;
     struct cold_place bad[COLD_BAD_PLACES_MAX];
     atomic_uint n_bad;
 
-    uint64_t segment_found; /* The last one that cold_health_check has looked for */
+    uint64_t segment_found; /* Id of the last segment that cold_health_check has looked for */
 };
 
 void cold_health_open(struct cold_health *health);
 void cold_health_close(struct cold_health *health);
 struct cold_health *cold_health_of(struct cold *cold);
 
-/* Notes the result of a read or a sync: 0, or an errno value. A write counts only if it has failed. */
+/* These two functions record the result of an operation: 0, or an errno value. Call
+ * cold_health_read after a read, and cold_health_written after a sync or a failed write. */
 void cold_health_read(struct cold_health *health, const struct cold_place *place, int error);
 void cold_health_written(struct cold_health *health, int error);
 
-/* See tiers_cold_check. With cold_options.accepts_damage a missing segment is no failure: *ret_missing gets its id. */
+/* Checks the disk, as described at tiers_cold_check. With cold_options.accepts_damage, a missing
+ * segment is no failure, and *ret_missing gets its id. */
 int cold_health_check(struct cold *cold, bool writes, uint64_t *ret_missing, char *error_text,
                       size_t error_text_size);
 

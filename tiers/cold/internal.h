@@ -1,4 +1,8 @@
-/* Shared by the files of the cold tier: cold.c (appending), write.c, scan.c, reader.c. */
+/* The state of the cold tier, struct cold, and the functions that the files in this folder share.
+ *
+ * The *mover* is the engine's background thread, which appends, syncs and scans. The *active*
+ * segment is the file that takes new records.
+ */
 #ifndef TIERS_COLD_INTERNAL_H
 #define TIERS_COLD_INTERNAL_H
 
@@ -10,15 +14,16 @@
 #include "uring/uring.h"
 
 #define COLD_BUFFER_BYTES (1u << 20) /* Size of one write */
-/* All but the filling buffer may be under way: the disk has work while the mover looks records
- * up. */
+/* Number of write buffers. While one buffer fills, all others may be being written. So the disk has
+ * work while the mover looks records up. */
 #define COLD_BUFFERS 12
-/* The first buffers always keep their memory. They are enough for work that is not urgent. */
+/* This many write buffers always keep their memory, which is enough for work that is not urgent.
+ * cold_write_rest frees the others. */
 #define COLD_BUFFERS_KEPT 4
 
 /* At most this many scans read ahead: one of compaction, one of the scrubber. */
 #define COLD_SCANS_AHEAD_MAX 2
-/* Reads ahead per scan. */
+/* Number of read-ahead requests that one scan may have under way. */
 #define COLD_SCAN_READS_AHEAD 2
 
 /* Memory for large reads and writes is aligned to this size, and the kernel is asked for huge
@@ -37,65 +42,68 @@ struct cold_buffer {
     struct uring_op op;
     unsigned char *bytes; /* COLD_BUFFER_BYTES, aligned to COLD_BLOCK_BYTES */
     uint64_t offset;
-    uint32_t length;  /* Filled */
-    uint32_t written; /* Of those; a multiple of COLD_BLOCK_BYTES */
-    unsigned tries;   /* Without progress */
-    bool is_held;     /* Complete, but not yet submitted */
+    uint32_t length;  /* Bytes filled so far */
+    uint32_t written; /* Bytes written to the file; a multiple of COLD_BLOCK_BYTES */
+    unsigned tries;   /* Consecutive write attempts without progress */
+    bool is_held;     /* The buffer is complete, but cold_hold has deferred its write */
 };
 
 /* A segment that grew since the last sync. */
 struct cold_touched {
     struct cold_file *file;
-    uint64_t bytes; /* Set when it is sealed or synced */
+    uint64_t bytes; /* The segment's new size; set when it is sealed or synced */
 };
 
-/* See cold_room_claim. Zeros: there is none. */
+/* Disk space that cold_room_claim has reserved for compaction; all zeros if there is none. */
 struct cold_claim {
     uint64_t bytes;
-    uint64_t leaves_bytes; /* Its appends leave this much free */
+    uint64_t leaves_bytes; /* Appends that use the claim still leave this much of the disk free */
     bool is_used;
 };
 
 struct cold {
-    struct cold_files files;   /* Any thread. All fields without such a note are the mover's */
-    struct cold_health health; /* Any thread */
+    /* Shared between threads. Fields without such a note belong to the mover. */
+    struct cold_files files;
+    struct cold_health health; /* Shared between threads */
     uint64_t segment_bytes;
     uint32_t read_depth;
     uint32_t read_queue;
     _Atomic uint64_t read_bytes_max;
-    _Atomic uint64_t read_bytes; /* Any thread */
-    _Atomic uint64_t demand_ms;  /* Any thread. cold_is_in_demand holds until then */
+    _Atomic uint64_t read_bytes; /* Size of all reads in progress. Shared between threads */
+    /* Time until which cold_is_in_demand returns true. Shared between threads. */
+    _Atomic uint64_t demand_ms;
 
-    struct cold_dictionaries dictionaries; /* Any thread */
+    struct cold_dictionaries dictionaries; /* Shared between threads */
 
-    struct uring_threads *threads; /* Do the work where io_uring is refused; shared by all rings */
+    /* Threads that do the I/O where io_uring is refused; shared by all rings. */
+    struct uring_threads *threads;
     struct uring *ring;
     unsigned scans_ahead; /* Open scans that read ahead */
     struct cold_codec *codec;
     struct cold_samples *samples;
-    struct cold_dictionary *dictionary; /* For new segments; NULL: none */
-    struct uring_op run_op;             /* Of fsyncs and scans; the mover waits for it */
+    struct cold_dictionary *dictionary; /* The dictionary for new segments, or NULL */
+    struct uring_op run_op;             /* The fsync or scan read for which the mover is waiting */
     uint64_t next_id;
 
-    struct cold_file *active; /* Takes new records; NULL: none yet */
+    struct cold_file *active; /* The segment that takes new records, or NULL */
     int active_fd;
-    struct cold_dictionary *active_dictionary; /* In the active segment; NULL: none */
-    uint64_t preallocated;                     /* The active segment has its blocks up to here */
-    unsigned char *memory;                     /* Of all buffers */
+    struct cold_dictionary *active_dictionary; /* The active segment's dictionary, or NULL */
+    uint64_t preallocated; /* Offset up to which the active segment's blocks are allocated */
+    unsigned char *memory; /* One allocation for the bytes of all buffers */
     struct cold_buffer buffers[COLD_BUFFERS];
-    unsigned filling;       /* Index of the buffer that takes the next bytes */
-    bool holds;             /* See cold_hold */
-    bool in_hurry;          /* A buffer beyond the kept ones was used since cold_write_rest */
+    unsigned filling; /* Index of the buffer that takes the next bytes */
+    bool holds;       /* Writes of complete buffers are deferred: see cold_hold */
+    bool in_hurry;    /* More than COLD_BUFFERS_KEPT buffers were used since cold_write_rest */
     unsigned char *scratch; /* For one encoded record that does not fit into the filling buffer */
     size_t scratch_size;
-    uint64_t appended_bytes; /* Of all records ever */
+    uint64_t appended_bytes; /* Total size of all records appended since opening */
     struct cold_claim claim;
 
     struct cold_touched touched[COLD_TOUCHED_MAX];
     size_t n_touched;
     bool directory_changed; /* The directory has a new file since its last sync */
-    int failure;            /* Why the records since the last sync are void; 0: they are not */
-    bool stopped;           /* An fsync has failed, or the ring; final */
+    int failure;  /* The error that has invalidated the records since the last sync, or 0 */
+    bool stopped; /* The cold tier has stopped for good, because an fsync or io_uring failed */
     char error_text[256];
 };
 
@@ -103,35 +111,36 @@ struct cold {
 
 int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size);
 void cold_write_close(struct cold *cold);
-/* Begins a new active segment with its header. No buffer may be under way. */
+/* Puts the header of a new active segment into the first buffer. No write may be under way. */
 void cold_write_begin(struct cold *cold);
 /* The offset of the next record. */
 uint64_t cold_write_end(const struct cold *cold);
-/* Where the next `n_bytes` go in the filling buffer; NULL: they do not fit. */
+/* Returns the address for the next `n_bytes` in the filling buffer, or NULL if they do not fit. */
 unsigned char *cold_write_room(struct cold *cold, size_t n_bytes);
-/* Call it after writing `n_bytes` there. 0, or the failure; so do all functions below. */
+/* Commits `n_bytes` that the caller has written at the address from cold_write_room. This function
+ * and the next three return 0 or cold->failure. */
 int cold_write_take(struct cold *cold, size_t n_bytes);
 /* Copies any number of bytes into the buffers. */
 int cold_write_put(struct cold *cold, const unsigned char *bytes, size_t n_bytes);
 /* Starts to write the filling buffer, padded to whole blocks. */
 int cold_write_flush(struct cold *cold);
-/* Waits until no write is held or under way. */
+/* Submits the deferred writes, and waits until all writes have ended. */
 int cold_write_drain(struct cold *cold);
 /* Frees the memory of the extra buffers, if no bytes are buffered. */
 void cold_write_rest(struct cold *cold);
 
 /* ---- cold/room.c ---- */
 
-/* Whether the present appends may take `bytes` more of the disk. *ret_spare_bytes: what any append may
- * take. */
+/* Returns true if the current appends may take `bytes` more of the disk, counting the claim if they
+ * use it. *ret_spare_bytes gets the space that is available without the claim. */
 bool cold_room_has(const struct cold *cold, uint64_t bytes, uint64_t *ret_spare_bytes);
 
-/* ---- All of them ---- */
+/* ---- Error messages ---- */
 
 /* Stores a sentence for cold_error_text. */
 void cold_note(struct cold *cold, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Stores a sentence, and has the value `status`. */
+/* Stores a sentence for cold_error_text, and evaluates to `status`. */
 #define cold_fail(cold, status, ...) (cold_note((cold), __VA_ARGS__), (status))
 
 #endif

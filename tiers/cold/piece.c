@@ -1,4 +1,5 @@
-/* See cold/piece.h. Reads only up to the durable size: those bytes never change. */
+/* Reads a piece of a segment file into memory, and decodes its records (cold/piece.h). Reads only
+ * up to the segment's durable size, because those bytes never change. */
 #include "cold/piece.h"
 
 #include "base/bytes.h"
@@ -14,12 +15,13 @@ struct cold_piece {
     struct cold_file *file;
     uint64_t file_bytes;
     struct cold_codec *codec;
-    unsigned char *bytes; /* Of the file, in whole blocks */
+    unsigned char *bytes; /* The file's bytes from `begin` to `end`, in whole blocks */
     uint64_t begin, end;
-    uint64_t offset; /* Of the next record, or of the padding before it */
+    uint64_t offset; /* File offset of the next record, or of the padding before it */
 };
 
-/* Reads the blocks from that of the next record up to `end`, or to the end of the file. */
+/* Replaces the piece's bytes by the blocks from the next record up to `end`, or up to the end of
+ * the file. */
 static int blocks_read(struct cold_piece *piece, uint64_t end)
 {
     piece->begin = cold_align_down(piece->offset);
@@ -38,8 +40,9 @@ static const unsigned char *next_bytes(const struct cold_piece *piece)
     return piece->bytes + (piece->offset - piece->begin);
 }
 
-/* Moves over padding, and tells where the next record ends. If not even its header is in the piece, that
- * is where the header ends. TIERS_NOT_FOUND: nothing is left. */
+/* Skips padding, and sets *ret_end to the end of the next record. If the piece lacks a part of that
+ * record's header, *ret_end is the end of the header. Returns TIERS_NOT_FOUND at the end of the
+ * piece. */
 static int record_find(struct cold_piece *piece, uint64_t *ret_end)
 {
     if (piece->offset < piece->end && piece->offset % COLD_BLOCK_BYTES != 0 &&
@@ -96,7 +99,7 @@ int cold_piece_read_to(struct cold *cold, uint64_t segment, uint64_t offset, uin
         return TIERS_NO_MEMORY;
     }
     *piece = (struct cold_piece){.cold = cold, .offset = offset, .codec = cold_codec_new()};
-    /* Loads the dictionary, so that the records need no disk. */
+    /* Load the segment's dictionary now, so that decoding the records needs no disk read. */
     int status = piece->codec == NULL ? TIERS_NO_MEMORY : cold_segment_prepare(cold, segment);
     if (status == 0) {
         status = cold_files_acquire(&cold->files, segment, &piece->file, &piece->file_bytes);

@@ -1,5 +1,9 @@
-/* Reads a segment from its start, one piece at a time, on any thread. Unlike a scan (cold.h) it holds
- * nothing between two pieces, takes the active segment, too, and ends at the first damage. */
+/* Reads a segment sequentially in *pieces*: chunks of the file that are loaded into memory. Any
+ * thread may use it.
+ *
+ * Unlike a scan (cold.h), it holds no resources between two pieces, can also read the segment that
+ * is still being written, and stops at the first damage.
+ */
 #ifndef TIERS_COLD_PIECE_H
 #define TIERS_COLD_PIECE_H
 
@@ -14,21 +18,24 @@ struct cold_piece;
  * TIERS_IO, TIERS_ACCESS, TIERS_NO_MEMORY. */
 int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
                     struct cold_piece **ret_piece);
-/* The same up to `end`, where a record ends. */
+/* Like cold_piece_read, but reads up to `end`, which must be the end of a record. */
 int cold_piece_read_to(struct cold *cold, uint64_t segment, uint64_t offset, uint64_t end,
                        struct cold_piece **ret_piece);
-/* Makes that record the next one. False: the piece does not have it. */
+/* Makes cold_piece_next return the record at `place`. Returns false if the piece does not contain
+ * that record. */
 bool cold_piece_seek(struct cold_piece *piece, const struct cold_location *place);
-/* Close it soon: it keeps the space of a deleted segment. */
+/* Frees the piece. Call it soon: an open piece keeps a deleted segment's disk space from being
+ * freed. */
 void cold_piece_close(struct cold_piece *piece);
 
-/* The next record, verified, and valid until the next call. TIERS_NOT_FOUND: the piece has no further
- * one. TIERS_CORRUPT, TIERS_IO, TIERS_NO_MEMORY. */
+/* Verifies and decodes the next record, which is valid until the next call. Returns TIERS_NOT_FOUND
+ * at the end of the piece. Other errors: TIERS_CORRUPT, TIERS_IO, TIERS_NO_MEMORY. */
 int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item);
-/* Where the next piece begins: behind the records that were returned. */
+/* Returns the offset at which to read the next piece: just after the records returned so far. */
 uint64_t cold_piece_offset(const struct cold_piece *piece);
 
-/* Whether the record's file is missing, ends before the record does, or cannot be opened. A read calls that damage. */
+/* Returns true if the record's file is missing, ends before the record does, or cannot be opened. A
+ * read reports a missing or short file as TIERS_CORRUPT, just like damaged bytes. */
 bool cold_place_is_away(struct cold *cold, const struct cold_location *place);
 
 #endif

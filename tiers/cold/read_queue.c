@@ -1,4 +1,5 @@
-/* The order of waiting reads: see cold/read_queue.h. */
+/* Queues cold reads, sorts them into disk order, and merges neighbouring ones. cold/read_queue.h
+ * describes the algorithm. */
 #include "cold/read_queue.h"
 
 #include <assert.h>

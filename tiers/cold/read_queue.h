@@ -1,11 +1,12 @@
-/* Reads of cold records that wait for the disk, in the order of their places. Pure.
+/* A queue of cold reads that wait for the disk, ordered by location. It does no I/O itself.
  *
  * The queue has two sets. One is the current sweep of the disk's arm, sorted by segment and offset.
  * The other gathers new requests for the next sweep. So a read waits at most for the rest of one
  * sweep and a whole second one, whatever else arrives (FSCAN: Coffman, Klimko, Ryan, "Analysis of
  * scanning policies for reducing disk seek times", 1972).
  *
- * Neighbours leave the queue together, as one read. Owned by one reader's thread.
+ * Requests for neighbouring records leave the queue together, as one read. A queue belongs to one
+ * reader's thread.
  */
 #ifndef TIERS_COLD_READ_QUEUE_H
 #define TIERS_COLD_READ_QUEUE_H
@@ -19,15 +20,15 @@
 /* Records with a gap up to this size are read together: a disk passes over the gap sooner than it
  * starts another command. */
 #define COLD_READ_GAP_BYTES (16u << 10)
-/* Limit for neighbours that are read together. It takes a hard disk as long as a seek. The next read begins in the
- * last block of this one, which costs another. */
+/* Size limit of a merged read. A hard disk transfers this much in the time of one seek. Splitting a
+ * read costs an extra seek, because the second part begins in the last block of the first. */
 #define COLD_READ_MERGED_BYTES_MAX (1u << 20)
 
 /* A request for one record. */
 struct cold_request {
-    struct cold_request *next; /* In its current list */
+    struct cold_request *next; /* Next request of the same merged read, or of the free list */
     struct cold_reader *reader;
-    struct cold_file *file; /* Acquired */
+    struct cold_file *file; /* The segment's file, acquired until the request ends */
     struct cold_location location;
     enum tiers_space space;
     const void *key; /* Borrowed from the caller */
@@ -43,15 +44,16 @@ struct cold_request {
 };
 
 struct cold_read_queue {
-    struct cold_request **sweep; /* Sorted; those below sweep_at have left */
+    /* The current sweep, sorted. Entries before sweep_at have been taken. */
+    struct cold_request **sweep;
     size_t sweep_at;
     size_t n_sweep;
     struct cold_request **gathering;
     size_t n_gathering;
-    size_t capacity; /* Of each set */
+    size_t capacity; /* Capacity of each of the two arrays */
 };
 
-/* The order of places, as for qsort. */
+/* Compares two locations by segment and then by offset. The result is as for memcmp. */
 static inline int cold_location_compare(const struct cold_location *a,
                                         const struct cold_location *b)
 {
@@ -61,11 +63,11 @@ static inline int cold_location_compare(const struct cold_location *a,
     return (a->offset > b->offset) - (a->offset < b->offset);
 }
 
-/* 0 or TIERS_NO_MEMORY. */
+/* Initialises a queue for `capacity` requests. Returns 0 or TIERS_NO_MEMORY. */
 int cold_read_queue_open(struct cold_read_queue *queue, size_t capacity);
 void cold_read_queue_close(struct cold_read_queue *queue);
 
-/* The queue holds at most `capacity` requests. */
+/* Adds a request to the next sweep. The queue must hold fewer than `capacity` requests. */
 void cold_read_queue_add(struct cold_read_queue *queue, struct cold_request *request);
 
 static inline size_t cold_read_queue_count(const struct cold_read_queue *queue)

@@ -26,13 +26,14 @@
 /* Each fetch keeps a buffer of this size. A larger record gets its own. */
 #define FETCH_BYTES (16u << 10)
 
-/* Compaction yields for this long after a read. */
+/* cold_is_in_demand stays true for this long after a read, so that compaction gives way to readers.
+ */
 #define DEMAND_MS 2000
 
-/* With fewer fetches under way a request starts at once. */
+/* A request starts at once while fewer than this many fetches are under way. */
 #define EAGER_FETCHES 4
 
-/* With this many requests in the queue a submit starts them. */
+/* A submit starts the queued requests once there are this many. */
 #define BATCH_REQUESTS 16
 
 /* A reader that has waited this long for a suspended disk starts no further reads. */
@@ -42,13 +43,14 @@ struct fetch {
     struct cold_reader *reader;
     struct fetch *next_free;
     struct uring_op op;
-    struct cold_request *requests; /* Sorted by place */
-    unsigned char *kept;           /* FETCH_BYTES of the reader's memory */
-    unsigned char *bytes;          /* `kept`, a request's own, or allocated for this time */
+    struct cold_request *requests; /* The requests that this fetch serves, sorted by offset */
+    unsigned char *kept;           /* The fetch's permanent buffer: FETCH_BYTES of reader->memory */
+    /* The buffer in use: `kept`, a request's own buffer, or one allocated for this read. */
+    unsigned char *bytes;
     uint64_t offset;
-    uint32_t length;   /* To read */
-    uint32_t progress; /* Already read */
-    unsigned tries;    /* In a row without progress */
+    uint32_t length;   /* Bytes to read */
+    uint32_t progress; /* Bytes already read */
+    unsigned tries;    /* Consecutive attempts without progress */
 };
 
 struct cold_reader {
@@ -56,21 +58,23 @@ struct cold_reader {
     struct uring *ring;
     struct cold_codec *codec;
     size_t n_requests_max;
-    size_t n_requests; /* Queued and under way */
+    size_t n_requests; /* Requests that are queued or under way */
     unsigned finished; /* Requests ever finished; may wrap */
-    bool delivering;   /* Inside `done` */
-    bool held;         /* See cold_reader_hold */
+    bool delivering;   /* A `done` callback is running */
+    bool held;         /* Submits only queue their requests until the next flush */
     bool closing;
 
-    unsigned char *memory; /* FETCH_BYTES of each fetch */
+    unsigned char *memory; /* The permanent buffers of all fetches, FETCH_BYTES each */
     struct fetch *fetches;
     struct fetch *fetches_free;
     unsigned n_fetches_busy;
-    uint64_t waits_since_ms; /* The last completion, or the first fetch after a rest */
+    /* Time of the last completion, or of the first fetch after the reader was idle. */
+    uint64_t waits_since_ms;
     struct cold_read_queue queue;
     struct cold_request *requests_free;
     size_t n_requests_made;
-    /* One more than the limit: `done` may submit while its own request still holds its place. */
+    /* Has n_requests_max + 1 slots, because `done` may submit while its own request still occupies
+     * a slot. */
     struct cold_request requests[];
 };
 
@@ -118,7 +122,8 @@ int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_r
     if (status == 0) {
         status = cold_read_queue_open(&reader->queue, n + 1);
     }
-    /* cold_open needs a ring too, and has already reported why one fails. */
+    /* Discard the error text: cold_open also opens a ring, and has already reported why that fails.
+     */
     char error_text[1];
     if (status == 0) {
         status = uring_open(cold->threads, cold->read_depth, event_fd, &reader->ring, error_text,
@@ -132,7 +137,9 @@ int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_r
     return 0;
 }
 
-/* Many readers never need the cold tier. So requests and buffers take memory only once they are used. */
+/* Initialises one more request, and puts it on the empty free list. The first call also registers
+ * the buffers with the ring. Both happen lazily to save memory, since many readers never need the
+ * cold tier. */
 static void request_make(struct cold_reader *reader)
 {
     assert(reader->n_requests_made <= reader->n_requests_max);
@@ -164,7 +171,8 @@ void cold_reader_close(struct cold_reader *reader)
 
 /* ----------------------------------------------------------------------------------- completing */
 
-/* Checks that the record is the requested one. */
+/* Verifies and decodes the request's record from the fetch's buffer, and checks that it has the
+ * requested key and revision. */
 static int request_check(const struct cold_request *request, const struct fetch *fetch,
                          struct cold_item *ret_item)
 {
@@ -216,6 +224,8 @@ static void request_finish(struct cold_request *request, int status, const struc
     reader->requests_free = request;
 }
 
+/* Completes all requests of a fetch, and returns the fetch to the free list. If a read for several
+ * requests has failed, it queues each request again, to be read alone. */
 static void fetch_finish(struct fetch *fetch, int status)
 {
     struct cold_reader *reader = fetch->reader;
@@ -263,7 +273,8 @@ static void fetch_queue(struct fetch *fetch)
     uring_queue(fetch->reader->ring, &fetch->op);
 }
 
-/* Where the last record ends. The rest of its block may be missing in the file. */
+/* Returns the file offset at which the fetch's last record ends. The file may lack the rest of that
+ * block. */
 static uint64_t fetch_end(const struct fetch *fetch)
 {
     uint64_t end = 0;
@@ -283,6 +294,8 @@ static void fetch_note(const struct fetch *fetch, int error)
     cold_health_read(&fetch->reader->cold->health, &place, error);
 }
 
+/* Completion callback of a fetch's disk read. Finishes the fetch, or retries after a short read or
+ * a temporary error. */
 static void fetch_read(struct uring_op *op)
 {
     struct fetch *fetch = op->owner;
@@ -319,8 +332,8 @@ static void fetch_read(struct uring_op *op)
 
 /* ------------------------------------------------------------------------------------- starting */
 
-/* Gives the fetch a buffer for its requests. If memory is short, only the first one stays, and the
- * others return to the queue. */
+/* Assigns requests to the fetch, and chooses a buffer for them. If memory is short, the fetch keeps
+ * only the first request, and the others return to the queue. */
 static void fetch_take(struct fetch *fetch, struct cold_request *requests)
 {
     struct cold_read_queue *queue = &fetch->reader->queue;
@@ -484,8 +497,9 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
     if (reader->n_fetches_busy < EAGER_FETCHES || n_queued >= BATCH_REQUESTS) {
         cold_reader_flush(reader);
     } else if (n_queued == 1 && reader->fetches_free != NULL) {
-        uring_wake_owner(
-            reader->ring); /* The disk must not lack this read while the owner sleeps */
+        /* Wake the reader's event loop, so that its next reap starts this read. Otherwise the read
+         * would stay queued while the loop sleeps. */
+        uring_wake_owner(reader->ring);
     }
     return 0;
 }

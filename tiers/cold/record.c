@@ -1,8 +1,9 @@
-/* The codec of cold records: see cold/record.h for the layout.
+/* Encodes and decodes cold records: see cold/record.h for the layout.
  *
- * Encoding compresses straight into the destination. zstd gets too little room for a result that
- * would not pay; it then gives up early, and the value is stored uncompressed. Decoding trusts
- * nothing before the checksum is right, and no length even then.
+ * Encoding compresses straight into the destination. zstd gets only enough room for a result that
+ * saves SAVED_PERCENT. If the result would be larger, zstd gives up early, and the value is stored
+ * uncompressed. Decoding trusts nothing until the checksum matches, and checks all lengths even
+ * then.
  */
 #include "cold/record.h"
 
@@ -15,14 +16,16 @@
 #include <xxhash.h>
 #include <zstd.h>
 
-#define FLAG_COMPRESSED  1
-#define FLAG_DICTIONARY  2
-#define CHECKSUM_OFFSET  64
-#define COMPRESSION      3
-#define SAVED_PERCENT    12
-#define COMPRESS_MIN     64           /* Shorter values gain nothing: a frame costs 10 bytes */
-#define DICTIONARY_MIN   32           /* The same, with a dictionary */
-#define DECODED_KEPT_MAX (256u << 10) /* A larger buffer is freed before the next record */
+#define FLAG_COMPRESSED 1
+#define FLAG_DICTIONARY 2
+#define CHECKSUM_OFFSET 64
+#define COMPRESSION     3
+#define SAVED_PERCENT   12
+/* Shorter values are not compressed: the 10 bytes of a zstd frame's overhead would cancel the gain.
+ */
+#define COMPRESS_MIN     64
+#define DICTIONARY_MIN   32           /* The shortest value that is compressed with a dictionary */
+#define DECODED_KEPT_MAX (256u << 10) /* A decompression buffer above this size is not reused */
 
 /* A failed try to compress costs more than all other work on a record; for short values, setting up
  * zstd is most of it. So after MISSES_MAX failures in a row the codec skips some values: at least
@@ -39,10 +42,11 @@ struct cold_codec {
     ZSTD_DCtx *decompressor;
     unsigned char *decoded; /* The last decompressed value */
     size_t decoded_size;
-    uint32_t dictionary;  /* The last one used; 0: none yet. A new one resets the counts below */
-    unsigned misses;      /* Failed tries in a row */
-    unsigned skipped;     /* This many more values are not tried, */
-    size_t skipped_bytes; /* nor this many more bytes */
+    /* Id of the last dictionary used, or 0. A change of dictionary resets the counts below. */
+    uint32_t dictionary;
+    unsigned misses;      /* Consecutive values that did not compress */
+    unsigned skipped;     /* Values to skip before compression is tried again */
+    size_t skipped_bytes; /* Bytes of values to skip before compression is tried again */
 };
 
 struct header {

@@ -39,7 +39,7 @@
 
 struct cold_codec;
 
-/* NULL: out of memory. */
+/* Creates a codec, which holds the zstd contexts. Returns NULL if out of memory. */
 struct cold_codec *cold_codec_new(void);
 void cold_codec_free(struct cold_codec *codec);
 
@@ -50,19 +50,20 @@ size_t cold_record_bytes_max(size_t key_len, size_t value_len);
  * item's location. Key and value must be within their limits. Returns the record's size, a multiple
  * of COLD_RECORD_ALIGN. Cannot fail.
  *
- * Compresses the value if that saves about an eighth; a short value with `dictionary` (NULL: none).
- * Copies the item's frame instead, if that was made in the same way.
- * If many values in a row do not compress, it tries only some of the next ones.
- * With `codec` NULL, it compresses nothing itself. */
+ * Compresses the value if that saves about an eighth. Short values use `dictionary`, unless it is
+ * NULL. If item->frame was compressed with the dictionary that would be used, that frame is copied
+ * instead. If many values in a row do not compress, the codec tries only some of the next ones. If
+ * `codec` is NULL, the function compresses nothing itself.
+ */
 size_t cold_record_encode(struct cold_codec *codec, const struct cold_item *item,
                           const struct cold_dictionary *dictionary, unsigned char *bytes);
 
 /* Turns an intact record into one of the same size whose value is zeros. */
 void cold_record_blank(unsigned char *bytes, size_t n_bytes);
 
-/* The size of the record that begins with these COLD_RECORD_HEADER_BYTES bytes. It is possible,
- * but not verified: a multiple of COLD_RECORD_ALIGN, at most COLD_RECORD_BYTES_MAX. 0 or
- * TIERS_CORRUPT. */
+/* Gets a record's size from its header, the first COLD_RECORD_HEADER_BYTES of `bytes`. The size is
+ * plausible, but not verified by the checksum: it is a multiple of COLD_RECORD_ALIGN, and at most
+ * COLD_RECORD_BYTES_MAX. Returns 0 or TIERS_CORRUPT. */
 int cold_record_size(const unsigned char *bytes, size_t *ret_bytes);
 
 /* The id of the dictionary that this record needs; 0: none, or the header is damaged. `bytes` has
@@ -79,13 +80,16 @@ struct cold_frame cold_record_frame(const unsigned char *bytes);
 /* Whether exactly these bytes are a record with a valid checksum. Decompresses nothing. */
 bool cold_record_is_intact(const unsigned char *bytes, size_t n_bytes);
 
-/* Verifies and reads a record of exactly `n_bytes`; the bytes may be anything. `dictionary` is the
- * one that cold_record_dictionary names. If the record needs one, NULL or a different one is
- * TIERS_CORRUPT. `ret_item` points into `bytes` or into the codec, and is valid until either
- * changes. Its location stays as it is. 0, TIERS_CORRUPT, TIERS_NO_MEMORY. */
+/* Verifies and decodes a record of exactly `n_bytes`; the bytes may be anything. If the record
+ * needs a dictionary (cold_record_dictionary), `dictionary` must be that one, or the result is
+ * TIERS_CORRUPT.
+ *
+ * `ret_item` points into `bytes` or into the codec, and is valid until either changes.
+ * ret_item->location is not changed. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY.
+ */
 int cold_record_decode(struct cold_codec *codec, const unsigned char *bytes, size_t n_bytes,
                        const struct cold_dictionary *dictionary, struct cold_item *ret_item);
-/* The same for a record that is known to be intact. */
+/* Like cold_record_decode, but skips the checksum. The record must be known to be intact. */
 int cold_record_read(struct cold_codec *codec, const unsigned char *bytes,
                      const struct cold_dictionary *dictionary, struct cold_item *ret_item);
 

@@ -1,7 +1,9 @@
-/* Room on the cold disk: see cold.h.
+/* Decides how much free space of the cold disk the appends may use: see cold.h.
  *
- * Demotion leaves a reserve. If both tiers share a disk, moving values to the cold tier frees no space.
- * Only deletes do, and they need some. So does compaction, which may borrow half of what is left.
+ * Demotion leaves RESERVE_BYTES free. If the warm and the cold tier share a disk, moving values to
+ * the cold tier frees no space. Only deletes do, and they need some free space themselves.
+ * Compaction needs free space, too, and may claim half of the remaining space even if that cuts
+ * into the reserve.
  */
 #include "base/number.h"
 #include "cold/internal.h"
@@ -9,10 +11,12 @@
 #include <sys/statvfs.h>
 
 #define RESERVE_BYTES ((uint64_t)32 << 20)
-/* A disk is short of space with less than this, or with less than a quarter if it is small. */
+/* A disk counts as short of space if less than this is free. For a small disk, the threshold is a
+ * quarter of its size. */
 #define SHORT_BYTES ((uint64_t)1 << 30)
 
-/* If the file system cannot tell, the disk does not count as full. */
+/* Returns the disk's free bytes, and sets *ret_disk_bytes to its size. Both are UINT64_MAX if the
+ * file system cannot tell, so that the disk does not count as full. */
 static uint64_t disk_free(const struct cold *cold, uint64_t *ret_disk_bytes)
 {
     struct statvfs disk;
@@ -41,7 +45,8 @@ uint64_t cold_room_claim(struct cold *cold, uint64_t bytes)
     const uint64_t free_bytes = disk_free(cold, &disk_bytes);
     const uint64_t left_bytes = free_bytes / 2 < RESERVE_BYTES ? free_bytes / 2 : RESERVE_BYTES;
     cold->claim.bytes = bytes < free_bytes - left_bytes ? bytes : free_bytes - left_bytes;
-    /* Copies may be larger than their originals, and others write to the disk, too. */
+    /* Let the appends exceed the claim by half of the unclaimed reserve. Copies may be larger than
+     * their originals, and others write to the disk, too. */
     cold->claim.leaves_bytes = left_bytes / 2;
     return cold->claim.bytes;
 }

@@ -1,13 +1,15 @@
 /* Scans a whole segment, for compaction and the scrubber: see cold_scan_open in cold.h.
  *
- * scan_window.c reads the file; this file finds the records in it.
+ * scan_window.c reads a window of the file into memory; this file finds the records in it.
  *
- * A zero magic begins the padding at the end of a sync: zeros up to the next block. Any other bytes
- * that are not an intact record are damage; so is a block that the disk cannot read. The scan then
- * looks for the next intact record. It tries every multiple of COLD_RECORD_ALIGN, where the checksum
- * tells a record from other bytes. A damaged record's length is no shortcut: it may lead past intact ones.
+ * Zeros in place of a record's magic number begin the padding that a sync has added, up to the next
+ * block. Any other bytes that are not an intact record are damage; so is a block that the disk
+ * cannot read. The scan then looks for the next intact record. It tries every multiple of
+ * COLD_RECORD_ALIGN, where the checksum tells a record from other bytes. It ignores a damaged
+ * record's length, which might lead past intact records.
  *
- * The caller may append to the cold tier meanwhile: its writes overlap with the scan. Mover thread.
+ * The caller may append to the cold tier meanwhile: its writes overlap with the scan. Runs on the
+ * engine's background thread, the mover.
  */
 #include "cold/scan_window.h"
 
@@ -22,10 +24,11 @@
 
 struct cold_scan {
     struct scan_window window;
-    uint64_t position;     /* Of the next record; while `end` is set, of the current one */
-    uint64_t end;          /* Of the current record, by its header; 0: there is none */
-    uint64_t resume;       /* After damage: first possible place of the next record; else 0 */
-    bool lacks_dictionary; /* The disk could not read it */
+    uint64_t position; /* File offset of the current record if `end` is set, else of the next */
+    uint64_t end;      /* End of the current record according to its header; 0: no current record */
+    /* After damage: the offset from which to search for an intact record. Otherwise 0. */
+    uint64_t resume;
+    bool lacks_dictionary; /* The disk could not read the segment's dictionary */
 };
 
 static struct cold *cold_of(const struct cold_scan *scan)
@@ -65,8 +68,8 @@ static int padding_skip(struct cold_scan *scan, uint64_t *position)
     return 0;
 }
 
-/* Makes the window hold the record at `position`, as long as its unverified header says. *ret_end:
- * where the header says that the record ends; 0: it is no possible header. */
+/* Loads the record at `position` into the window, using the length in its unverified header.
+ * *ret_end gets the end of the record, or 0 if the header is invalid. */
 static int record_hold(struct cold_scan *scan, uint64_t position, const unsigned char **ret_bytes,
                        uint64_t *ret_end)
 {
@@ -126,8 +129,8 @@ static int record_read(struct cold_scan *scan, uint64_t position, struct cold_it
     return status == 0 ? record_decode(scan, position, end, ret_item) : status;
 }
 
-/* The first place behind damage at `at` where a record may begin: an unreadable block is skipped as a
- * whole. */
+/* Returns the first offset after the damage at `at` where a record may begin. An unreadable block
+ * is skipped as a whole. */
 static uint64_t behind_damage(const struct cold_scan *scan, uint64_t at)
 {
     uint64_t readable_from = scan->window.readable_from;
@@ -158,7 +161,8 @@ static int intact_find(struct cold_scan *scan)
         at = behind_damage(scan, at);
     }
     scan->resume = scan->window.readable_from = 0;
-    /* Never backwards: in an empty file the scan would begin again. */
+    /* Never move the position backwards. In an empty file it would return to 0, and the scan would
+     * begin again. */
     const uint64_t file_bytes = scan->window.file_bytes;
     scan->position = at + COLD_RECORD_HEADER_BYTES <= file_bytes ? at : number_most(at, file_bytes);
     return 0;
@@ -166,7 +170,8 @@ static int intact_find(struct cold_scan *scan)
 
 /* ---- The interface ---- */
 
-/* Checks header and dictionary. *ret_end: where they end, as far as is known. */
+/* Checks the segment's header and dictionary. *ret_end gets the offset at which they end, or the
+ * end of the first block if the header cannot be used. */
 static int header_check(struct cold_scan *scan, uint64_t *ret_end)
 {
     *ret_end = COLD_BLOCK_BYTES;
@@ -236,7 +241,8 @@ enum cold_sight cold_scan_sight(const struct cold_scan *scan)
                                                                  : COLD_SAW_ALL;
 }
 
-/* Moves to the next record, and makes the window hold it. */
+/* Advances to the next record, and loads it into the window without verifying it. Skips the
+ * segment's header, padding, and damage that an earlier call has reported. */
 static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
 {
     if (scan->end != 0) {

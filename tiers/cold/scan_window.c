@@ -1,4 +1,14 @@
-/* See scan_window.h. */
+/* A sliding window over a segment file, with read-ahead, for sequential scans (scan_window.h).
+ *
+ * If the requested bytes are not in the window, scan_window_hold takes these steps:
+ * 1. Move the window to their first block, and grow it if they would not fit.
+ * 2. Append the results of the read-ahead requests.
+ * 3. Read any bytes that are still missing, and wait for them.
+ * 4. Start new read-ahead requests.
+ *
+ * Failures: a failed read is repeated block by block. An unreadable block or a short file is
+ * reported as damage. If io_uring itself fails, the cold tier stops.
+ */
 #include "cold/scan_window.h"
 
 #include <errno.h>
@@ -7,11 +17,11 @@
 #include <string.h>
 #include <sys/mman.h>
 
-/* With more unreadable blocks than this, the scan takes the disk for failed. */
+/* With more unreadable blocks than this, the scan reports a failed disk instead of damage. */
 #define UNREADABLE_BLOCKS_MAX 256
 
-/* The window holds the rest of one read and all of the next. Window and reads ahead lie in one huge
- * page (COLD_HUGE_PAGE_BYTES). */
+/* The window has room for the rest of one read and all of the next. The window and the read-ahead
+ * buffers share one huge page (COLD_HUGE_PAGE_BYTES). */
 #define READ_BYTES   (COLD_BUFFER_BYTES / 2)
 #define WINDOW_BYTES (2 * READ_BYTES)
 #define MEMORY_BYTES (WINDOW_BYTES + COLD_SCAN_READS_AHEAD * READ_BYTES)
@@ -35,7 +45,8 @@ static struct scan_ahead *ahead_at(struct scan_window *window, unsigned i)
     return &window->ahead[(window->ahead_first + i) % COLD_SCAN_READS_AHEAD];
 }
 
-/* Starts to read the pieces behind the window that are not yet under way. */
+/* Starts the read-ahead requests for the bytes that follow the window, unless they are already
+ * under way. */
 static void ahead_begin(struct scan_window *window)
 {
     uint64_t from = window->offset + window->length;
@@ -68,7 +79,7 @@ static int ahead_wait(struct scan_window *window, const struct scan_ahead *ahead
     return 0;
 }
 
-/* Drops all reads ahead. */
+/* Waits for all read-ahead requests, and discards their results. */
 static int ahead_drop(struct scan_window *window)
 {
     int status = 0;
@@ -79,8 +90,9 @@ static int ahead_drop(struct scan_window *window)
     return status;
 }
 
-/* Moves the first read ahead into the window, if it continues the window. If it does not, or is not
- * complete, the later ones are of no use either: drops them. */
+/* Waits for the first read-ahead request, and appends its bytes to the window. If that read has
+ * failed, is incomplete or does not adjoin the window, the later requests are useless and are
+ * discarded. */
 static int ahead_take(struct scan_window *window)
 {
     struct scan_ahead *ahead = ahead_at(window, 0);
@@ -113,8 +125,8 @@ static int ahead_take(struct scan_window *window)
     return 0;
 }
 
-/* Reads the blocks behind the window up to `end` (at most the capacity). After a failure the window
- * has the blocks that were readable. */
+/* Extends the window up to file offset `end`, which must be within its capacity. Blocks until the
+ * bytes are read. After a failure the window keeps the blocks read so far. */
 static int window_read(struct scan_window *window, uint64_t end)
 {
     struct cold *cold = window->cold;
@@ -129,7 +141,7 @@ static int window_read(struct scan_window *window, uint64_t end)
         };
         int result = uring_run(cold->ring, &cold->run_op);
         if (cold->run_op.under_way) {
-            /* The kernel may still write to the memory */
+            /* Leak the memory, because the kernel may still write to it. */
             window->bytes = NULL;
             window->memory = NULL;
             return ring_failed(cold, result);
@@ -162,7 +174,7 @@ static int window_read(struct scan_window *window, uint64_t end)
     return 0;
 }
 
-/* After a failed large read: reads single blocks up to `end` until one fails. That one counts as
+/* Repeats a failed large read block by block, up to `end`. Reports the first unreadable block as
  * damage. */
 static int window_read_blocks(struct scan_window *window, uint64_t end)
 {

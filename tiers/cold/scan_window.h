@@ -1,14 +1,16 @@
-/* The part of a segment that a scan has in memory. It moves forward, and grows only for a larger
- * record. The next pieces are read ahead while the caller looks at the records in the window.
+/* The *window* is the part of a segment that a scan has in memory. It moves forward, and grows only
+ * for a record that would not fit. The following bytes are read ahead while the caller looks at the
+ * records in the window.
  *
- * If a read ahead fails, the window drops it and reads the same bytes again when it needs them.
- * Mover thread. */
+ * If a read-ahead request fails, the window drops it, and reads the same bytes again when it needs
+ * them. Runs on the engine's background thread, the mover.
+ */
 #ifndef TIERS_COLD_SCAN_WINDOW_H
 #define TIERS_COLD_SCAN_WINDOW_H
 
 #include "cold/internal.h"
 
-/* A read ahead: a part of the file behind the window. */
+/* A read-ahead request, for a part of the file that follows the window. */
 struct scan_ahead {
     unsigned char *bytes;
     struct uring_op op;
@@ -19,24 +21,26 @@ struct scan_window {
     struct cold *cold;
     struct cold_file *file;
     uint64_t file_bytes;
-    unsigned char *memory; /* Of the window, until it grows, and of the reads ahead */
-    unsigned char *bytes;  /* The window; aligned to blocks. NULL: the ring has failed */
+    /* One allocation for the read-ahead buffers and, until it grows, the window. */
+    unsigned char *memory;
+    unsigned char *bytes; /* The window's bytes, aligned to blocks; NULL if io_uring has failed */
     size_t capacity;
-    uint64_t offset; /* Of bytes[0] in the file; starts a block */
+    uint64_t offset; /* File offset of bytes[0]; a multiple of the block size */
     size_t length;
-    uint64_t readable_from; /* Behind the last block that the disk could not read; 0: it could */
-    unsigned unreadable;    /* Number of such blocks */
-    bool cut;               /* The file is too short, and the caller does not know yet */
-    bool is_short;          /* Whether or not the caller knows */
+    uint64_t readable_from; /* File offset just after the last unreadable block, or 0 */
+    unsigned unreadable;    /* Number of unreadable blocks found so far */
+    bool cut;               /* The file is too short, and the scan has not yet reported that */
+    bool is_short;          /* The file is too short. Unlike `cut`, this stays set */
     uint64_t bytes_read;
     bool reads_ahead;
-    struct scan_ahead ahead[COLD_SCAN_READS_AHEAD]; /* Used in turns */
-    unsigned ahead_first;                           /* The one directly behind the window */
+    struct scan_ahead ahead[COLD_SCAN_READS_AHEAD]; /* Circular buffer of read-ahead requests */
+    unsigned ahead_first; /* Index in `ahead` of the request that directly follows the window */
 };
 
 /* Opens the segment. After a failure there is nothing to close. */
 int scan_window_open(struct scan_window *window, struct cold *cold, uint64_t id);
-/* Returns false if the ring has failed. The kernel may then still use `window`: do not free it. */
+/* Closes the window. Returns false if io_uring has failed. The kernel may then still use `window`,
+ * so the caller must not free it. */
 bool scan_window_close(struct scan_window *window);
 
 /* Makes the window hold `need` bytes from `position` on, and returns their address. */

@@ -1,4 +1,9 @@
-/* See cold/stream.h. Each step looks at the bytes from `offset` on, and says how many of them it takes. */
+/* Parses a segment file from a stream of bytes, and finds its intact records (cold/stream.h).
+ *
+ * Each step parses one element at stream->offset: the segment's header, a record, or padding. It
+ * returns the element's size in *ret_taken. After damage, parsing is tried again COLD_RECORD_ALIGN
+ * bytes later.
+ */
 #include "cold/stream.h"
 
 #include "base/bytes.h"
@@ -7,7 +12,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* A step returns 0, TIERS_CORRUPT, another failure, or this. */
+/* Result of a parsing step whose input is incomplete. Otherwise a step returns 0 or a TIERS_ code.
+ */
 #define NEEDS_MORE 1
 
 void cold_stream_begin(struct cold_stream *stream, uint64_t id)
@@ -42,7 +48,7 @@ static int header_take(struct cold_stream *stream, const unsigned char *bytes, s
                : TIERS_CORRUPT;
 }
 
-/* Zeros up to the next block. */
+/* Parses padding, which must be zeros up to the next block boundary. */
 static int padding_take(const struct cold_stream *stream, const unsigned char *bytes, size_t n,
                         size_t *ret_taken)
 {

@@ -1,24 +1,28 @@
-/* Finds the intact records of a segment whose bytes pass by in order. No I/O. One thread.
+/* Finds the intact records of a segment whose bytes the caller supplies in order. It does no I/O. A
+ * stream belongs to one thread.
  *
- * After damage it tries every multiple of COLD_RECORD_ALIGN, as a scan does (cold/scan.c). So it may also find a
- * record within a damaged one's value: only the index tells what is live. */
+ * After damage it looks for a record at every multiple of COLD_RECORD_ALIGN, as a scan does
+ * (cold/scan.c). So it may also find a record inside a damaged record's value. Only the index tells
+ * which records are live.
+ */
 #ifndef TIERS_COLD_STREAM_H
 #define TIERS_COLD_STREAM_H
 
 #include "cold/record.h"
 
-/* Zeroed, with `visit` set, it is ready for cold_stream_begin. */
+/* The parser's state. Zero it, set `visit`, and then call cold_stream_begin. */
 struct cold_stream {
-    /* Gets a record that has passed its checksum, without its value. 0, or a negative code that ends the work. */
+    /* Called for each record with a valid checksum; the record comes without its value. Returns 0,
+     * or a negative code that stops the parsing. */
     int (*visit)(void *context, const struct cold_item *record);
     void *context;
 
     uint64_t id;
-    uint64_t offset;        /* Of the first byte that has yet to be taken */
-    bool is_damaged;        /* Some bytes before that are neither header, record nor padding */
-    uint64_t damage_offset; /* The first of them */
+    uint64_t offset;        /* File offset of the first byte that is not yet parsed */
+    bool is_damaged;        /* Some bytes before `offset` are neither header, record nor padding */
+    uint64_t damage_offset; /* File offset of the first damage, if is_damaged */
 
-    const unsigned char *record; /* During `visit` */
+    const unsigned char *record; /* The current record's raw bytes; valid only during `visit` */
     struct cold_codec *codec;
     struct cold_dictionary *dictionary;
 };
@@ -26,13 +30,16 @@ struct cold_stream {
 void cold_stream_begin(struct cold_stream *stream, uint64_t id);
 void cold_stream_free(struct cold_stream *stream);
 
-/* `bytes` are those of the file from `offset` on. Takes all whole records, and advances `offset`. The next call must
- * offer the rest again, with more behind it, unless this is the end of the file.
+/* Parses all complete records in `bytes`, and advances stream->offset. `bytes` must begin at that
+ * offset of the file. The next call must pass the unparsed rest again, followed by more bytes. Set
+ * `is_end` if `bytes` reaches the end of the file.
  *
- * 0, the code of `visit`, TIERS_VERSION, TIERS_NO_MEMORY. */
+ * Returns 0, the error of `visit`, TIERS_VERSION or TIERS_NO_MEMORY.
+ */
 int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, size_t n, bool is_end);
 
-/* For `visit`: the value of its record, valid until it returns. 0, TIERS_CORRUPT, TIERS_NO_MEMORY. */
+/* Decodes the current record's value. Call it only inside `visit`; the value is valid until `visit`
+ * returns. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
 int cold_stream_value(struct cold_stream *stream, const void **ret_value);
 
 #endif
