@@ -272,9 +272,12 @@ int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, si
     struct damage *damage = tiers->damage;
     pthread_mutex_lock(&damage->mutex);
     struct damaged *damaged = damaged_add(tiers, space, key, key_len, item);
-    const int status = damaged != NULL                 ? damaged_await(damaged, ret_record)
-                       : damage->n_failing < damage->n ? TIERS_BUSY
-                                                       : TIERS_CORRUPT;
+    int status;
+    if (damaged != NULL) {
+        status = damaged_await(damaged, ret_record);
+    } else {
+        status = damage->n_failing < damage->n ? TIERS_BUSY : TIERS_CORRUPT;
+    }
     pthread_mutex_unlock(&damage->mutex);
     return status;
 }
@@ -331,13 +334,15 @@ void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden
         i++;
     }
     struct tiers_hidden *known = &damage->hidden[i];
-    if (i == damage->n_hidden
-            ? i < TIERS_HIDDEN_MAX
-            : known->last_len > 0 &&
-                  (hidden->last_len == 0 ||
-                   key_compare(hidden->last, hidden->last_len, known->last, known->last_len) > 0)) {
+    if (i == damage->n_hidden) {
+        if (i < TIERS_HIDDEN_MAX) {
+            *known = *hidden;
+            damage->n_hidden++;
+        }
+    } else if (known->last_len > 0 &&
+               (hidden->last_len == 0 ||
+                key_compare(hidden->last, hidden->last_len, known->last, known->last_len) > 0)) {
         *known = *hidden;
-        damage->n_hidden += i == damage->n_hidden;
     }
     pthread_mutex_unlock(&damage->mutex);
 }
@@ -589,9 +594,12 @@ bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, c
         return false;
     }
     int error = warm_read_begin(read);
-    error = error == 0 && from_len > 0 ? warm_get(read, TIERS_SPACE_USER, from, from_len, &item)
-                                       : error;
-    error = error == TIERS_NOT_FOUND ? 0 : error;
+    if (error == 0 && from_len > 0) {
+        error = warm_get(read, TIERS_SPACE_USER, from, from_len, &item);
+    }
+    if (error == TIERS_NOT_FOUND) {
+        error = 0;
+    }
     for (size_t n = 0;
          n < keys_max && error == 0 && (to_len == 0 || key_compare(from, from_len, to, to_len) < 0);
          n++) {

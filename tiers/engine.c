@@ -235,12 +235,12 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
                                                size_t key_len, const struct warm_item *item)
 {
     const void *value = NULL;
-    const struct tiers_record *record =
-        !item->cold && item->value_len <= SHORT_VALUE_BYTES_MAX &&
-                warm_value(read, item, &value) == 0
-            ? record_new(TIERS_SPACE_USER, key, key_len, value, item->value_len, &item->meta,
-                         &item->claims)
-            : NULL;
+    if (item->cold || item->value_len > SHORT_VALUE_BYTES_MAX ||
+        warm_value(read, item, &value) != 0) {
+        return NULL;
+    }
+    const struct tiers_record *record = record_new(TIERS_SPACE_USER, key, key_len, value,
+                                                   item->value_len, &item->meta, &item->claims);
     if (record != NULL && tiers_record_digest(record) != item->digest) {
         tiers_record_release(record);
         return NULL;
@@ -287,7 +287,10 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
         replaced_tell(tiers, record, old);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
-    uint64_t now_ms = dirty_active_opened_ms(tiers->dirty) == 0 ? engine_now_ms(tiers) : 0;
+    uint64_t now_ms = 0;
+    if (dirty_active_opened_ms(tiers->dirty) == 0) {
+        now_ms = engine_now_ms(tiers);
+    }
     int error = dirty_add(tiers->dirty, hash, record, now_ms);
     if (error == 0) {
         hot_write(tiers->hot, hash, record);
@@ -360,9 +363,12 @@ static bool generation_has_rows_enough(struct tiers *tiers)
 static int generation_close(struct tiers *tiers)
 {
     const int error = dirty_freeze(tiers->dirty, &tiers->applying);
-    tiers->covers_damage = tiers->covers_damage && error != 0;
-    tiers->frozen_revision = error ? tiers->frozen_revision : tiers->applying.revision;
-    return error;
+    if (error != 0) {
+        return error;
+    }
+    tiers->covers_damage = false;
+    tiers->frozen_revision = tiers->applying.revision;
+    return 0;
 }
 
 /* Closes the active generation if it is large or old enough, and returns true if it did. The
@@ -406,7 +412,9 @@ void tiers_apply_end(struct tiers *tiers)
 void tiers_apply_abandon(struct tiers *tiers)
 {
     if (tiers->apply_group) {
-        tiers->apply_error = tiers->apply_error != 0 ? tiers->apply_error : TIERS_STOPPED;
+        if (tiers->apply_error == 0) {
+            tiers->apply_error = TIERS_STOPPED;
+        }
         tiers_apply_end(tiers);
     }
 }
@@ -518,7 +526,10 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     uint64_t hash = record_key_hash(space, key, key_len);
     struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
-    const bool may_exist = error == 0 ? old.exists : damage_cover(tiers, space, error);
+    bool may_exist = old.exists;
+    if (error != 0) {
+        may_exist = damage_cover(tiers, space, error);
+    }
     if (may_exist) {
         if (space == TIERS_SPACE_USER) {
             atomic_store(&tiers->deletion, tiers->applying.revision);
@@ -539,11 +550,15 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
     const uint64_t hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
     struct engine_current old = {0};
     int error = apply_refusal(tiers);
-    error = error ? error : current_get(tiers, hash, TIERS_SPACE_USER, key, key_len, &old);
     if (error == 0) {
-        error = damage_cover(tiers, TIERS_SPACE_USER, TIERS_CORRUPT)
-                    ? record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old)
-                    : TIERS_CORRUPT;
+        error = current_get(tiers, hash, TIERS_SPACE_USER, key, key_len, &old);
+    }
+    if (error == 0) {
+        if (damage_cover(tiers, TIERS_SPACE_USER, TIERS_CORRUPT)) {
+            error = record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old);
+        } else {
+            error = TIERS_CORRUPT;
+        }
     } else if (error == TIERS_CORRUPT) {
         error = 0; /* The key is unreadable already */
     }

@@ -98,8 +98,10 @@ bool tiers_keep(struct tiers *tiers)
     if (!atomic_load_explicit(&kept->has_begun, memory_order_relaxed)) {
         return false;
     }
-    struct kept_pending *pending =
-        kept->revision <= tiers->frozen_revision ? malloc(sizeof(*pending)) : NULL;
+    struct kept_pending *pending = NULL;
+    if (kept->revision <= tiers->frozen_revision) {
+        pending = malloc(sizeof(*pending));
+    }
     struct kept_pending **chain = chain_of(kept, tiers_record_key(by), by->key_len);
     pthread_mutex_lock(&kept->mutex);
     kept->until_max = tiers_record_meta(by)->mod_revision;
@@ -116,7 +118,12 @@ bool tiers_keep(struct tiers *tiers)
         if (*chain != NULL) {
             (*chain)->link = &pending->older;
         }
-        *chain = *(kept->first != NULL ? &kept->last->next : &kept->first) = pending;
+        *chain = pending;
+        if (kept->first != NULL) {
+            kept->last->next = pending;
+        } else {
+            kept->first = pending;
+        }
         kept->last = pending;
         kept->n_pending++;
     }
@@ -216,7 +223,11 @@ void kept_erase(struct tiers *tiers, uint64_t serial, uint64_t revision, const v
             (struct kept_erasure){NULL, serial, tiers->applying.index, revision, from_len, to_len};
         memcpy(mempcpy(erasure->bounds, from_len > 0 ? from : "", from_len), to_len > 0 ? to : "",
                to_len);
-        *(kept->erasures != NULL ? &kept->last_erasure->next : &kept->erasures) = erasure;
+        if (kept->erasures != NULL) {
+            kept->last_erasure->next = erasure;
+        } else {
+            kept->erasures = erasure;
+        }
         kept->last_erasure = erasure;
         kept->n_erasures++;
     }

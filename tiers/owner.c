@@ -36,9 +36,10 @@
 
 static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
 {
-    return snprintf(ret_path, PATH_MAX, "%s/" OWNER_MARK_NAME, directory) < PATH_MAX
-               ? file_open(AT_FDCWD, ret_path, flags, 0600)
-               : -1;
+    if (snprintf(ret_path, PATH_MAX, "%s/" OWNER_MARK_NAME, directory) >= PATH_MAX) {
+        return -1;
+    }
+    return file_open(AT_FDCWD, ret_path, flags, 0600);
 }
 
 /* Returns the number in the directory's mark, or 0 if the mark is missing or damaged. */
@@ -62,9 +63,17 @@ static bool mark_write(const char *directory, uint64_t number)
     const int n =
         snprintf(text, sizeof(text), MARK_MAGIC " %016" PRIx64 " %016" PRIx64 "\n", number, number);
     const int fd = mark_open(directory, O_WRONLY | O_CREAT | O_TRUNC, path);
-    return fd >= 0 &&
-           file_close(fd, file_write(fd, text, (size_t)n, 0) == 0 ? file_sync(fd) : -1) == 0 &&
-           file_parent_sync(path) == 0;
+    if (fd < 0) {
+        return false;
+    }
+    int result = -1;
+    if (file_write(fd, text, (size_t)n, 0) == 0) {
+        result = file_sync(fd);
+    }
+    if (file_close(fd, result) != 0) {
+        return false;
+    }
+    return file_parent_sync(path) == 0;
 }
 
 void owner_mark(const char *warm_dir, const char *cold_dir)
@@ -144,10 +153,12 @@ static int segment_compare(struct cold *cold, struct warm_read *read, uint64_t i
     while (error == 0 && tally.placed < MATCHES_ENOUGH && !tally.contradicted) {
         struct cold_item record;
         error = cold_scan_next(scan, &record);
-        tally.damaged |= error == TIERS_CORRUPT;
-        error = error == 0               ? record_compare(read, &record, &tally)
-                : error == TIERS_CORRUPT ? 0
-                                         : error;
+        if (error == 0) {
+            error = record_compare(read, &record, &tally);
+        } else if (error == TIERS_CORRUPT) {
+            tally.damaged = true;
+            error = 0;
+        }
     }
     cold_scan_close(scan);
     *ret_tally = tally;
@@ -215,8 +226,11 @@ static int records_judge(struct warm *warm, struct cold *cold, const struct warm
     }
     error = warm_read_begin(read);
     if (error == 0) {
-        error = live > 0 ? live_segment_judge(cold, read, &segments[live - 1], ret_is_own)
-                         : leftovers_judge(cold, read, segments, n, is_marked, ret_is_own);
+        if (live > 0) {
+            error = live_segment_judge(cold, read, &segments[live - 1], ret_is_own);
+        } else {
+            error = leftovers_judge(cold, read, segments, n, is_marked, ret_is_own);
+        }
         warm_read_end(read);
     }
     warm_read_close(read);
@@ -278,7 +292,9 @@ int owner_check(struct warm *warm, const char *warm_dir, const struct cold_optio
     if (error != 0) {
         return error;
     }
-    error = is_own ? 0 : records_judge(warm, found, segments, n, mark != 0, &is_own);
+    if (!is_own) {
+        error = records_judge(warm, found, segments, n, mark != 0, &is_own);
+    }
     if (error != 0) {
         error_text_print(error_text, error_text_size, "cannot compare %s with its index: %s %s",
                          cold->directory, tiers_strerror(error), cold_error_text(found));

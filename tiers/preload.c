@@ -206,11 +206,12 @@ static const struct tiers_record *record_keep(struct tiers_preload *preload,
                                               struct warm_read *snapshot, const struct query *query,
                                               const struct warm_item *found)
 {
+    if (query->space != TIERS_SPACE_USER || found->meta.mod_revision > preload->replaced_max ||
+        preload->records_bytes >= RECORDS_BYTES_MAX) {
+        return NULL;
+    }
     const struct tiers_record *record =
-        query->space == TIERS_SPACE_USER && found->meta.mod_revision <= preload->replaced_max &&
-                preload->records_bytes < RECORDS_BYTES_MAX
-            ? engine_short_record(snapshot, query->key, query->key_len, found)
-            : NULL;
+        engine_short_record(snapshot, query->key, query->key_len, found);
     if (record != NULL) {
         preload->records_bytes += record->charge;
     }
@@ -229,9 +230,9 @@ static void key_read(struct tiers_preload *preload, struct warm_read *snapshot, 
         item->current = engine_current_of(&found);
         /* Keep only a value that is stored inline. A large value has pages of its own, for which
          * the applier must not wait. */
-        item->current.record = former.kind == RECORD_FORMER_INLINE
-                                   ? record_keep(preload, snapshot, &query, &found)
-                                   : NULL;
+        if (former.kind == RECORD_FORMER_INLINE) {
+            item->current.record = record_keep(preload, snapshot, &query, &found);
+        }
     }
     item->current.former = former;
     atomic_store(&item->is_known, error == 0 || error == TIERS_NOT_FOUND);
@@ -352,7 +353,9 @@ static bool key_is_resident(struct tiers_preload *preload, enum tiers_space spac
 static void key_sample(struct tiers_preload *preload, enum tiers_space space, const void *key,
                        size_t key_len)
 {
-    (void)(snapshot_refresh(preload) && key_is_resident(preload, space, key, key_len));
+    if (snapshot_refresh(preload)) {
+        (void)key_is_resident(preload, space, key, key_len);
+    }
     snapshot_rest(preload->tiers);
 }
 

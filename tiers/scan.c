@@ -75,21 +75,25 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
         return error;
     }
     error = warm_read_open(tiers->warm, &snapshot);
-    if (error == 0) {
-        error = warm_read_begin(snapshot);
+    if (error != 0) {
+        goto done;
     }
-    if (error == 0) {
-        struct rows rows = {.view = view,
-                            .snapshot = snapshot,
-                            .space = space,
-                            .to = {to, to_len},
-                            .passes_damage = scan == SCAN_READABLE_KEYS};
-        if (rows.passes_damage) {
-            warm_read_pass_damage(snapshot);
-        }
-        error = rows_visit(tiers, &rows, first, &start, scan == SCAN_VALUES, visit, context);
-        warm_read_end(snapshot);
+    error = warm_read_begin(snapshot);
+    if (error != 0) {
+        goto done;
     }
+    struct rows rows = {.view = view,
+                        .snapshot = snapshot,
+                        .space = space,
+                        .to = {to, to_len},
+                        .passes_damage = scan == SCAN_READABLE_KEYS};
+    if (rows.passes_damage) {
+        warm_read_pass_damage(snapshot);
+    }
+    error = rows_visit(tiers, &rows, first, &start, scan == SCAN_VALUES, visit, context);
+    warm_read_end(snapshot);
+
+done:
     if (snapshot != NULL) {
         warm_read_close(snapshot);
     }

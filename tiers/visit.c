@@ -54,19 +54,24 @@ int tiers_each(struct tiers *tiers, enum tiers_space space,
                int (*visit)(void *context, const struct tiers_record *record), void *context)
 {
     struct warm_read *read = NULL;
-    int error = tiers_flush(tiers);
-    if (error == 0) {
-        error = warm_read_open(tiers->warm, &read);
-    }
     struct tiers_reader *reader = NULL;
-    if (error == 0) {
-        error = reader_open_quiet(tiers, &reader);
-    }
     int stopped = 0;
-    if (error == 0) {
-        error = keys_visit(read, reader, space, visit, context, &stopped);
-        tiers_reader_close(reader);
+    int error = tiers_flush(tiers);
+    if (error != 0) {
+        return error;
     }
+    error = warm_read_open(tiers->warm, &read);
+    if (error != 0) {
+        goto done;
+    }
+    error = reader_open_quiet(tiers, &reader);
+    if (error != 0) {
+        goto done;
+    }
+    error = keys_visit(read, reader, space, visit, context, &stopped);
+    tiers_reader_close(reader);
+
+done:
     if (read != NULL) {
         warm_read_close(read);
     }

@@ -255,16 +255,19 @@ static int active_sync(struct cold *cold)
         return 0;
     }
     int status = cold_write_flush(cold);
-    if (status == 0) {
-        status = cold_write_drain(cold);
+    if (status != 0) {
+        return status;
     }
-    if (status == 0) {
-        status = fsync_descriptor(cold, cold->active_fd, "a cold segment");
+    status = cold_write_drain(cold);
+    if (status != 0) {
+        return status;
     }
-    if (status == 0) {
-        cold->touched[cold->n_touched - 1].bytes = cold_write_end(cold);
+    status = fsync_descriptor(cold, cold->active_fd, "a cold segment");
+    if (status != 0) {
+        return status;
     }
-    return status;
+    cold->touched[cold->n_touched - 1].bytes = cold_write_end(cold);
+    return 0;
 }
 
 /* Seals the active segment. The caller has made sure that no write to it is under way. */
@@ -413,8 +416,11 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
         .offset = cold_write_end(cold),
         .bytes = (uint32_t)n_bytes,
     };
-    status = room != NULL ? cold_write_take(cold, n_bytes)
-                          : cold_write_put(cold, cold->scratch, n_bytes);
+    if (room != NULL) {
+        status = cold_write_take(cold, n_bytes);
+    } else {
+        status = cold_write_put(cold, cold->scratch, n_bytes);
+    }
     if (cold->scratch_size > SCRATCH_KEPT_MAX) {
         free(cold->scratch);
         cold->scratch = NULL;

@@ -112,13 +112,13 @@ static int dictionary_load(struct cold_dictionaries *set, struct cold_files *fil
     if (dictionary == NULL) {
         status = blocks_read(files, file, bytes, (size_t)cold_align_up(header.dictionary_bytes),
                              COLD_BLOCK_BYTES);
-        if (status == 0 &&
-            XXH3_64bits(bytes, header.dictionary_bytes) != header.dictionary_checksum) {
-            status = TIERS_CORRUPT;
+        if (status != 0) {
+            return status;
         }
-        if (status == 0) {
-            status = cold_dictionary_new(bytes, header.dictionary_bytes, &dictionary);
+        if (XXH3_64bits(bytes, header.dictionary_bytes) != header.dictionary_checksum) {
+            return TIERS_CORRUPT;
         }
+        status = cold_dictionary_new(bytes, header.dictionary_bytes, &dictionary);
         if (status != 0) {
             return status;
         }
@@ -132,10 +132,12 @@ int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *file
                           const struct cold_file *file, uint32_t id,
                           struct cold_dictionary **ret_dictionary)
 {
-    struct cold_dictionary *dictionary = id != 0 ? loaded_dictionary_find(set, id) : NULL;
-    if (dictionary != NULL) {
-        *ret_dictionary = dictionary;
-        return 0;
+    if (id != 0) {
+        struct cold_dictionary *dictionary = loaded_dictionary_find(set, id);
+        if (dictionary != NULL) {
+            *ret_dictionary = dictionary;
+            return 0;
+        }
     }
     size_t n_bytes = (size_t)cold_align_up(COLD_DICTIONARY_BYTES_MAX);
     unsigned char *bytes = aligned_alloc(COLD_BLOCK_BYTES, n_bytes);

@@ -179,10 +179,13 @@ static uint64_t held_back_bytes(const struct cold_samples *samples, size_t first
     uint64_t total = 0;
     for (size_t i = first; i < samples->n && to != NULL && context != NULL; i++) {
         size_t size = samples->sizes[i];
-        size_t n = dictionary != NULL
-                       ? ZSTD_compress_usingCDict(context, to, size - 1, bytes, size,
-                                                  dictionary->compressor)
-                       : ZSTD_compressCCtx(context, to, size - 1, bytes, size, COMPRESSION);
+        size_t n;
+        if (dictionary != NULL) {
+            n = ZSTD_compress_usingCDict(context, to, size - 1, bytes, size,
+                                         dictionary->compressor);
+        } else {
+            n = ZSTD_compressCCtx(context, to, size - 1, bytes, size, COMPRESSION);
+        }
         total += ZSTD_isError(n) ? size : n;
         bytes += size;
     }
@@ -209,8 +212,10 @@ static int dictionary_train(struct cold_samples *samples, const struct cold_dict
     size_t n_bytes = ZDICT_trainFromBuffer(bytes, COLD_DICTIONARY_BYTES_MAX, samples->bytes,
                                            samples->sizes, (unsigned)n_training);
     struct cold_dictionary *dictionary = NULL;
-    int status =
-        ZDICT_isError(n_bytes) ? TIERS_NOT_FOUND : cold_dictionary_new(bytes, n_bytes, &dictionary);
+    int status = TIERS_NOT_FOUND;
+    if (!ZDICT_isError(n_bytes)) {
+        status = cold_dictionary_new(bytes, n_bytes, &dictionary);
+    }
     free(bytes);
     if (status != 0) {
         return status;

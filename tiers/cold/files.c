@@ -136,13 +136,16 @@ static void removable_add(struct cold_files *files, struct cold_file *file)
 int cold_files_add(struct cold_files *files, uint64_t id, uint64_t bytes)
 {
     struct cold_file *file = file_new(id, bytes);
-    int status = file == NULL ? TIERS_NO_MEMORY : items_append(files, file);
+    if (file == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int status = items_append(files, file);
     if (status != 0) {
         free(file);
-    } else {
-        atomic_fetch_add(&files->bytes, bytes);
+        return status;
     }
-    return status;
+    atomic_fetch_add(&files->bytes, bytes);
+    return 0;
 }
 
 bool cold_files_has(const struct cold_files *files, uint64_t id)
@@ -195,24 +198,29 @@ int cold_files_create(struct cold_files *files, uint64_t id, struct cold_file **
     if (file == NULL) {
         return TIERS_NO_MEMORY;
     }
+    int status;
     int fd = open_maybe_direct(files, name, O_WRONLY | O_CREAT | O_EXCL);
     if (fd == -1) {
-        int error = errno;
-        file_free(file);
-        return uring_status(error);
+        status = uring_status(errno);
+        goto fail;
     }
     pthread_mutex_lock(&files->lock);
-    int status = items_append(files, file);
+    status = items_append(files, file);
     pthread_mutex_unlock(&files->lock);
     if (status != 0) {
-        (void)close(fd);
-        (void)file_unlink(files->directory_fd, name);
-        file_free(file);
-        return status;
+        goto fail;
     }
     *ret_file = file;
     *ret_fd = fd;
     return 0;
+
+fail:
+    if (fd != -1) {
+        (void)close(fd);
+        (void)file_unlink(files->directory_fd, name);
+    }
+    file_free(file);
+    return status;
 }
 
 void cold_files_publish(struct cold_files *files, struct cold_file *file, uint64_t bytes)
@@ -476,5 +484,8 @@ int cold_files_read(struct cold_files *files, const struct cold_file *file, void
         cold_files_refuse_direct(files, file->fd);
         n = file_read(file->fd, bytes, n_bytes, offset);
     }
-    return n < 0 ? uring_status(errno) : (size_t)n < n_bytes ? TIERS_CORRUPT : 0;
+    if (n < 0) {
+        return uring_status(errno);
+    }
+    return (size_t)n < n_bytes ? TIERS_CORRUPT : 0;
 }

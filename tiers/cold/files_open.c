@@ -82,8 +82,10 @@ static int leftover_take(struct cold_files *files, uint64_t id, const char *name
         return errno;
     }
     const uint64_t bytes = cold_align_down((uint64_t)status.st_size);
-    return bytes == 0 || !S_ISREG(status.st_mode) || cold_files_add(files, id, bytes) == 0 ? 0
-                                                                                           : ENOMEM;
+    if (bytes == 0 || !S_ISREG(status.st_mode)) {
+        return 0;
+    }
+    return cold_files_add(files, id, bytes) == 0 ? 0 : ENOMEM;
 }
 
 /* Deletes the segment files that the index does not know. If `takes` is true, it registers them
@@ -102,21 +104,29 @@ static int leftovers_settle(struct cold_files *files, bool takes, char *error_te
         const char *name = entries[i]->d_name;
         uint64_t id;
         if (status == 0 && cold_name_parse(name, &id) && !cold_files_has(files, id)) {
-            const int error = takes ? leftover_take(files, id, name)
-                              : file_unlink(files->directory_fd, name) != 0 ? errno
-                                                                            : 0;
-            status = error == 0 ? 0
-                                : open_fail(error_text, error_text_size, error,
-                                            takes ? "read" : "delete", files->directory, name);
+            int error = 0;
+            if (takes) {
+                error = leftover_take(files, id, name);
+            } else if (file_unlink(files->directory_fd, name) != 0) {
+                error = errno;
+            }
+            if (error != 0) {
+                status = open_fail(error_text, error_text_size, error, takes ? "read" : "delete",
+                                   files->directory, name);
+            }
             deleted = !takes;
         }
         free(entries[i]);
     }
     free(entries);
-    return status == 0 && deleted && file_sync(files->directory_fd) != 0
-               ? open_fail(error_text, error_text_size, errno, "delete unused segments in",
-                           files->directory, "")
-               : status;
+    if (status != 0) {
+        return status;
+    }
+    if (deleted && file_sync(files->directory_fd) != 0) {
+        return open_fail(error_text, error_text_size, errno, "delete unused segments in",
+                         files->directory, "");
+    }
+    return 0;
 }
 
 /* Checks the size of a known segment. If `cuts` is true, it also truncates any bytes that a crash
@@ -165,21 +175,28 @@ static int known_check_size(struct cold_files *files, const struct cold_file *fi
 static int tails_cut(struct cold_files *files, const struct cold_file *active, char *error_text,
                      size_t error_text_size)
 {
-    int status = 0;
-    for (size_t i = 0; i < files->n && status == 0; i++) {
-        if (files->items[i] != active && files->items[i]->bytes > 0) {
-            status = known_check_size(files, files->items[i], true, error_text, error_text_size);
-            status = status == TIERS_CORRUPT && files->accepts_damage ? 0 : status;
+    for (size_t i = 0; i < files->n; i++) {
+        if (files->items[i] == active || files->items[i]->bytes == 0) {
+            continue;
+        }
+        const int status =
+            known_check_size(files, files->items[i], true, error_text, error_text_size);
+        const bool is_tolerated = status == TIERS_CORRUPT && files->accepts_damage;
+        if (status != 0 && !is_tolerated) {
+            return status;
         }
     }
-    return status;
+    return 0;
 }
 
 int cold_files_tidy(struct cold_files *files, const struct cold_file *active, char *error_text,
                     size_t error_text_size)
 {
     const int status = tails_cut(files, active, error_text, error_text_size);
-    return status != 0 ? status : leftovers_settle(files, false, error_text, error_text_size);
+    if (status != 0) {
+        return status;
+    }
+    return leftovers_settle(files, false, error_text, error_text_size);
 }
 
 static int known_check_header(struct cold_files *files, const struct cold_file *file,
@@ -211,6 +228,27 @@ static int known_check_header(struct cold_files *files, const struct cold_file *
                  files->directory, name);
     }
     return status;
+}
+
+/* Checks the sizes of all known segments, and the headers of the newest ones. Changes no file. */
+static int known_check_all(struct cold_files *files, char *error_text, size_t error_text_size)
+{
+    for (size_t i = 0; i < files->n; i++) {
+        int status = known_check_size(files, files->items[i], false, error_text, error_text_size);
+        if (status == 0 && files->n - i <= HEADERS_CHECKED_MAX) {
+            status = known_check_header(files, files->items[i], error_text, error_text_size);
+            /* Tolerate a read error here. Later scans find out whether it is a bad sector or
+             * temporary. */
+            if (status == TIERS_IO && files->accepts_damage) {
+                continue;
+            }
+        }
+        const bool is_tolerated = status == TIERS_CORRUPT && files->accepts_damage;
+        if (status != 0 && !is_tolerated) {
+            return status;
+        }
+    }
+    return 0;
 }
 
 /* Returns true if at least one known segment has its file, or if the index knows no segment. */
@@ -271,7 +309,10 @@ int cold_files_open(struct cold_files *files, const struct cold_options *options
     pthread_mutex_init(&files->lock, NULL);
 
     files->directory = strdup(directory);
-    int status = files->directory == NULL ? TIERS_NO_MEMORY : known_add(files, known, n_known);
+    int status = TIERS_NO_MEMORY;
+    if (files->directory != NULL) {
+        status = known_add(files, known, n_known);
+    }
     if (status != 0) {
         snprintf(error_text, error_text_size, "cannot list the cold segments of %s: %s", directory,
                  status == TIERS_INVALID ? "the index names one twice" : "out of memory");
@@ -282,18 +323,12 @@ int cold_files_open(struct cold_files *files, const struct cold_options *options
         goto fail;
     }
     files->accepts_damage = options->accepts_damage && has_any(files);
-    for (size_t i = 0; i < files->n && status == 0; i++) {
-        status = known_check_size(files, files->items[i], false, error_text, error_text_size);
-        if (status == 0 && files->n - i <= HEADERS_CHECKED_MAX) {
-            status = known_check_header(files, files->items[i], error_text, error_text_size);
-            /* Tolerate a read error here. Later scans find out whether it is a bad sector or
-             * temporary. */
-            status = status == TIERS_IO && files->accepts_damage ? 0 : status;
-        }
-        status = status == TIERS_CORRUPT && files->accepts_damage ? 0 : status;
+    status = known_check_all(files, error_text, error_text_size);
+    if (status != 0) {
+        goto fail;
     }
     /* Truncate and delete files only after all checks, so that a refused open changes nothing. */
-    status = status == 0 ? tails_cut(files, NULL, error_text, error_text_size) : status;
+    status = tails_cut(files, NULL, error_text, error_text_size);
     if (status != 0) {
         goto fail;
     }

@@ -123,12 +123,15 @@ static int blocks_read(struct cold_gather *gather, uint64_t segment, uint64_t be
     struct cold_file *file = NULL;
     uint64_t file_bytes = 0;
     int status = cold_files_acquire(files, segment, &file, &file_bytes);
-    if (status == 0) {
-        status = end > file_bytes && file->shortened
-                     ? TIERS_STALE
-                     : cold_files_read(files, file, gather->buffer, end - begin, begin);
-        cold_files_release(files, file);
+    if (status != 0) {
+        return status;
     }
+    if (end > file_bytes && file->shortened) {
+        status = TIERS_STALE;
+    } else {
+        status = cold_files_read(files, file, gather->buffer, end - begin, begin);
+    }
+    cold_files_release(files, file);
     return status;
 }
 
@@ -210,16 +213,20 @@ int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item)
     const unsigned char *record = record_of(gather, place);
     const uint32_t id = cold_record_dictionary(record);
     struct cold_dictionary *dictionary = NULL;
-    int status = id != 0 ? dictionary_get(gather->cold, place->segment, id, &dictionary) : 0;
-    if (status == 0) {
-        status =
-            cold_record_decode(gather->cold->codec, record, place->bytes, dictionary, ret_item);
-        cold_dictionary_release(dictionary);
+    int status;
+    if (id != 0) {
+        status = dictionary_get(gather->cold, place->segment, id, &dictionary);
+        if (status != 0) {
+            return status;
+        }
     }
-    if (status == 0) {
-        ret_item->frame = cold_record_frame(record);
+    status = cold_record_decode(gather->cold->codec, record, place->bytes, dictionary, ret_item);
+    cold_dictionary_release(dictionary);
+    if (status != 0) {
+        return status;
     }
-    return status;
+    ret_item->frame = cold_record_frame(record);
+    return 0;
 }
 
 void cold_gather_advance(struct cold_gather *gather)

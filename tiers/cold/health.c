@@ -63,8 +63,10 @@ void cold_health_read(struct cold_health *health, const struct cold_place *place
 {
     if (error == 0) {
         atomic_fetch_add_explicit(&health->reads, 1, memory_order_relaxed);
-    }
-    if (error == 0 ? atomic_load(&health->n_bad) == 0 : !is_failure(error)) {
+        if (atomic_load(&health->n_bad) == 0) {
+            return;
+        }
+    } else if (!is_failure(error)) {
         return;
     }
     pthread_mutex_lock(&health->lock);
@@ -112,7 +114,9 @@ static int segment_find(struct cold *cold, char ret_name[COLD_NAME_BYTES], uint6
 {
     uint64_t *found = &cold->health.segment_found;
     uint64_t id = cold_files_after(&cold->files, *found, 0);
-    id = id != 0 ? id : cold_files_after(&cold->files, 0, 0);
+    if (id == 0) {
+        id = cold_files_after(&cold->files, 0, 0);
+    }
     cold_name_print(id, ret_name);
     struct stat status;
     int error = id == 0 || fstatat(cold->files.directory_fd, ret_name, &status, 0) == 0 ? 0 : errno;
@@ -156,9 +160,12 @@ static int place_read(struct cold *cold, const struct cold_place *place)
         return status == TIERS_IO ? EIO : status == TIERS_ACCESS ? EACCES : 0;
     }
     void *bytes = aligned_alloc(COLD_BLOCK_BYTES, place->bytes);
-    int error = bytes == NULL                                                 ? ENOMEM
-                : file_read(file->fd, bytes, place->bytes, place->offset) < 0 ? errno
-                                                                              : 0;
+    int error = 0;
+    if (bytes == NULL) {
+        error = ENOMEM;
+    } else if (file_read(file->fd, bytes, place->bytes, place->offset) < 0) {
+        error = errno;
+    }
     free(bytes);
     cold_files_release(&cold->files, file);
     return error;
@@ -192,7 +199,9 @@ int cold_health_check(struct cold *cold, bool writes, uint64_t *ret_missing, cha
     char name[COLD_NAME_BYTES] = "";
     const char *what = "read";
     int error = directory_find(&cold->files);
-    error = error == 0 ? segment_find(cold, name, ret_missing) : error;
+    if (error == 0) {
+        error = segment_find(cold, name, ret_missing);
+    }
     if (error == ENOENT) {
         error_text_print(error_text, error_text_size,
                          "is gone: %s%s%s was unmounted, removed or replaced",

@@ -67,14 +67,26 @@ static int piece_load(struct cold_piece *piece, uint64_t wanted_end)
         return TIERS_NOT_FOUND;
     }
     int status = blocks_read(piece, wanted_end);
-    if (status == 0 && piece->offset == 0) {
+    if (status != 0) {
+        return status;
+    }
+    if (piece->offset == 0) {
         struct cold_header header = {0};
         status = cold_header_read(piece->file->id, piece->bytes, &header);
         piece->offset = COLD_BLOCK_BYTES + cold_align_up(header.dictionary_bytes);
+        if (status != 0) {
+            return status;
+        }
     }
     uint64_t end = 0;
-    status = status ? status : record_find(piece, &end);
-    return status == 0 && end > piece->end ? blocks_read(piece, end) : status;
+    status = record_find(piece, &end);
+    if (status != 0) {
+        return status;
+    }
+    if (end > piece->end) {
+        return blocks_read(piece, end);
+    }
+    return 0;
 }
 
 int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
@@ -99,18 +111,29 @@ int cold_piece_read_to(struct cold *cold, uint64_t segment, uint64_t offset, uin
         return TIERS_NO_MEMORY;
     }
     *piece = (struct cold_piece){.cold = cold, .offset = offset, .codec = cold_codec_new()};
-    /* Load the segment's dictionary now, so that decoding the records needs no disk read. */
-    int status = piece->codec == NULL ? TIERS_NO_MEMORY : cold_segment_prepare(cold, segment);
-    if (status == 0) {
-        status = cold_files_acquire(&cold->files, segment, &piece->file, &piece->file_bytes);
+    int status = TIERS_NO_MEMORY;
+    if (piece->codec == NULL) {
+        goto fail;
     }
-    status = status ? status : piece_load(piece, end);
+    /* Load the segment's dictionary now, so that decoding the records needs no disk read. */
+    status = cold_segment_prepare(cold, segment);
     if (status != 0) {
-        cold_piece_close(piece);
-        return status;
+        goto fail;
+    }
+    status = cold_files_acquire(&cold->files, segment, &piece->file, &piece->file_bytes);
+    if (status != 0) {
+        goto fail;
+    }
+    status = piece_load(piece, end);
+    if (status != 0) {
+        goto fail;
     }
     *ret_piece = piece;
     return 0;
+
+fail:
+    cold_piece_close(piece);
+    return status;
 }
 
 void cold_piece_close(struct cold_piece *piece)
@@ -127,8 +150,11 @@ int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
 {
     uint64_t end = 0;
     int status = record_find(piece, &end);
-    if (status != 0 || end > piece->end) {
-        return status != 0 ? status : TIERS_NOT_FOUND;
+    if (status != 0) {
+        return status;
+    }
+    if (end > piece->end) {
+        return TIERS_NOT_FOUND;
     }
     const uint32_t n_bytes = (uint32_t)(end - piece->offset);
     const uint32_t id = cold_record_dictionary(next_bytes(piece));

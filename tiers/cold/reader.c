@@ -115,26 +115,32 @@ int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_r
     }
     *reader = (struct cold_reader){.cold = cold, .n_requests_max = n};
     reader->codec = cold_codec_new();
-    int status = reader->codec == NULL ? TIERS_NO_MEMORY : 0;
-    if (status == 0) {
-        status = fetches_make(reader, cold->read_depth);
+    int status = TIERS_NO_MEMORY;
+    if (reader->codec == NULL) {
+        goto fail;
     }
-    if (status == 0) {
-        status = cold_read_queue_open(&reader->queue, n + 1);
+    status = fetches_make(reader, cold->read_depth);
+    if (status != 0) {
+        goto fail;
+    }
+    status = cold_read_queue_open(&reader->queue, n + 1);
+    if (status != 0) {
+        goto fail;
     }
     /* Discard the error text: cold_open also opens a ring, and has already reported why that fails.
      */
     char error_text[1];
-    if (status == 0) {
-        status = uring_open(cold->threads, cold->read_depth, event_fd, &reader->ring, error_text,
-                            sizeof(error_text));
-    }
+    status = uring_open(cold->threads, cold->read_depth, event_fd, &reader->ring, error_text,
+                        sizeof(error_text));
     if (status != 0) {
-        cold_reader_free(reader);
-        return status;
+        goto fail;
     }
     *ret_reader = reader;
     return 0;
+
+fail:
+    cold_reader_free(reader);
+    return status;
 }
 
 /* Initialises one more request, and puts it on the empty free list. The first call also registers

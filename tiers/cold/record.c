@@ -144,11 +144,14 @@ static size_t store_value(struct cold_codec *codec, const struct cold_item *item
             item->value_len < codec->skipped_bytes ? item->value_len : codec->skipped_bytes;
     } else if (suited) {
         size_t worth = item->value_len - (item->value_len * SAVED_PERCENT + 99) / 100;
-        size_t stored = dictionary != NULL
-                            ? ZSTD_compress_usingCDict(codec->compressor, to, worth, item->value,
-                                                       item->value_len, dictionary->compressor)
-                            : ZSTD_compressCCtx(codec->compressor, to, worth, item->value,
-                                                item->value_len, COMPRESSION);
+        size_t stored;
+        if (dictionary != NULL) {
+            stored = ZSTD_compress_usingCDict(codec->compressor, to, worth, item->value,
+                                              item->value_len, dictionary->compressor);
+        } else {
+            stored = ZSTD_compressCCtx(codec->compressor, to, worth, item->value, item->value_len,
+                                       COMPRESSION);
+        }
         if (!ZSTD_isError(stored)) {
             codec->misses = 0;
             return stored;
@@ -295,12 +298,14 @@ static int value_decompress(struct cold_codec *codec, const unsigned char *store
     if (status != 0) {
         return status;
     }
-    size_t n =
-        header->dictionary != 0
-            ? ZSTD_decompress_usingDDict(codec->decompressor, codec->decoded, header->value_len,
-                                         stored, header->stored_len, dictionary->decompressor)
-            : ZSTD_decompressDCtx(codec->decompressor, codec->decoded, header->value_len, stored,
-                                  header->stored_len);
+    size_t n;
+    if (header->dictionary != 0) {
+        n = ZSTD_decompress_usingDDict(codec->decompressor, codec->decoded, header->value_len,
+                                       stored, header->stored_len, dictionary->decompressor);
+    } else {
+        n = ZSTD_decompressDCtx(codec->decompressor, codec->decoded, header->value_len, stored,
+                                header->stored_len);
+    }
     return ZSTD_isError(n) || n != header->value_len ? TIERS_CORRUPT : 0;
 }
 
@@ -372,7 +377,8 @@ int cold_record_read(struct cold_codec *codec, const unsigned char *bytes,
 int cold_record_decode(struct cold_codec *codec, const unsigned char *bytes, size_t n_bytes,
                        const struct cold_dictionary *dictionary, struct cold_item *ret_item)
 {
-    return cold_record_is_intact(bytes, n_bytes)
-               ? cold_record_read(codec, bytes, dictionary, ret_item)
-               : TIERS_CORRUPT;
+    if (!cold_record_is_intact(bytes, n_bytes)) {
+        return TIERS_CORRUPT;
+    }
+    return cold_record_read(codec, bytes, dictionary, ret_item);
 }

@@ -126,7 +126,10 @@ static int record_read(struct cold_scan *scan, uint64_t position, struct cold_it
     const unsigned char *bytes = NULL;
     uint64_t end = 0;
     int status = record_hold(scan, position, &bytes, &end);
-    return status == 0 ? record_decode(scan, position, end, ret_item) : status;
+    if (status != 0) {
+        return status;
+    }
+    return record_decode(scan, position, end, ret_item);
 }
 
 /* Returns the first offset after the damage at `at` where a record may begin. An unreadable block
@@ -241,6 +244,28 @@ enum cold_sight cold_scan_sight(const struct cold_scan *scan)
                                                                  : COLD_SAW_ALL;
 }
 
+/* Moves scan->position to the start of the next record, or to the end of the file. */
+static int skip_to_record(struct cold_scan *scan)
+{
+    if (scan->resume != 0) {
+        const int status = intact_find(scan);
+        if (status != 0) {
+            return status;
+        }
+    }
+    if (scan->position == 0) {
+        const int status = header_check(scan, &scan->position);
+        scan->resume = status == TIERS_CORRUPT ? scan->position : 0;
+        if (status != 0) {
+            return status;
+        }
+    }
+    if (scan->position < scan->window.file_bytes) {
+        return padding_skip(scan, &scan->position);
+    }
+    return 0;
+}
+
 /* Advances to the next record, and loads it into the window without verifying it. Skips the
  * segment's header, padding, and damage that an earlier call has reported. */
 static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
@@ -249,34 +274,32 @@ static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
         scan->position = scan->end;
         scan->end = 0;
     }
-    int status = 0;
-    if (scan->resume != 0) {
-        status = intact_find(scan);
+    int status = skip_to_record(scan);
+    if (status != 0) {
+        goto fail;
+    }
+    if (scan->position >= scan->window.file_bytes) {
+        if (!scan->window.cut) {
+            return TIERS_NOT_FOUND;
+        }
+        scan->window.cut = false;
+        return scan_window_corrupt(&scan->window, scan->window.file_bytes, "the file ends there");
     }
     uint64_t end = 0;
-    if (status == 0 && scan->position == 0) {
-        status = header_check(scan, &scan->position);
-        scan->resume = status == TIERS_CORRUPT ? scan->position : 0;
+    status = record_hold(scan, scan->position, ret_bytes, &end);
+    if (status != 0) {
+        goto fail;
     }
-    if (status == 0 && scan->position < scan->window.file_bytes) {
-        status = padding_skip(scan, &scan->position);
-    }
-    if (status == 0 && scan->position >= scan->window.file_bytes) {
-        status = scan->window.cut ? scan_window_corrupt(&scan->window, scan->window.file_bytes,
-                                                        "the file ends there")
-                                  : TIERS_NOT_FOUND;
+    scan->end = end;
+    return 0;
+
+fail:
+    if (status == TIERS_CORRUPT) {
+        if (scan->resume == 0) {
+            scan->resume = behind_damage(scan, scan->position);
+        }
         scan->window.cut = false;
-        return status;
     }
-    if (status == 0) {
-        status = record_hold(scan, scan->position, ret_bytes, &end);
-    }
-    if (status == 0) {
-        scan->end = end;
-    } else if (status == TIERS_CORRUPT && scan->resume == 0) {
-        scan->resume = behind_damage(scan, scan->position);
-    }
-    scan->window.cut = scan->window.cut && status != TIERS_CORRUPT;
     return status;
 }
 
@@ -321,5 +344,8 @@ void cold_scan_return(struct cold_scan *scan)
 int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item)
 {
     int status = cold_scan_peek(scan, ret_item);
-    return status == 0 ? cold_scan_read(scan, ret_item) : status;
+    if (status != 0) {
+        return status;
+    }
+    return cold_scan_read(scan, ret_item);
 }

@@ -164,7 +164,11 @@ static int window_read(struct scan_window *window, uint64_t end)
         }
         bool again = result >= 0 || result == -EINVAL || result == -EAGAIN || result == -EINTR;
         if (!again || tries == COLD_TRIES_MAX) {
-            return cold_fail(cold, result < 0 ? uring_status(result) : TIERS_IO,
+            int status = TIERS_IO;
+            if (result < 0) {
+                status = uring_status(result);
+            }
+            return cold_fail(cold, status,
                              "cannot read cold segment %016" PRIx64 " in %s at offset %" PRIu64
                              ": %s",
                              window->file->id, cold->files.directory, from,
@@ -238,7 +242,10 @@ static int window_fill(struct scan_window *window, uint64_t need_end)
         end = need_end;
     }
     int status = window_read(window, end);
-    return status == TIERS_IO ? window_read_blocks(window, need_end) : status;
+    if (status == TIERS_IO) {
+        return window_read_blocks(window, need_end);
+    }
+    return status;
 }
 
 int scan_window_open(struct scan_window *window, struct cold *cold, uint64_t id)

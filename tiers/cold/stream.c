@@ -33,19 +33,25 @@ static int header_take(struct cold_stream *stream, const unsigned char *bytes, s
                        size_t *ret_taken)
 {
     struct cold_header header;
-    const int error =
-        n < COLD_BLOCK_BYTES ? NEEDS_MORE : cold_header_read(stream->id, bytes, &header);
+    if (n < COLD_BLOCK_BYTES) {
+        return NEEDS_MORE;
+    }
+    const int error = cold_header_read(stream->id, bytes, &header);
     if (error) {
         return error;
     }
     *ret_taken = COLD_BLOCK_BYTES + cold_align_up(header.dictionary_bytes);
-    if (n < *ret_taken || header.dictionary_bytes == 0) {
-        return n < *ret_taken ? NEEDS_MORE : 0;
+    if (n < *ret_taken) {
+        return NEEDS_MORE;
+    }
+    if (header.dictionary_bytes == 0) {
+        return 0;
     }
     const unsigned char *dictionary = bytes + COLD_BLOCK_BYTES;
-    return XXH3_64bits(dictionary, header.dictionary_bytes) == header.dictionary_checksum
-               ? cold_dictionary_new(dictionary, header.dictionary_bytes, &stream->dictionary)
-               : TIERS_CORRUPT;
+    if (XXH3_64bits(dictionary, header.dictionary_bytes) != header.dictionary_checksum) {
+        return TIERS_CORRUPT;
+    }
+    return cold_dictionary_new(dictionary, header.dictionary_bytes, &stream->dictionary);
 }
 
 /* Parses padding, which must be zeros up to the next block boundary. */
@@ -62,10 +68,15 @@ static int padding_take(const struct cold_stream *stream, const unsigned char *b
 
 static int record_take(const unsigned char *bytes, size_t n, size_t *ret_taken)
 {
-    const int error =
-        n < COLD_RECORD_HEADER_BYTES ? NEEDS_MORE : cold_record_size(bytes, ret_taken);
-    if (error || n < *ret_taken) {
-        return error ? error : NEEDS_MORE;
+    if (n < COLD_RECORD_HEADER_BYTES) {
+        return NEEDS_MORE;
+    }
+    const int error = cold_record_size(bytes, ret_taken);
+    if (error != 0) {
+        return error;
+    }
+    if (n < *ret_taken) {
+        return NEEDS_MORE;
     }
     return cold_record_is_intact(bytes, *ret_taken) ? 0 : TIERS_CORRUPT;
 }
@@ -86,9 +97,14 @@ int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, siz
         const bool is_header = stream->offset == 0;
         const bool is_record = !is_header && (n < 4 || little_endian_get(bytes, 4) != 0);
         size_t taken = 0;
-        int status = is_header   ? header_take(stream, bytes, n, &taken)
-                     : is_record ? record_take(bytes, n, &taken)
-                                 : padding_take(stream, bytes, n, &taken);
+        int status;
+        if (is_header) {
+            status = header_take(stream, bytes, n, &taken);
+        } else if (is_record) {
+            status = record_take(bytes, n, &taken);
+        } else {
+            status = padding_take(stream, bytes, n, &taken);
+        }
         if (status == NEEDS_MORE && (!is_end || n < COLD_RECORD_ALIGN)) {
             stream->is_damaged |= is_end;
             return 0;
@@ -100,9 +116,13 @@ int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, siz
                 return 0;
             }
             taken = COLD_RECORD_ALIGN;
-        } else if (status != 0 ||
-                   (is_record && (status = record_visit(stream, bytes, taken)) != 0)) {
+        } else if (status != 0) {
             return status;
+        } else if (is_record) {
+            status = record_visit(stream, bytes, taken);
+            if (status != 0) {
+                return status;
+            }
         }
         stream->offset += taken;
         bytes += taken;
