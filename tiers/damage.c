@@ -41,7 +41,7 @@
 struct damaged {
     enum { DAMAGED_DUE, DAMAGED_TAKEN, DAMAGED_SUPPLIED, DAMAGED_REPLACED } state;
     bool is_awaited;
-    bool is_told; /* The loss of the value has been reported */
+    bool is_loss_reported; /* The loss of the value has been reported */
     /* Pause after the last attempt. If above 0, the value is lost or its repair is postponed. */
     uint64_t pause_ms;
     char *awaited; /* If the repair is postponed: who has not answered. Otherwise NULL */
@@ -105,7 +105,7 @@ void damage_free(struct damage *damage)
 
 /* ---- Helpers whose caller holds the mutex ---- */
 
-static size_t place_of(const struct damage *damage, uint64_t digest)
+static size_t index_of_digest(const struct damage *damage, uint64_t digest)
 {
     const size_t n = damage->n;
     size_t i = 0;
@@ -117,7 +117,7 @@ static size_t place_of(const struct damage *damage, uint64_t digest)
 
 static struct damaged *damaged_find(const struct damage *damage, uint64_t digest)
 {
-    const size_t i = place_of(damage, digest);
+    const size_t i = index_of_digest(damage, digest);
     return i < damage->n ? damage->list[i] : NULL;
 }
 
@@ -193,7 +193,7 @@ static void damaged_remove(struct tiers *tiers, size_t i)
 /* Makes room in a full list while the mover cannot write, by evicting the oldest copies that
  * readers have waited for. Sets has_missed, so that the mover later searches for these values
  * again. */
-static void room_make(struct tiers *tiers)
+static void evict_copies(struct tiers *tiers)
 {
     struct damage *damage = tiers->damage;
     for (size_t i = 0;
@@ -218,7 +218,7 @@ static struct damaged *damaged_add(struct tiers *tiers, enum tiers_space space, 
     if (damaged != NULL) {
         return damaged;
     }
-    room_make(tiers);
+    evict_copies(tiers);
     if (damage->n == TIERS_DAMAGED_MAX || (damaged = malloc(sizeof(*damaged) + key_len)) == NULL) {
         damage->has_missed = true;
         return NULL;
@@ -412,7 +412,7 @@ static int attempt_begin(struct tiers *tiers, bool only_awaited, struct tiers_da
     pthread_mutex_lock(&damage->mutex);
     for (size_t i = 0; damage->is_stuck && i < damage->n; i++) {
         if (damage->list[i]->is_awaited && damage->list[i]->state == DAMAGED_DUE) {
-            room_make(tiers);
+            evict_copies(tiers);
             break;
         }
     }
@@ -643,9 +643,9 @@ void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired)
 {
     struct damage *damage = tiers->damage;
     pthread_mutex_lock(&damage->mutex);
-    const size_t i = place_of(damage, digest);
+    const size_t i = index_of_digest(damage, digest);
     damage->n_repaired += is_repaired;
-    if (i < damage->n) { /* room_make may already have evicted the entry */
+    if (i < damage->n) { /* evict_copies may already have evicted the entry */
         damaged_remove(tiers, i);
     }
     pthread_mutex_unlock(&damage->mutex);
@@ -676,8 +676,8 @@ size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first
     const bool has_left = damage->was_attended && damage->found == NULL;
     for (size_t i = 0; i < damage->n && !has_left; i++) {
         struct damaged *damaged = damage->list[i];
-        if (is_lost(damaged) && !damaged->is_told) {
-            damaged->is_told = true;
+        if (is_lost(damaged) && !damaged->is_loss_reported) {
+            damaged->is_loss_reported = true;
             if (n++ == 0) {
                 damaged_copy(damaged, ret_first);
             }

@@ -177,7 +177,7 @@ static const struct tiers_record *current_from_hot(struct tiers *tiers, uint64_t
     return NULL;
 }
 
-static void held_release(const struct tiers_record *held)
+static void release_if_set(const struct tiers_record *held)
 {
     if (held != NULL) {
         tiers_record_release(held);
@@ -189,7 +189,7 @@ bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space spa
 {
     const struct tiers_record *held =
         current_from_hot(tiers, hash, space, key, key_len, ret_current);
-    held_release(held);
+    release_if_set(held);
     return held != NULL;
 }
 
@@ -249,8 +249,8 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
 }
 
 /* Tells the observers of tiers/replaced.h that the record `by` replaces the version `current`. */
-static void replaced_tell(struct tiers *tiers, const struct tiers_record *by,
-                          const struct engine_current *current)
+static void notify_replaced(struct tiers *tiers, const struct tiers_record *by,
+                            const struct engine_current *current)
 {
     const uint64_t revision = current->meta.mod_revision;
     const bool is_wanted = revision - 1 < tiers->replaced.revision_max;
@@ -271,7 +271,7 @@ static void replaced_tell(struct tiers *tiers, const struct tiers_record *by,
     if (record != NULL && tiers->former != NULL) {
         tiers->former(tiers->former_context, record);
     }
-    held_release(old);
+    release_if_set(old);
 }
 
 /* Makes `record` the current version of its key, calls the observers, and releases `record`.
@@ -284,7 +284,7 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     }
     record_former_set(record, old->former);
     if (old->exists && record->space == TIERS_SPACE_USER) {
-        replaced_tell(tiers, record, old);
+        notify_replaced(tiers, record, old);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = 0;
@@ -350,7 +350,7 @@ static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
            (is_busy ? tiers->flush_interval_busy_ms : interval_ms);
 }
 
-static bool generation_has_rows_enough(struct tiers *tiers)
+static bool generation_has_max_rows(struct tiers *tiers)
 {
     struct warm_usage usage;
     if (dirty_active_keys(tiers->dirty) < ROW_KEYS_MAX) {
@@ -383,7 +383,7 @@ static bool generation_close_if_due(struct tiers *tiers)
     const uint64_t bytes = dirty_active_bytes(tiers->dirty);
     tiers->written_ms = engine_now_ms(tiers);
     if (bytes < tiers->budgets.flush_bytes && !tiers->covers_damage &&
-        !generation_has_rows_enough(tiers) && !generation_is_old(tiers, tiers->written_ms)) {
+        !generation_has_max_rows(tiers) && !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
     return generation_close(tiers) == 0;
@@ -435,7 +435,7 @@ void tiers_revision_skip(struct tiers *tiers, uint64_t revision)
 
 /* Returns true if a change may overwrite a key although its look-up has failed with `error`,
  * because the index is damaged. The active generation is then flushed at once. */
-static bool damage_cover(struct tiers *tiers, enum tiers_space space, int error)
+static bool may_overwrite_damage(struct tiers *tiers, enum tiers_space space, int error)
 {
     const bool goes_on = warm_overwrites(tiers->warm, space, error);
     tiers->covers_damage |= goes_on;
@@ -460,7 +460,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     dirty_prefetch(tiers->dirty, hash);
     struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
-    if (error == 0 || damage_cover(tiers, space, error)) {
+    if (error == 0 || may_overwrite_damage(tiers, space, error)) {
         if (old.exists) {
             tracker_prefetch(heat_tracker(tiers->heat), hash);
         }
@@ -478,7 +478,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     if (error == 0 && old.exists) {
         heat_touch_written(tiers->heat, hash);
     }
-    held_release(old.record);
+    release_if_set(old.record);
     tiers->apply_error = error;
     return error;
 }
@@ -528,7 +528,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     error = current_get(tiers, hash, space, key, key_len, &old);
     bool may_exist = old.exists;
     if (error != 0) {
-        may_exist = damage_cover(tiers, space, error);
+        may_exist = may_overwrite_damage(tiers, space, error);
     }
     if (may_exist) {
         if (space == TIERS_SPACE_USER) {
@@ -537,7 +537,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
         error =
             record_apply(tiers, hash, record_tombstone_new(space, key, key_len, revision), &old);
     }
-    held_release(old.record);
+    release_if_set(old.record);
     tiers->apply_error = error;
     if (error == 0) {
         *ret_existed = may_exist;
@@ -554,7 +554,7 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
         error = current_get(tiers, hash, TIERS_SPACE_USER, key, key_len, &old);
     }
     if (error == 0) {
-        if (damage_cover(tiers, TIERS_SPACE_USER, TIERS_CORRUPT)) {
+        if (may_overwrite_damage(tiers, TIERS_SPACE_USER, TIERS_CORRUPT)) {
             error = record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old);
         } else {
             error = TIERS_CORRUPT;
@@ -562,7 +562,7 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
     } else if (error == TIERS_CORRUPT) {
         error = 0; /* The key is unreadable already */
     }
-    held_release(old.record);
+    release_if_set(old.record);
     tiers->apply_error = error;
     return error;
 }
@@ -627,7 +627,7 @@ int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size
     }
     struct engine_current now;
     int error = current_get(tiers, record_key_hash(space, key, key_len), space, key, key_len, &now);
-    held_release(now.record);
+    release_if_set(now.record);
     if (error == 0) {
         *ret_value_len = now.exists ? now.value_len : TIERS_ABSENT;
     }
@@ -649,7 +649,7 @@ int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, s
     }
     struct engine_current now;
     int error = current_get(tiers, record_key_hash(space, key, key_len), space, key, key_len, &now);
-    held_release(now.record);
+    release_if_set(now.record);
     if (error) {
         return error;
     }

@@ -168,7 +168,7 @@ static int segment_compare(struct cold *cold, struct warm_read *read, uint64_t i
 /* Decides from a segment with live records whether the directory belongs to the index. The live
  * records must be where the index expects them. Some may be missing if the segment or the index is
  * damaged. */
-static int live_segment_judge(struct cold *cold, struct warm_read *read,
+static int check_live_segment(struct cold *cold, struct warm_read *read,
                               const struct warm_segment *segment, bool *ret_is_own)
 {
     struct tally tally;
@@ -188,9 +188,9 @@ static int live_segment_judge(struct cold *cold, struct warm_read *read,
 /* Decides whether the directory belongs to an index that has no cold values. Segments that the
  * index does not list must look like the remains of one write batch after a crash: copies of values
  * that the index still has. */
-static int leftovers_judge(struct cold *cold, struct warm_read *read,
-                           const struct warm_segment *segments, size_t n, bool is_marked,
-                           bool *ret_is_own)
+static int check_unknown_segments(struct cold *cold, struct warm_read *read,
+                                  const struct warm_segment *segments, size_t n, bool is_marked,
+                                  bool *ret_is_own)
 {
     struct tally tally = {0};
     int error = 0;
@@ -212,7 +212,7 @@ static int leftovers_judge(struct cold *cold, struct warm_read *read,
 /* Decides from the records whether the directory belongs to the index. Uses the newest segment with
  * live records, because replicas may begin with the same records, and differ most in their newest
  * segments. */
-static int records_judge(struct warm *warm, struct cold *cold, const struct warm_segment *segments,
+static int check_records(struct warm *warm, struct cold *cold, const struct warm_segment *segments,
                          size_t n, bool is_marked, bool *ret_is_own)
 {
     struct warm_read *read = NULL;
@@ -227,9 +227,9 @@ static int records_judge(struct warm *warm, struct cold *cold, const struct warm
     error = warm_read_begin(read);
     if (error == 0) {
         if (live > 0) {
-            error = live_segment_judge(cold, read, &segments[live - 1], ret_is_own);
+            error = check_live_segment(cold, read, &segments[live - 1], ret_is_own);
         } else {
-            error = leftovers_judge(cold, read, segments, n, is_marked, ret_is_own);
+            error = check_unknown_segments(cold, read, segments, n, is_marked, ret_is_own);
         }
         warm_read_end(read);
     }
@@ -293,7 +293,7 @@ int owner_check(struct warm *warm, const char *warm_dir, const struct cold_optio
         return error;
     }
     if (!is_own) {
-        error = records_judge(warm, found, segments, n, mark != 0, &is_own);
+        error = check_records(warm, found, segments, n, mark != 0, &is_own);
     }
     if (error != 0) {
         error_text_print(error_text, error_text_size, "cannot compare %s with its index: %s %s",

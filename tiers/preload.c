@@ -361,7 +361,7 @@ static void key_sample(struct tiers_preload *preload, enum tiers_space space, co
 
 /* Looks up the keys that need no disk read, and counts the other keys in n_unknown. `n` is at most
  * TIERS_PREFETCH_MAX. */
-static void items_try(struct tiers_preload *preload, struct item *items, size_t n)
+static void look_up_resident_keys(struct tiers_preload *preload, struct item *items, size_t n)
 {
     struct tiers *tiers = preload->tiers;
     uint64_t hashes[TIERS_PREFETCH_MAX] = {0};
@@ -462,7 +462,8 @@ bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, 
 bool tiers_preload_run(struct tiers_preload *preload)
 {
     for (size_t i = preload->n_started; i < preload->n; i += TIERS_PREFETCH_MAX) {
-        items_try(preload, &preload->items[i], number_least(preload->n - i, TIERS_PREFETCH_MAX));
+        look_up_resident_keys(preload, &preload->items[i],
+                              number_least(preload->n - i, TIERS_PREFETCH_MAX));
     }
     if (preload->n > preload->n_started) {
         snapshot_rest(preload->tiers);

@@ -75,7 +75,7 @@ static int by_name(const struct dirent **a, const struct dirent **b)
 
 /* Registers a segment file that the index does not know, with its size on disk. Ignores a file that
  * is not regular, or is shorter than a block. Returns 0 or an errno value. */
-static int leftover_take(struct cold_files *files, uint64_t id, const char *name)
+static int register_unknown_file(struct cold_files *files, uint64_t id, const char *name)
 {
     struct stat status;
     if (fstatat(files->directory_fd, name, &status, 0) != 0) {
@@ -90,8 +90,8 @@ static int leftover_take(struct cold_files *files, uint64_t id, const char *name
 
 /* Deletes the segment files that the index does not know. If `takes` is true, it registers them
  * instead. */
-static int leftovers_settle(struct cold_files *files, bool takes, char *error_text,
-                            size_t error_text_size)
+static int handle_unknown_files(struct cold_files *files, bool takes, char *error_text,
+                                size_t error_text_size)
 {
     struct dirent **entries;
     const int n = scandirat(files->directory_fd, ".", &entries, is_segment, by_name);
@@ -106,7 +106,7 @@ static int leftovers_settle(struct cold_files *files, bool takes, char *error_te
         if (status == 0 && cold_name_parse(name, &id) && !cold_files_has(files, id)) {
             int error = 0;
             if (takes) {
-                error = leftover_take(files, id, name);
+                error = register_unknown_file(files, id, name);
             } else if (file_unlink(files->directory_fd, name) != 0) {
                 error = errno;
             }
@@ -196,7 +196,7 @@ int cold_files_tidy(struct cold_files *files, const struct cold_file *active, ch
     if (status != 0) {
         return status;
     }
-    return leftovers_settle(files, false, error_text, error_text_size);
+    return handle_unknown_files(files, false, error_text, error_text_size);
 }
 
 static int known_check_header(struct cold_files *files, const struct cold_file *file,
@@ -332,7 +332,7 @@ int cold_files_open(struct cold_files *files, const struct cold_options *options
     if (status != 0) {
         goto fail;
     }
-    status = leftovers_settle(files, options->as_found, error_text, error_text_size);
+    status = handle_unknown_files(files, options->as_found, error_text, error_text_size);
     if (status != 0) {
         goto fail;
     }

@@ -48,7 +48,7 @@ static int place_compare(const void *a, const void *b)
     return (x->offset > y->offset) - (x->offset < y->offset);
 }
 
-static int turn_compare(const void *a, const void *b)
+static int compare_added_order(const void *a, const void *b)
 {
     const struct gather_place *x = a, *y = b;
     return (x->at > y->at) - (x->at < y->at);
@@ -158,7 +158,7 @@ int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_
 {
     struct gather_place *places = gather->places;
     if (gather->n_read == gather->n) {
-        qsort(places, gather->n, sizeof(*places), turn_compare);
+        qsort(places, gather->n, sizeof(*places), compare_added_order);
         return TIERS_NOT_FOUND;
     }
     if (gather->n_read == 0 && gather->part_read == 0) {

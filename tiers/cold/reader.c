@@ -263,7 +263,7 @@ static void fetch_finish(struct fetch *fetch, int status)
     reader->n_fetches_busy--;
 }
 
-static void fetch_read(struct uring_op *op);
+static void fetch_read_done(struct uring_op *op);
 
 static void fetch_queue(struct fetch *fetch)
 {
@@ -273,7 +273,7 @@ static void fetch_queue(struct fetch *fetch)
         .buffer = fetch->bytes + fetch->progress,
         .length = fetch->length - fetch->progress,
         .offset = fetch->offset + fetch->progress,
-        .done = fetch_read,
+        .done = fetch_read_done,
         .owner = fetch,
     };
     uring_queue(fetch->reader->ring, &fetch->op);
@@ -292,7 +292,7 @@ static uint64_t fetch_end(const struct fetch *fetch)
     return end;
 }
 
-static void fetch_note(const struct fetch *fetch, int error)
+static void report_disk_health(const struct fetch *fetch, int error)
 {
     const struct cold_place place = {.segment = fetch->requests->location.segment,
                                      .offset = fetch->offset,
@@ -302,14 +302,14 @@ static void fetch_note(const struct fetch *fetch, int error)
 
 /* Completion callback of a fetch's disk read. Finishes the fetch, or retries after a short read or
  * a temporary error. */
-static void fetch_read(struct uring_op *op)
+static void fetch_read_done(struct uring_op *op)
 {
     struct fetch *fetch = op->owner;
     fetch->reader->waits_since_ms = clock_now_ms();
     if (op->result > 0) {
         uint64_t progress = (uint64_t)fetch->progress + (uint32_t)op->result;
         if (progress >= fetch->length || fetch->offset + progress >= fetch_end(fetch)) {
-            fetch_note(fetch, 0);
+            report_disk_health(fetch, 0);
             fetch_finish(fetch, 0);
             return;
         }
@@ -325,7 +325,7 @@ static void fetch_read(struct uring_op *op)
     } else if (op->result == -EINVAL) {
         cold_files_refuse_direct(&fetch->reader->cold->files, op->fd);
     } else if (op->result != -EAGAIN && op->result != -EINTR) {
-        fetch_note(fetch, -op->result);
+        report_disk_health(fetch, -op->result);
         fetch_finish(fetch, uring_status(op->result));
         return;
     }

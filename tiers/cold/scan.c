@@ -134,7 +134,7 @@ static int record_read(struct cold_scan *scan, uint64_t position, struct cold_it
 
 /* Returns the first offset after the damage at `at` where a record may begin. An unreadable block
  * is skipped as a whole. */
-static uint64_t behind_damage(const struct cold_scan *scan, uint64_t at)
+static uint64_t offset_after_damage(const struct cold_scan *scan, uint64_t at)
 {
     uint64_t readable_from = scan->window.readable_from;
     return readable_from > at ? readable_from : at + COLD_RECORD_ALIGN;
@@ -161,7 +161,7 @@ static int intact_find(struct cold_scan *scan)
         if (status != TIERS_NOT_FOUND && status != TIERS_CORRUPT) {
             return status;
         }
-        at = behind_damage(scan, at);
+        at = offset_after_damage(scan, at);
     }
     scan->resume = scan->window.readable_from = 0;
     /* Never move the position backwards. In an empty file it would return to 0, and the scan would
@@ -296,7 +296,7 @@ static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
 fail:
     if (status == TIERS_CORRUPT) {
         if (scan->resume == 0) {
-            scan->resume = behind_damage(scan, scan->position);
+            scan->resume = offset_after_damage(scan, scan->position);
         }
         scan->window.cut = false;
     }
@@ -331,7 +331,7 @@ int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item)
         scan->end = 0;
     }
     if (status == TIERS_CORRUPT) {
-        scan->resume = behind_damage(scan, scan->position);
+        scan->resume = offset_after_damage(scan, scan->position);
     }
     return status;
 }
