@@ -11,6 +11,7 @@
 #include "recover/raw_reader.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "warm/pages.h"
 
@@ -379,10 +380,17 @@ int warm_raw_visit_stray_leaves(struct warm_raw_reader *reader,
 
 /* ---- Opening ---- */
 
-static int span_refuse(void *context, const MDB_val *low, const MDB_val *high)
+/* These two callbacks fail the opening. They are separate so that the error tells the trees apart. */
+static int on_damaged_free_list(void *context, const MDB_val *low, const MDB_val *high)
 {
     (void)context, (void)low, (void)high;
-    return TIERS_CORRUPT;
+    return DAMAGE_FOUND(TIERS_CORRUPT);
+}
+
+static int on_damaged_main_tree(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)context, (void)low, (void)high;
+    return DAMAGE_FOUND(TIERS_CORRUPT);
 }
 
 /* Marks the pages in one row of LMDB's free list as free. The row has a count, and then the page
@@ -394,12 +402,12 @@ static int mark_free_pages(void *context, const MDB_val *key, size_t len, MDB_va
     uint64_t above = reader->last_page + 1;
     (void)key;
     if (n >= len / 8) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     for (uint64_t i = 1; i <= n; i++) {
         const uint64_t page = number_get(bytes->mv_data, 8 * i, 8);
         if (page < 2 || page >= above) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         use_set(reader, page, 1, USE_FREE);
         above = page;
@@ -412,13 +420,13 @@ static int note_tree(void *context, const MDB_val *key, size_t len, MDB_val *byt
 {
     struct warm_raw_reader *reader = context;
     if (len != TREE_BYTES || len > bytes->mv_size) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (reader->n_trees == TREES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (key->mv_size >= sizeof(reader->trees->name)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     memcpy(reader->trees[reader->n_trees].name, key->mv_data, key->mv_size);
     reader->trees[reader->n_trees++].tree = tree_get(bytes->mv_data);
@@ -437,7 +445,7 @@ static int choose_meta_page(struct warm_raw_reader *reader, unsigned age)
              metas[n].page_bytes == reader->pages.meta.page_bytes;
     }
     if (age >= n) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     reader->pages.meta = metas[age ^ (n == 2 && metas[1].transaction > metas[0].transaction)];
     reader->last_page = reader->pages.meta.last_page;
@@ -447,8 +455,8 @@ static int choose_meta_page(struct warm_raw_reader *reader, unsigned age)
 /* Allocates the buffers, and reads the meta page, the free list and the roots of the named trees. */
 static int load_roots(struct warm_raw_reader *reader, unsigned age)
 {
-    const struct warm_raw_visitor free_list = {mark_free_pages, span_refuse, reader};
-    const struct warm_raw_visitor trees = {note_tree, span_refuse, reader};
+    const struct warm_raw_visitor free_list = {mark_free_pages, on_damaged_free_list, reader};
+    const struct warm_raw_visitor trees = {note_tree, on_damaged_main_tree, reader};
     reader->level_pages = malloc(WARM_PAGES_DEPTH_MAX * (size_t)reader->pages.meta.page_bytes);
     if (reader->level_pages == NULL) {
         return TIERS_NO_MEMORY;

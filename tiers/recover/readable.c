@@ -19,6 +19,7 @@
 #include "recover/readable.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "record/record.h"
 #include "warm/find.h"
@@ -105,7 +106,7 @@ static int add_hole(struct warm_readable *readable, struct hole *hole,
                     const struct warm_source *source)
 {
     if (readable->n_holes == HOLES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!array_reserve(&readable->holes, &readable->holes_capacity, readable->n_holes + 1)) {
         return TIERS_NO_MEMORY;
@@ -145,7 +146,7 @@ static int find_holes(struct warm_readable *readable, size_t run_index)
         }
         if (source->is_done) {
             if (readable->n_holes == n_holes && entries != run->entries) {
-                return TIERS_CORRUPT;
+                return DAMAGE_FOUND(TIERS_CORRUPT);
             }
             return 0;
         }
@@ -468,7 +469,7 @@ static int report_losses(struct warm_readable *readable)
      * which. */
     if (!readable->holes_hide_keys && readable->n_unknown_digests == 0 && !readable->is_inexact &&
         !matches_state_hash(readable)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }
@@ -490,7 +491,7 @@ int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_option
     int error = report_losses(readable);
     readable->is_damaged |= readable->view->twins_differ;
     if (error == 0 && readable->lacks_vital) {
-        error = TIERS_CORRUPT;
+        error = DAMAGE_FOUND(TIERS_CORRUPT);
     } else if (error == 0 && !readable->is_damaged) {
         error = TIERS_NOT_FOUND;
     }

@@ -21,6 +21,7 @@
 #include "tiers/reindex.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
 #include "base/number.h"
@@ -56,7 +57,8 @@ struct attempt {
     const char *warm_dir, *cold_dir, *new_dir;
     struct warm_failed_reads *failed_reads; /* The failed reads of all attempts so far */
     bool may_lose_unreadable;
-    bool is_whole;
+    bool has_found_trees; /* The meta page and the roots of the old file's trees were readable */
+    bool is_whole;        /* No key is unreadable */
     struct segment *segments; /* The cold segments, sorted by id */
     size_t n_segments, segments_capacity;
     bool lacks_segment_rows;
@@ -129,7 +131,7 @@ static int on_damaged_meta_page(void *context, const MDB_val *low, const MDB_val
 {
     (void)context, (void)high;
     if (!warm_long_is_row(low)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }
@@ -210,7 +212,7 @@ static int open_new_index(struct attempt *attempt)
         error = warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
     }
     if (error == TIERS_VERSION) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (error != 0) {
         return error;
@@ -402,7 +404,7 @@ static int put_segment(struct attempt *attempt, struct segment *segment)
             return error;
         }
     } else if (segment->stored.bytes < segment->counted.bytes) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     warm_segment_key(segment->id, id);
     warm_segment_row_encode(attempt->is_whole ? &segment->counted : &segment->stored, id, bytes);
@@ -422,7 +424,7 @@ static int put_segments(struct attempt *attempt)
         return error;
     }
     if (attempt->lacks_segment_rows && !attempt->is_whole) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     error = warm_reindex_begin(reindex);
     for (size_t i = 0; i < attempt->n_segments && error == 0; i++) {
@@ -481,11 +483,11 @@ static int check_keys(struct attempt *attempt)
     }
     const uint64_t digests = sums[TIERS_SPACE_USER].digests + sums[TIERS_SPACE_SYSTEM].digests;
     if (attempt->is_whole && !warm->is_inexact && digests != warm->position.state_hash) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (attempt->reindex.may_lack_system_keys &&
         sums[TIERS_SPACE_SYSTEM].short_keys != warm->runs->totals.system_keys) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     warm->is_inexact = warm->is_inexact || !attempt->is_whole;
     return 0;
@@ -509,6 +511,7 @@ static int copy_index(struct attempt *attempt, int fd, const struct strategy *st
     if (error != 0) {
         return error;
     }
+    attempt->has_found_trees = true;
     error = open_new_index(attempt);
     if (error != 0) {
         return error;
@@ -550,7 +553,7 @@ static int run_attempt(struct attempt *attempt, int fd, const struct strategy *s
     /* Refuse a loss for now if an attempt that treats the free list differently may do better. */
     if (!attempt->is_whole && !strategy->accepts_loss &&
         (!strategy->trusts_free_list || warm_raw_has_conflict(reindex->reader))) {
-        error = TIERS_CORRUPT;
+        error = DAMAGE_FOUND(TIERS_CORRUPT);
         goto done;
     }
     error = put_segments(attempt);
@@ -593,9 +596,30 @@ static int recheck_failed_reads(const struct attempt *attempt, int fd)
     return error;
 }
 
+/* The failed check that the error text of a reindex names. */
+struct cause {
+    struct damage_site site;
+    bool has_found_trees; /* Copied from the attempt that failed there */
+};
+
+/* Takes the check at which an attempt has just failed, and keeps it if it is the best explanation
+ * so far. The first attempt that accepts losses and has found the trees explains most: the others
+ * fail by choice, or before they see a row, or on weaker assumptions. */
+static void note_cause(struct cause *cause, const struct attempt *attempt,
+                       const struct strategy *strategy)
+{
+    const struct damage_site site = damage_site_take();
+    const bool is_better =
+        cause->site.text[0] == '\0' || (attempt->has_found_trees && !cause->has_found_trees);
+    if (strategy->accepts_loss && is_better) {
+        *cause = (struct cause){site, attempt->has_found_trees};
+    }
+}
+
 /* Makes attempts until one ends with another result than TIERS_CORRUPT. A successful attempt
  * replaces the old index. Each attempt starts as a copy of `initial`. */
-static int replace_index(const struct attempt *initial, int fd, struct tiers_reindexed *ret_result)
+static int replace_index(const struct attempt *initial, int fd, struct cause *cause,
+                         struct tiers_reindexed *ret_result)
 {
     static const struct strategy strategies[] = {
         {0, true, false}, {0, false, false}, {0, true, true}, {0, false, true},
@@ -606,6 +630,7 @@ static int replace_index(const struct attempt *initial, int fd, struct tiers_rei
         struct warm_draft draft = {0};
         struct attempt attempt = *initial;
         attempt.new_dir = draft.path;
+        damage_site_clear();
         error = warm_draft_begin(&draft, attempt.warm_dir);
         if (error == 0) {
             error = run_attempt(&attempt, fd, &strategies[i], ret_result);
@@ -613,6 +638,9 @@ static int replace_index(const struct attempt *initial, int fd, struct tiers_rei
         if (error == 0 &&
             (!attempt.is_whole || strategies[i].age > 0 || initial->failed_reads->has_meta_page)) {
             error = recheck_failed_reads(initial, fd);
+        }
+        if (error == TIERS_CORRUPT) {
+            note_cause(cause, &attempt, &strategies[i]);
         }
         error = warm_draft_end(&draft, error, error == 0 && !attempt.is_whole);
     }
@@ -630,7 +658,7 @@ static int check_old_index(const char *warm_dir, int fd, struct stat *ret_status
         return warm_error(errno);
     }
     if (ret_status->st_size == 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return warm_structure_check(warm_dir);
 }
@@ -650,6 +678,7 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
                                     .may_lose_unreadable = may_lose_unreadable};
     char path[WARM_PATH_BYTES];
     struct stat status = {0};
+    struct cause cause = {0};
     int lock_fd = -1;
     snprintf(path, sizeof(path), "%s/data.mdb", warm_dir);
     const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
@@ -657,7 +686,7 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
         error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
         if (error == 0) {
-            error = replace_index(&initial, fd, ret_result);
+            error = replace_index(&initial, fd, &cause, ret_result);
         }
     } else if (error == 0) {
         error = TIERS_NOT_FOUND;
@@ -666,12 +695,16 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
         error_text_print(error_text, error_text_size,
                          "cannot reindex %s: free up to %llu MiB on its disk, for a second copy",
                          path, (unsigned long long)status.st_blocks / 2048 + 1);
+    } else if (error == TIERS_CORRUPT) {
+        error_text_print(error_text, error_text_size,
+                         "cannot reindex %s: the damage may have taken something vital, or "
+                         "lies in too many places. Restore a backup%s",
+                         path, cause.site.text);
     } else if (error != 0 && error != TIERS_NOT_FOUND) {
         error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path,
-                         error == TIERS_CORRUPT ? "the damage may have taken something vital, or "
-                                                  "lies in too many places. Restore a backup"
-                                                : tiers_strerror(error));
+                         tiers_strerror(error));
     }
+    damage_site_clear(); /* A later error must not name damage that the reindex has passed over */
     if (lock_fd >= 0) {
         (void)close(lock_fd);
     }

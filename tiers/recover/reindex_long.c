@@ -11,6 +11,7 @@
  *
  * The result is TIERS_CORRUPT if step 3 finds no span, or if there are too many damaged places.
  */
+#include "base/damage_site.h"
 #include "recover/reindex.h"
 #include "warm/item.h"
 #include "warm/layout.h"
@@ -134,7 +135,7 @@ static int find_lost_spans(struct copy *copy, uint64_t n_missing, bool lacks_lin
         error = warm_spans_nodes_add(copy->spans, &low, &high, lacks_links);
     }
     if (error == 0 && copy->spans->n == 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return error;
 }

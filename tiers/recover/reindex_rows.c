@@ -17,6 +17,7 @@
  * full.
  */
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "record/record.h"
 #include "recover/reindex.h"
 #include "warm/filter.h"
@@ -68,7 +69,7 @@ static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct 
 static int add_loss(struct rows *rows, struct loss loss)
 {
     if (rows->n_losses == WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!array_reserve(&rows->losses, &rows->losses_capacity, rows->n_losses + 1)) {
         return TIERS_NO_MEMORY;
@@ -247,7 +248,7 @@ static int add_loss_for_span(struct rows *rows, const struct warm_name_span *spa
         loss.after = rows->base_end;
     }
     if (name_compare(&loss.after, &loss.before) >= 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return add_loss(rows, loss);
 }
@@ -284,7 +285,7 @@ static int check_losses(struct rows *rows)
     const int error = warm_source_enter(&first, &rows->reindex->write->view, &start, true);
     rows->overlaps_base |= !first.is_done && name_compare(&first.name, &rows->base_end) <= 0;
     if (error == 0 && rows->overlaps_base) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return error;
 }
@@ -320,7 +321,7 @@ static int move_rest_to_new_run(struct warm_reindex *reindex)
     }
     struct warm_runs *runs = reindex->write->view.runs;
     if (runs->n == WARM_RUNS_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     const struct warm_run run = {.id = warm_runs_id_free(runs),
                                  .filter = warm_filter_new(runs->totals.rows)};

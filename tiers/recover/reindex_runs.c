@@ -35,6 +35,7 @@
  */
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "recover/reindex.h"
 #include "warm/find.h"
@@ -104,7 +105,7 @@ static int note_other_row(struct copy *copy, MDB_val key, size_t len, const MDB_
         }
     }
     if (copy->n_damaged == WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!array_reserve(&copy->damaged_names, &copy->damaged_capacity, copy->n_damaged + 1)) {
         return TIERS_NO_MEMORY;
@@ -177,7 +178,7 @@ static int put_stopgap(struct warm_reindex *reindex, const struct warm_name *nam
         return 0;
     }
     if (++reindex->n_stopgaps > WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return warm_reindex_put(reindex, WARM_TREE_BLOCKS, &key, &row, 0);
 }
@@ -243,7 +244,7 @@ int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name 
     if (before->bytes[1] != after->bytes[1]) {
         warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
         if (!name_is_below(after, &name)) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         return put_stopgap(reindex, &name);
     }
@@ -268,7 +269,7 @@ static int cover_gap(struct copy *copy, const struct warm_name *after,
     struct warm_reindex *reindex = copy->reindex;
     if (before->bytes[1] != TIERS_SPACE_USER) {
         if (!system_keys_are_safe(copy, after->bytes[0])) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         reindex->may_lack_system_keys = true;
         warm_kept_lose(reindex->write, reindex->write->kept.until_max);
@@ -328,7 +329,7 @@ static int complete_run(struct copy *copy, size_t run_index)
     }
     copy->reindex->lacks_blocks = true;
     if (entries > run.entries) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     for (size_t i = 0; i < copy->n_damaged; i++) {
         if (copy->damaged_names[i].bytes[0] == run.id) {
@@ -347,10 +348,10 @@ static int complete_run(struct copy *copy, size_t run_index)
     }
     copy->reindex->write->view.runs->runs[run_index].entries = entries;
     if (!has_gaps) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!system_keys_are_safe(copy, run.id)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }
@@ -401,7 +402,7 @@ static int copy_runs(struct copy *copy)
     /* A count that is left belongs to a run that is not in the list. */
     for (size_t id = 0; id < WARM_TWIN_RUN; id++) {
         if (copy->entries[id] != 0) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
     }
     return 0;

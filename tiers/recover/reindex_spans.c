@@ -15,6 +15,7 @@
  * More than WARM_REINDEX_PLACES_MAX spans are TIERS_CORRUPT.
  */
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "recover/reindex.h"
 
@@ -98,7 +99,7 @@ bool warm_spans_resolve_name(struct warm_spans *spans, MDB_val *key, struct warm
 int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high)
 {
     if (spans->n == WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!array_reserve(&spans->all, &spans->capacity, spans->n + 1)) {
         return TIERS_NO_MEMORY;

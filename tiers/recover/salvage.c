@@ -10,6 +10,7 @@
  */
 #include "tiers/salvage.h"
 
+#include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/number.h"
 #include "recover/draft.h"
@@ -118,6 +119,7 @@ int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
 {
     struct salvage salvage = {.options = options};
     bool lacks_vital = false;
+    damage_site_clear();
     int error = warm_open_damaged(options->warm_dir, &salvage.warm, error_text, error_text_size);
     if (error) {
         return error;
@@ -130,10 +132,12 @@ int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
         warm_readable_close(salvage.readable);
         warm_copy_close(salvage.copy);
     }
+    const struct damage_site site = damage_site_take();
     if (error != 0 && error != TIERS_NOT_FOUND) {
         error_text_print(
-            error_text, error_text_size, "cannot salvage %s/data.mdb: %s", options->warm_dir,
-            lacks_vital ? "it lacks a record that the state needs" : tiers_strerror(error));
+            error_text, error_text_size, "cannot salvage %s/data.mdb: %s%s", options->warm_dir,
+            lacks_vital ? "it lacks a record that the state needs" : tiers_strerror(error),
+            error == TIERS_CORRUPT ? site.text : "");
     }
     warm_close(salvage.warm);
     return error;

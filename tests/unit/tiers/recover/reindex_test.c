@@ -829,6 +829,21 @@ static void it_is_vital_if_system_keys_may_be_long(void **state)
         TIERS_CORRUPT);
 }
 
+static void a_failed_reindex_names_its_check(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    long_rows_lose(f);
+    assert_int_equal(tiers_reindex(f->folder, f->folder, TIERS_LONG_KEY_BYTES_MAX, &result, f->text,
+                                   sizeof(f->text)),
+                     TIERS_CORRUPT);
+    assert_non_null(strstr(f->text, "Restore a backup (found at recover/reindex_runs.c:"));
+
+    damage_put(0, 2 * (size_t)PAGE_BYTES); /* Both meta pages */
+    assert_int_equal(reindex(f, &result), TIERS_CORRUPT);
+    assert_non_null(strstr(f->text, "Restore a backup (found at recover/raw_reader.c:"));
+}
+
 static void a_flipped_bit_before_the_rows_of_a_leaf_costs_none(void **state)
 {
     story.has_long_keys = story.are_few_long = true;
@@ -895,6 +910,7 @@ int main(void)
         ROWS(zeroed_stretches_of_long_rows_bring_no_wrong_answer),
         ROWS(a_long_key_without_a_name_takes_no_other_key),
         ROWS(it_is_vital_if_system_keys_may_be_long),
+        ROWS(a_failed_reindex_names_its_check),
         ROWS(a_flipped_bit_before_the_rows_of_a_leaf_costs_none),
         ROWS(a_zeroed_sector_of_a_leaf_costs_only_its_rows),
         TEST(a_sound_index_stays_as_it_is),

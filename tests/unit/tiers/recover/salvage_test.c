@@ -447,6 +447,7 @@ static void system_values_go_by_their_roles(void **state)
     harm(f, "a vital value", 13, FLIP_VALUE);
     assert_int_equal(salvage(f, false), TIERS_CORRUPT);
     assert_non_null(strstr(f->text, "a record that the state needs"));
+    assert_non_null(strstr(f->text, " (found at recover/readable.c:"));
 }
 
 static void a_range_that_may_have_vital_keys_is_refused(void **state)
