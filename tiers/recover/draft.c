@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "warm/vital.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 
 static void folder_remove(const struct warm_draft *draft)
 {
+    assert(draft->fd >= 0);
     (void)file_unlink(draft->fd, FOLDER "/data.mdb");
     (void)file_unlink(draft->fd, FOLDER "/new.mdb");
     (void)file_unlink(draft->fd, FOLDER "/lock.mdb");
@@ -33,6 +35,7 @@ int warm_draft_begin(struct warm_draft *draft, const char *directory)
 
 void warm_draft_remove_damaged(const struct warm_draft *draft)
 {
+    assert(draft->fd >= 0);
     (void)file_unlink(draft->fd, DAMAGED_FILE);
 }
 

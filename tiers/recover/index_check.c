@@ -42,6 +42,8 @@ struct check {
  * returns a hole of a sparse file without asking the disk. */
 static bool has_content(const struct check *check, int fd, uint64_t offset)
 {
+    assert(fd >= 0);
+    assert(offset % UNIT_BYTES == 0);
     ssize_t n = file_read(fd, check->chunk, UNIT_BYTES, offset);
     while (n > 0 && check->chunk[n - 1] == 0) {
         n--;
@@ -73,6 +75,8 @@ static bool disk_reads_elsewhere(const struct check *check)
 /* Whether the 4 KiB at `offset` can be read. Sets the error text if not. */
 static bool can_read_unit(const struct check *check, uint64_t offset)
 {
+    assert(check->fd >= 0);
+    assert(offset % UNIT_BYTES == 0);
     if (file_read(check->fd, check->chunk, UNIT_BYTES, offset) >= 0) {
         return true;
     }
@@ -106,6 +110,7 @@ static bool can_read_file(const struct check *check, uint64_t *offset)
 /* Runs the three steps that the head of this file lists. */
 static enum tiers_finding check_content(const struct check *check, uint64_t *offset)
 {
+    assert(check->file_bytes > 0);
     if (can_read_file(check, offset)) {
         bool has_damaged_blocks = false;
         const int error = warm_index_check(check->directory, &has_damaged_blocks, check->error_text,

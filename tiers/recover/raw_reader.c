@@ -15,6 +15,7 @@
 #include "base/number.h"
 #include "warm/pages.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -56,6 +57,7 @@ static enum use use_of(const struct warm_raw_reader *reader, uint64_t page)
 
 static void use_set(struct warm_raw_reader *reader, uint64_t first, uint64_t n, enum use use)
 {
+    assert(use == USE_FREE || use == USE_TAKEN);
     for (uint64_t page = first; page < number_least(first + n, reader->pages.file_pages); page++) {
         const unsigned shift = page % 4 * 2;
         reader->uses[page / 4] =
@@ -113,6 +115,7 @@ static int visit_overflow_row(struct warm_raw_reader *reader,
                               const struct warm_raw_visitor *visitor, const MDB_val *key,
                               size_t len, uint64_t first, uint64_t n)
 {
+    assert(n > 0);
     const size_t page_bytes = reader->pages.meta.page_bytes;
     if (n * page_bytes > ROW_BYTES_MAX || !may_reach(reader, first)) {
         return visitor->row(visitor->context, key, len, &(MDB_val){0});
@@ -229,6 +232,7 @@ static bool page_is_sound(const struct walk *walk, uint64_t number, const unsign
 static int walk_page(const struct walk *walk, uint64_t number, unsigned level, const MDB_val *low,
                      const MDB_val *high)
 {
+    assert(level <= WARM_PAGES_DEPTH_MAX);
     struct warm_raw_reader *reader = walk->reader;
     const struct warm_raw_visitor *visitor = walk->visitor;
     if (level == WARM_PAGES_DEPTH_MAX || !may_reach(reader, number)) {
@@ -257,6 +261,7 @@ static int walk_page(const struct walk *walk, uint64_t number, unsigned level, c
 static int walk_tree(struct warm_raw_reader *reader, uint64_t root, bool has_integer_keys,
                      const struct warm_raw_visitor *visitor)
 {
+    assert(visitor->row != NULL && visitor->span != NULL);
     const struct walk walk = {reader, visitor, has_integer_keys};
     if (root == NO_PAGE) {
         return 0;
@@ -481,6 +486,7 @@ static int load_roots(struct warm_raw_reader *reader, unsigned age)
 int warm_raw_open(int fd, unsigned age, bool trusts_free_list,
                   struct warm_failed_reads *failed_reads, struct warm_raw_reader **ret_remains)
 {
+    assert(age <= 1);
     struct warm_raw_reader *reader = calloc(1, sizeof(*reader));
     if (reader == NULL) {
         return TIERS_NO_MEMORY;

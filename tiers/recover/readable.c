@@ -28,6 +28,7 @@
 #include "warm/private.h"
 #include "warm/source.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* The limit on holes. Each hole takes 8 KiB, and each key is compared with all holes. */
@@ -105,6 +106,8 @@ static void narrow_hole(struct warm_view *view, uint8_t run, struct hole *hole)
 static int add_hole(struct warm_readable *readable, struct hole *hole,
                     const struct warm_source *source)
 {
+    assert(hole->run < readable->view->runs->n);
+    assert(readable->n_holes <= HOLES_MAX);
     if (readable->n_holes == HOLES_MAX) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
@@ -126,6 +129,8 @@ static int add_hole(struct warm_readable *readable, struct hole *hole,
  * no hole, but a wrong number of entries. */
 static int find_holes(struct warm_readable *readable, size_t run_index)
 {
+    assert(run_index < readable->view->runs->n);
+    assert(readable->view->passes_damage);
     const struct warm_run *run = &readable->view->runs->runs[run_index];
     struct warm_source *source = &readable->sources[0];
     struct hole hole = {.run = run_index};
@@ -163,6 +168,7 @@ static int find_holes(struct warm_readable *readable, size_t run_index)
  * always counts, because its filter may change between passes. */
 static bool run_may_have(const struct warm_runs *runs, size_t run_index, const MDB_val *key)
 {
+    assert(run_index < runs->n);
     return warm_runs_is_target(runs, run_index) ||
            (warm_runs_select(runs, key) >> run_index & 1) != 0;
 }
@@ -170,6 +176,7 @@ static bool run_may_have(const struct warm_runs *runs, size_t run_index, const M
 /* Whether a hole in a run that is newer than `source` may hide a later version of the key. */
 static bool may_be_outdated(const struct warm_readable *readable, size_t source, const MDB_val *key)
 {
+    assert(source <= readable->view->runs->n);
     for (size_t i = 0; i < readable->n_holes; i++) {
         const struct hole *hole = &readable->holes[i];
         const MDB_val after = warm_name_key(&hole->after), before = warm_name_key(&hole->before);
@@ -201,6 +208,8 @@ static struct tiers_key bound_in(const struct warm_name *name, enum tiers_space 
 static void report_hole(struct warm_readable *readable, const struct hole *hole,
                         enum tiers_space space)
 {
+    assert(readable->is_reporting);
+    assert(space == TIERS_SPACE_USER || space == TIERS_SPACE_SYSTEM);
     struct tiers_loss loss = {.space = space,
                               .is_range = true,
                               .key = bound_in(&hole->after, space),
@@ -334,6 +343,8 @@ static int visit_system_key(struct warm_readable *readable, const MDB_val *key,
  * up, or skips it if it is deleted. */
 static int visit_entry(struct warm_readable *readable, size_t source)
 {
+    assert(source <= readable->view->runs->n);
+    assert(!readable->sources[source].is_done);
     const struct warm_entry *entry = &readable->sources[source].entry;
     const enum tiers_space space = warm_key_space(&entry->key);
     const MDB_val key = warm_key_plain(&entry->key);
@@ -376,6 +387,7 @@ static int emit_mark(struct warm_readable *readable, const MDB_val *next, bool *
 /* Makes one pass: merges all sources in key order, and handles the newest entry of each key. */
 static int visit_all_keys(struct warm_readable *readable)
 {
+    assert(readable->keep == NULL || !readable->is_reporting);
     const struct warm_runs *runs = readable->view->runs;
     struct warm_source *sources = readable->sources;
     readable->state_hash = readable->n_unknown_digests = 0;
@@ -423,6 +435,8 @@ static bool matches_state_hash(const struct warm_readable *readable)
  * entries or kept versions. Then only their parts among the kept versions remain holes. */
 static int drop_harmless_holes(struct warm_readable *readable)
 {
+    assert(readable->n_holes > 0);
+    assert(!readable->is_reporting);
     const size_t n_holes = readable->n_holes;
     readable->n_holes = 0;
     const int error = visit_all_keys(readable);
@@ -443,6 +457,7 @@ static int drop_harmless_holes(struct warm_readable *readable)
 /* Finds the holes, and reports all lost ranges and keys: steps 1 to 3 in the head of this file. */
 static int report_losses(struct warm_readable *readable)
 {
+    assert(readable->n_holes == 0 && readable->keep == NULL);
     for (size_t i = 0; i < readable->view->runs->n; i++) {
         const int error = find_holes(readable, i);
         if (error != 0) {
@@ -516,6 +531,8 @@ void warm_readable_close(struct warm_readable *readable)
 int warm_readable_pass(struct warm_readable *readable, warm_readable_keep keep, void *context,
                        uint64_t *ret_state_hash)
 {
+    assert(keep != NULL);
+    assert(readable->is_damaged && !readable->lacks_vital);
     readable->keep = keep;
     readable->context = context;
     if (readable->options->mark != NULL) {

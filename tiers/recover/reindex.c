@@ -34,6 +34,7 @@
 #include "warm/layout.h"
 #include "warm/twins.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -78,6 +79,7 @@ int warm_reindex_commit(struct warm_reindex *reindex)
 
 int warm_reindex_begin(struct warm_reindex *reindex)
 {
+    assert(reindex->warm != NULL);
     if (reindex->write != NULL && reindex->write->changed_bytes < TRANSACTION_BYTES) {
         return 0;
     }
@@ -184,6 +186,7 @@ static void close_new_index(struct warm_reindex *reindex)
  * empty trees. So its counts come from the old file's trees. */
 static void prepare_totals(struct warm_reindex *reindex)
 {
+    assert(reindex->write == NULL);
     struct warm *warm = reindex->warm;
     struct warm_totals *totals = &warm->runs->totals;
     const uint64_t n_system = warm_raw_row_count(reindex->reader, WARM_SYSTEM_TREE),
@@ -202,6 +205,8 @@ static void prepare_totals(struct warm_reindex *reindex)
  * loads the old index's Bloom filters, and begins a transaction. */
 static int open_new_index(struct attempt *attempt)
 {
+    assert(attempt->reindex.reader != NULL);
+    assert(attempt->reindex.warm == NULL && attempt->reindex.write == NULL);
     struct warm_reindex *reindex = &attempt->reindex;
     int error = warm_open(attempt->new_dir, 0, 0, &reindex->warm, NULL, 0);
     if (error == 0) {
@@ -249,6 +254,7 @@ static uint64_t value_revision(const MDB_val *row)
 static int put_value(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
                      const MDB_val *row)
 {
+    assert(reindex->write != NULL);
     unsigned char bytes[WARM_VALUE_KEY_BYTES];
     warm_segment_key(id, bytes);
     const MDB_val key = warm_val(bytes, sizeof(bytes));
@@ -380,6 +386,7 @@ static int count_record(struct attempt *attempt, const struct cold_location *pla
  * small, because the engine's opening truncates each file to the size in its row. */
 static int find_segment_size(const struct attempt *attempt, struct segment *segment)
 {
+    assert(attempt->is_whole);
     char name[COLD_NAME_BYTES], path[WARM_PATH_BYTES];
     struct stat status = {.st_size = (off_t)segment->stored.bytes};
     cold_name_print(segment->id, name);
@@ -395,6 +402,8 @@ static int find_segment_size(const struct attempt *attempt, struct segment *segm
 /* Writes the row of one segment: the recomputed row if all keys are readable, or else the old row. */
 static int put_segment(struct attempt *attempt, struct segment *segment)
 {
+    assert(attempt->reindex.write != NULL);
+    assert(segment == attempt->segments || segment[-1].id < segment->id);
     struct warm_reindex *reindex = &attempt->reindex;
     unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
     MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
@@ -464,6 +473,8 @@ static int sum_key_space(struct attempt *attempt, struct warm_read *read, enum t
  * readable but do not add up to the state hash, or if system keys are missing. */
 static int check_keys(struct attempt *attempt)
 {
+    assert(attempt->reindex.write == NULL);
+    assert(attempt->n_segments == 0);
     struct warm *warm = attempt->reindex.warm;
     struct warm_read *read = NULL;
     struct sums sums[WARM_SPACE_KEPT + 1] = {0};
@@ -541,6 +552,7 @@ static int copy_index(struct attempt *attempt, int fd, const struct strategy *st
 static int run_attempt(struct attempt *attempt, int fd, const struct strategy *strategy,
                        struct tiers_reindexed *ret_result)
 {
+    assert(attempt->reindex.reader == NULL && attempt->segments == NULL);
     struct warm_reindex *reindex = &attempt->reindex;
     int error = copy_index(attempt, fd, strategy);
     if (error != 0) {
@@ -581,6 +593,7 @@ done:
  * if unreadable pages may be given up and all still fail. Otherwise returns TIERS_IO. */
 static int recheck_failed_reads(const struct attempt *attempt, int fd)
 {
+    assert(attempt->failed_reads->page_bytes <= PAGE_MAX);
     const struct warm_failed_reads *failed_reads = attempt->failed_reads;
     if (failed_reads->is_incomplete || (failed_reads->n > 0 && !attempt->may_lose_unreadable)) {
         return TIERS_IO;

@@ -16,6 +16,7 @@
 #include "warm/item.h"
 #include "warm/layout.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct copy {
@@ -90,6 +91,7 @@ static int visit_row(void *context, const MDB_val *key, size_t len, MDB_val *byt
         return error;
     }
     if (copy->is_in_hole) {
+        assert(copy->holes.n > 0);
         warm_name_copy(&copy->holes.all[copy->holes.n - 1].high, key);
     }
     copy->is_in_hole = false;
@@ -118,6 +120,8 @@ static bool node_has_keys(struct copy *copy, uint64_t node)
  * only they become spans. Otherwise all holes do. */
 static int find_lost_spans(struct copy *copy, uint64_t n_missing, bool lacks_links)
 {
+    assert(n_missing > 0);
+    assert(copy->spans->n == 0);
     int error = 0;
     for (uint64_t node = 0, parent = 0;
          error == 0 && warm_spans_node_next(copy->spans, &node, &parent);) {

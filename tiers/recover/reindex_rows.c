@@ -28,6 +28,7 @@
 #include "warm/merge_range.h"
 #include "warm/source.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* Lost rows lie between the two names. */
@@ -68,6 +69,7 @@ static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct 
 
 static int add_loss(struct rows *rows, struct loss loss)
 {
+    assert(rows->n_losses <= WARM_REINDEX_PLACES_MAX);
     if (rows->n_losses == WARM_REINDEX_PLACES_MAX) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
@@ -137,6 +139,7 @@ static int visit_row(void *context, const MDB_val *key, size_t len, MDB_val *byt
     rows->n_missing[rows->space]--;
     rows->overlaps_base |= name_compare(&name, &rows->last) <= 0;
     if (rows->is_in_loss) {
+        assert(rows->n_losses > 0);
         rows->losses[rows->n_losses - 1].before = name;
     }
     rows->is_in_loss = false;
@@ -182,6 +185,7 @@ static int copy_stray(void *context, const MDB_val *key, size_t len, MDB_val *by
  * that has all its rows again. */
 static int copy_strays(struct rows *rows)
 {
+    assert(rows->n_losses > 0);
     const struct warm_raw_visitor visitor = {copy_stray, warm_raw_ignore_span, rows};
     rows->is_in_loss = false;
     const int error = warm_raw_visit_stray_leaves(rows->reindex->reader, &visitor);
@@ -261,6 +265,7 @@ static int loss_compare(const void *a, const void *b)
 /* Sorts the losses, and joins those that overlap. */
 static void sort_and_join_losses(struct rows *rows)
 {
+    assert(rows->n_losses > 0);
     size_t n = 1;
     qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
     for (size_t i = 1; i < rows->n_losses; i++) {
@@ -297,6 +302,7 @@ static int check_losses(struct rows *rows)
 static int move_rows_to_run(struct warm_reindex *reindex, size_t run_index, struct warm_name from,
                             const struct warm_name *last)
 {
+    assert(run_index <= 1);
     const MDB_val key = last != NULL ? warm_name_key(last) : (MDB_val){0};
     struct warm_range range = {.target = run_index,
                                .end = run_index + 1,
@@ -353,6 +359,7 @@ done:
 /* Moves the copied rows into runs, and adds the stopgaps: steps 3 to 5 in the head of this file. */
 static int convert_rows(const struct rows *rows)
 {
+    assert(rows->n_losses == 0 || !rows->overlaps_base);
     struct warm_reindex *reindex = rows->reindex;
     struct warm_name from;
     reindex->write->view.runs->totals.rows = rows->n_copied + reindex->n_long_rows;
@@ -387,6 +394,7 @@ static int convert_rows(const struct rows *rows)
 
 int warm_reindex_rows(struct warm_reindex *reindex)
 {
+    assert(reindex->write == NULL);
     struct rows rows = {.reindex = reindex};
     int error = collect_rows(&rows);
     if (error != 0) {

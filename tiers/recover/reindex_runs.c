@@ -42,6 +42,7 @@
 #include "warm/layout.h"
 #include "warm/twins.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct copy {
@@ -58,6 +59,7 @@ struct copy {
 
 static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
 {
+    assert(reindex->write != NULL);
     MDB_val data;
     return warm_table_get(&reindex->write->view, WARM_TREE_BLOCKS, name, &data) == 0;
 }
@@ -85,6 +87,7 @@ static int copy_block(struct copy *copy, MDB_val *data)
  * block: its name is noted, and the result is TIERS_NOT_FOUND. */
 static int note_other_row(struct copy *copy, MDB_val key, size_t len, const MDB_val *bytes)
 {
+    assert(copy->n_damaged <= WARM_REINDEX_PLACES_MAX);
     struct warm_name room;
     if (warm_long_is_row(&key)) {
         struct warm_long_leaf leaf;
@@ -173,6 +176,7 @@ static int restore_from_second_copies(struct copy *copy, uint8_t run)
 /* Adds a stopgap with this name, unless a row has the name already. */
 static int put_stopgap(struct warm_reindex *reindex, const struct warm_name *name)
 {
+    assert(reindex->lacks_blocks);
     const MDB_val key = warm_name_whole(name), row = warm_val("", 1);
     if (block_exists(reindex, &key)) {
         return 0;
@@ -266,6 +270,7 @@ int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name 
 static int cover_gap(struct copy *copy, const struct warm_name *after,
                      const struct warm_name *before)
 {
+    assert(copy->reindex->lacks_blocks);
     struct warm_reindex *reindex = copy->reindex;
     if (before->bytes[1] != TIERS_SPACE_USER) {
         if (!system_keys_are_safe(copy, after->bytes[0])) {
@@ -318,6 +323,7 @@ static int cover_gaps(struct copy *copy, uint8_t run, bool *ret_has_any)
  * missing entries need no stopgap, the list of runs gets the lower count. */
 static int complete_run(struct copy *copy, size_t run_index)
 {
+    assert(run_index < copy->reindex->warm->runs->n);
     const struct warm_run run = copy->reindex->warm->runs->runs[run_index];
     const size_t n_stopgaps = copy->reindex->n_stopgaps;
     bool has_gaps = false;
@@ -410,6 +416,7 @@ static int copy_runs(struct copy *copy)
 
 int warm_reindex_runs(struct warm_reindex *reindex)
 {
+    assert(reindex->n_stopgaps == 0 && !reindex->lacks_blocks);
     struct copy *copy = calloc(1, sizeof(*copy));
     if (copy == NULL) {
         return TIERS_NO_MEMORY;

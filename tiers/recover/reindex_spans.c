@@ -19,6 +19,7 @@
 #include "base/number.h"
 #include "recover/reindex.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define LINKS WARM_TREE_VALUES
@@ -49,12 +50,14 @@ int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, boo
 
 int warm_spans_links_drop(struct warm_spans *spans)
 {
+    assert(spans->reindex->write != NULL);
     return warm_error(
         mdb_drop(spans->reindex->write->view.txn, spans->reindex->warm->trees[LINKS], 0));
 }
 
 int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB_val *row)
 {
+    assert(warm_long_is_link(key->mv_size));
     const MDB_val link = warm_val(key->mv_data, key->mv_size - 1);
     uint64_t child = 0;
     if (warm_number_decode(key, row, &child) != 0) {
@@ -80,6 +83,7 @@ bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *re
  */
 bool warm_spans_resolve_name(struct warm_spans *spans, MDB_val *key, struct warm_name *room)
 {
+    assert(key->mv_size >= WARM_LONG_NODE_BYTES);
     size_t at = sizeof(room->bytes);
     for (MDB_val row_key = *key; row_key.mv_size - WARM_LONG_NODE_BYTES <= at;) {
         const MDB_val node = warm_val(row_key.mv_data, WARM_LONG_NODE_BYTES);
@@ -98,6 +102,7 @@ bool warm_spans_resolve_name(struct warm_spans *spans, MDB_val *key, struct warm
 
 int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high)
 {
+    assert(spans->n <= WARM_REINDEX_PLACES_MAX);
     if (spans->n == WARM_REINDEX_PLACES_MAX) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }

@@ -18,6 +18,7 @@
 #include "warm/item.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct salvage {
@@ -96,6 +97,8 @@ static int write_index(struct salvage *salvage)
  * an earlier reindex has kept. */
 static int replace_index(struct salvage *salvage, char *error_text, size_t error_text_size)
 {
+    assert(!salvage->options->is_preview);
+    assert(salvage->readable != NULL && salvage->fill == NULL);
     struct warm_draft draft = {0};
     int error = warm_draft_begin(&draft, salvage->options->warm_dir);
     if (error != 0) {
