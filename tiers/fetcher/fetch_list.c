@@ -1,4 +1,5 @@
-/* See fetch_list.h. */
+/* The list of cold keys that the fetcher will read (see fetch_list.h). Keys are appended to an
+ * array in any order. The array is sorted by disk location only when a batch is taken. */
 #include "fetcher/fetch_list.h"
 
 #include "base/array.h"
@@ -7,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Beside its bytes a key takes a place in the array, which may be half empty, and the allocator's
- * overhead. */
+/* Returns the memory that a key costs in the list. The four pointers cover the allocator's
+ * overhead, and a slot in an array that may be half empty. */
 static size_t key_charge(size_t key_len)
 {
     return sizeof(struct fetch_key) + key_len + 4 * sizeof(void *);
@@ -51,7 +52,7 @@ static int fetch_keys_compare(const void *a, const void *b)
                                  &(*(struct fetch_key *const *)b)->location);
 }
 
-/* Also drops the keys that are there twice. */
+/* Sorts the keys by disk location, and frees duplicates. */
 static void list_sort(struct fetch_list *list)
 {
     qsort(list->keys, list->n, sizeof(struct fetch_key *), fetch_keys_compare);
@@ -69,7 +70,8 @@ static void list_sort(struct fetch_list *list)
     list->sorted = true;
 }
 
-/* The first key behind the head; that of the next sweep if there is none. */
+/* Returns the index of the first key that lies after the last batch on the disk. If there is no
+ * such key, returns 0, which starts a new sweep. */
 static size_t list_next(const struct fetch_list *list)
 {
     size_t low = 0;

@@ -1,11 +1,18 @@
-/* See fetcher.h.
+/* The fetcher thread, which prefetches values into the faster tiers (see fetcher.h). Each step does
+ * this:
  *
- * A hint is a read by the fetcher's own reader, so the rules of placement see it like any other. If
- * the value is cold, that read waits in a list that is sorted by place. The fetcher reads the list in
- * small batches, and pauses after each. It takes half of the cold disk's time, and a tenth while readers
- * use that disk. Filling (fill.h) gets this time while the lists are empty.
+ * - It reads the keys of received hints. A hint names a key that clients use on another node. The
+ *   fetcher has its own reader, so the placement policy sees a hint like any other read. If the
+ *   value is cold, the key waits in a list that is sorted by disk location.
+ * - It gathers hints for other nodes, and lists the cold keys under the keep-warm prefixes.
+ * - It reads a small batch from one of these two lists, and pauses. So it takes half of the cold
+ *   disk's time, or a tenth while other readers use that disk. If the lists are empty, filling
+ *   (fill.h) gets this time.
+ * - From time to time it saves the access statistics, the "heat", to a file.
  *
- * Failures: a read that fails is not repeated. The heat is saved again after the usual time. */
+ * Failures: a failed read is not retried. A failed save of the heat is retried after the usual
+ * interval.
+ */
 #include "fetcher/fetcher.h"
 
 #include "base/thread.h"
@@ -22,14 +29,15 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-/* Memory of each list of cold keys: a part of hot_bytes, within limits. */
+/* The memory limit of each list of cold keys is hot_bytes / LIST_SHARE, clamped to this range. */
 #define LIST_SHARE     64
 #define LIST_BYTES_MIN (1u << 20)
 #define LIST_BYTES_MAX (8u << 20)
 
 #define HINTS_STEP_BYTES (32u << 10)
 
-/* Seeks of a batch, and the pause after it as a multiple of its time. */
+/* The maximum seeks in a batch, and the pause after a batch as a multiple of its duration. The
+ * SHARED values apply while other readers use the cold disk. */
 #define IDLE_SEEKS   8
 #define IDLE_PAUSE   1
 #define SHARED_SEEKS 1
@@ -37,32 +45,34 @@
 /* The disk counts as shared for this long after a reader has used it. */
 #define SHARED_MS    2000
 #define PAUSE_MS_MAX 10000
-/* After a piece of filling on a shared disk. The page cache may have made it quick, and reads ahead. */
+/* Extra pause after a step of filling (fill.h) on a shared disk. The step's duration may understate
+ * its load on the disk, because the page cache reads ahead. */
 #define SHARED_PIECE_PAUSE_MS 100
-/* However fast the disk is, the mover must keep up. */
+/* Rate limit for fetched keys, so that the mover thread can keep up even with a fast cold disk. */
 #define KEYS_PER_MS 8
 
-/* A reader has large buffers, so an unused one is closed. */
+/* The fetcher closes its reader after this idle time, because a reader has large buffers. */
 #define READER_KEPT_MS 10000
 
-/* Saving the heat writes this much on average, at most. */
+/* Limits for saving the heat file: the average write rate, and the shortest interval. */
 #define HEAT_BYTES_PER_MS 64
 #define HEAT_SAVE_MS_MIN  2000
 
-/* Writes of clients need the rest of the SSD: this much, or a quarter of a small one. */
+/* Free space on the SSD that the fetcher leaves for the writes of clients. On a small disk it
+ * leaves a quarter of the disk instead. */
 #define DISK_FREE_BYTES_MIN (256ull << 20)
 
 struct fetcher {
     struct tiers *tiers;
     char *warm_dir;
     struct warm_read *read;
-    struct tiers_reader *reader; /* NULL: not open */
+    struct tiers_reader *reader; /* NULL while the reader is closed */
     uint64_t reader_used_ms;
 
     struct fetch_list hinted, kept;
-    bool kept_turn;           /* The lists take turns */
-    uint64_t fetch_ms;        /* No batch before this time */
-    uint64_t shared_until_ms; /* Readers use the cold disk */
+    bool kept_turn;           /* The two lists alternate; true if the keep-warm list is next */
+    uint64_t fetch_ms;        /* Earliest time for the next batch */
+    uint64_t shared_until_ms; /* The cold disk counts as shared until this time */
     uint64_t disk_reads_seen;
     _Atomic uint64_t fetched;
 
@@ -74,7 +84,7 @@ struct fetcher {
 
 /* ---- The reader ---- */
 
-/* NULL: it cannot be opened now. */
+/* Returns the fetcher's reader, and opens it if needed. Returns NULL if opening fails. */
 static struct tiers_reader *reader_of(struct fetcher *fetcher)
 {
     if (fetcher->reader == NULL) {
@@ -94,6 +104,8 @@ static void reader_drop(struct fetcher *fetcher)
 
 /* ---- Hints ---- */
 
+/* Reads the key of a received hint as if a client had asked for it. If the value is cold, only adds
+ * the key to the list of hinted keys. */
 static void hint_use(struct fetcher *fetcher, struct tiers_reader *reader, const struct hint *hint)
 {
     struct tiers *tiers = fetcher->tiers;
@@ -101,7 +113,8 @@ static void hint_use(struct fetcher *fetcher, struct tiers_reader *reader, const
                           .key = hint->key,
                           .key_len = hint->key_len,
                           .hash = record_key_hash(TIERS_SPACE_USER, hint->key, hint->key_len)};
-    /* Makes up for the reads that no hint has told of. The read below is the last one. */
+    /* Hints report only some of the sender's reads, so raise the key's heat to the sender's level.
+     * The lookup below counts as the last of these reads. */
     for (unsigned heat = heat_estimate(tiers->heat, query.hash); heat + 1 < hint->heat; heat++) {
         heat_touch(tiers->heat, query.hash);
     }
@@ -118,7 +131,7 @@ static void hint_use(struct fetcher *fetcher, struct tiers_reader *reader, const
     }
 }
 
-/* True: there were some. */
+/* Processes up to HINTS_STEP_BYTES of received hints. Returns false if none were waiting. */
 static bool hints_use(struct fetcher *fetcher)
 {
     unsigned char bytes[HINTS_STEP_BYTES];
@@ -148,6 +161,8 @@ struct batch {
     size_t n_pending;
 };
 
+/* Handles a completed read of a batch: updates the counters, queues a keep-warm value for
+ * promotion, and releases the record. */
 static void value_read(struct batch *batch, int status, const struct tiers_record *record)
 {
     struct fetcher *fetcher = batch->fetcher;
@@ -173,7 +188,8 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
     value_read(batch, status, record);
 }
 
-/* Reads the next batch of a list, and waits for it. Returns the number of its keys. */
+/* Reads the next batch of cold values, and waits for all its reads. Takes the keys from the
+ * keep-warm list if `kept`, else from the hinted list. Returns the number of keys. */
 static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max)
 {
     struct tiers_reader *reader = fetcher->reader;
@@ -184,7 +200,8 @@ static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max
     const size_t n = fetch_list_take(kept ? &fetcher->kept : &fetcher->hinted,
                                      depth < FETCH_BATCH_KEYS_MAX ? depth : FETCH_BATCH_KEYS_MAX,
                                      seeks_max, keys);
-    reader->quiet = kept; /* Nobody has asked for these values, so they gain no heat */
+    /* No client has asked for the keep-warm values, so reading them must add no heat. */
+    reader->quiet = kept;
     cold_reader_hold(reader->cold_reader);
     for (size_t i = 0; i < n; i++) {
         const struct tiers_record *record = NULL;
@@ -206,8 +223,8 @@ static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max
     return n;
 }
 
-/* Whether the SSD has room for this many bytes more, which no client has written. `kept_bytes`: see
- * tiers_room_keep. */
+/* Whether the SSD has room for `bytes` of optional background writes. `kept_bytes` is the free
+ * space that the program has reserved with tiers_room_keep. */
 static bool disk_has_room(const struct fetcher *fetcher, uint64_t bytes, uint64_t kept_bytes)
 {
     struct statvfs disk;
@@ -248,7 +265,8 @@ static bool kept_may_come(struct fetcher *fetcher)
     return fetcher->kept.n > 0 && keep_warm_takes(fetcher->tiers->keep_warm, values_fit(fetcher));
 }
 
-/* False: there was nothing to read. */
+/* Does one step of filling (fill.h), which reads a piece of a cold segment. Returns false if no
+ * step is due, or the warm tier has no room. */
 static bool piece_fetch(struct fetcher *fetcher)
 {
     struct fill *fill = fetcher->tiers->fill;
@@ -263,7 +281,8 @@ static bool piece_fetch(struct fetcher *fetcher)
     return true;
 }
 
-/* Returns the milliseconds until the next batch. */
+/* Reads one batch of listed keys from the cold disk, or else does one step of filling. Then sets a
+ * pause that is proportional to the time taken. Returns the milliseconds until the next batch. */
 static uint64_t fetch_step(struct fetcher *fetcher)
 {
     struct tiers *tiers = fetcher->tiers;
@@ -298,8 +317,10 @@ static uint64_t fetch_step(struct fetcher *fetcher)
     return pause_ms;
 }
 
-/* ---- The heat ---- */
+/* ---- Saving the access statistics (heat) ---- */
 
+/* State of a walk through the hot tier that collects the hashes of the keys in use, for the heat
+ * file. */
 struct in_memory {
     struct hot *hot;
     struct hot_walk walk;
@@ -317,7 +338,8 @@ static void in_memory_add(void *context, uint64_t hash, const struct tiers_recor
     }
 }
 
-/* See heat_file_hashes. Half of the room stays for the last bucket. */
+/* Callback for heat_file_save: stores the next key hashes of the hot tier, and returns their
+ * number. Stops once the array is half full, so that the last hash bucket still fits. */
 static size_t in_memory_next(void *context, uint64_t *ret_hashes, size_t n_max)
 {
     struct in_memory *found = context;
@@ -329,7 +351,8 @@ static size_t in_memory_next(void *context, uint64_t *ret_hashes, size_t n_max)
     return found->n;
 }
 
-/* Saves it if reads, writes or hints have changed it. */
+/* Saves the heat file if reads, writes or hints have changed the heat since the last save. Skips
+ * the save if the store is very small, or the SSD is short of space. */
 static void heat_keep(struct fetcher *fetcher)
 {
     struct tiers *tiers = fetcher->tiers;

@@ -1,33 +1,38 @@
-/* The fetcher: a thread that brings values up before a reader asks for them, and saves the heat.
+/* The fetcher is a thread that prefetches values into the faster tiers before a client asks for
+ * them. It also saves the access statistics, the "heat", to a file.
  *
- * It reads the keys of received hints (hints.h), the cold values that must stay warm (keep_warm.h), and
- * any cold values while the warm tier has much room (fill.h).
- * It is a reader, and leaves all writes to the tiers to the mover. So its waits for the cold disk delay
- * no flush. */
+ * It reads the keys that are in use on other nodes (hints.h), and the cold values that must stay
+ * warm (keep_warm.h). While the warm tier has much room, it reads other cold values too (fill.h).
+ *
+ * The fetcher leaves all writes to the warm and cold tiers to the mover thread. So its waits for
+ * the cold disk delay no flush.
+ */
 #ifndef TIERS_FETCHER_FETCHER_H
 #define TIERS_FETCHER_FETCHER_H
 
 #include "tiers/tiers.h"
 
-/* The longest sleep. */
+/* How long the thread sleeps when it has no work. */
 #define FETCHER_IDLE_MS 1000
 
 struct fetcher;
 
-/* `warm_dir` is copied. 0, TIERS_NO_MEMORY, or an error of warm_read_open. */
+/* Creates the fetcher without starting its thread. Copies `warm_dir`. Returns 0, TIERS_NO_MEMORY,
+ * or an error of warm_read_open. */
 int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret_fetcher);
 int fetcher_start(struct fetcher *fetcher);
 /* Stops the thread if it runs, and saves the heat. Call it before the mover closes. */
 void fetcher_stop(struct fetcher *fetcher);
-/* After fetcher_stop. */
+/* Frees the fetcher. Call fetcher_stop first. */
 void fetcher_close(struct fetcher *fetcher);
 
-/* Any thread. */
+/* Wakes the fetcher thread. Any thread may call it. */
 void fetcher_wake(struct fetcher *fetcher);
-/* Any thread. Fills in the figures of hints and of the values that must stay warm. */
+/* Fills in the statistics about hints and keep-warm values. Any thread may call it. */
 void fetcher_stats(const struct fetcher *fetcher, struct tiers_stats *stats);
 
-/* Its thread, or a test without one. Does one step, and returns the milliseconds until the next. */
+/* Does one step of the fetcher's work, and returns the milliseconds until the next step. Only the
+ * fetcher thread calls it, or a test that has not started the thread. */
 uint64_t fetcher_step(struct fetcher *fetcher);
 
 #endif

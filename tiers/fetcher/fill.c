@@ -1,14 +1,20 @@
-/* See fill.h.
+/* Filling: promotes cold values in the background while the warm tier is well below its budget (see
+ * fill.h).
  *
- * The happy path: a sweep goes over the segments by ascending id. A step reads one piece, looks its records
- * up, and hands the live ones to the mover. The next step waits for their commit, so that it knows the room
- * that is left. A sweep that runs out of room goes on at the same place when there is room again.
+ * A sweep goes over the cold segments by ascending id. Each step reads a piece of about a megabyte,
+ * looks its records up in the index, and queues the live ones for the mover thread. The next step
+ * waits until the mover has committed them, so that it knows how much room is left. A sweep that
+ * runs out of room resumes at the same place later.
  *
- * Values must not go back and forth. So filling begins and ends below the level at which demotion ends. It
- * also waits for some time after a demotion, and longer each time that a demotion has followed it.
+ * An evacuation empties one segment in the same way, but ignores the budget. Compaction requests it
+ * when the cold disk is full.
  *
- * Failures: the sweep leaves a segment that it cannot read, and reports damage, so that compaction saves
- * the rest. Another sweep follows one that has brought values up.
+ * Values must not bounce between the tiers. So filling begins and ends below the level at which
+ * demotion ends. It also pauses after a demotion, and the pause doubles each time that a demotion
+ * follows filling.
+ *
+ * Failures: the sweep skips the rest of a segment that it cannot read. It reports damage, so that
+ * compaction saves the intact records. If a sweep has promoted any value, another sweep follows.
  */
 #include "fetcher/fill.h"
 
@@ -24,14 +30,14 @@
 #define BEGIN_SHARE 4
 #define END_SHARE   8
 
-/* The wait after a demotion, and after the start. */
+/* Range of the pause in filling after a demotion. The minimum also applies after startup. */
 #define CALM_MS_MIN 5000
 #define CALM_MS_MAX 600000
-/* The wait after a sweep that has brought nothing up, unless there is a new budget or a demotion. */
+/* The pause after a sweep that has promoted nothing. A new budget or a demotion cuts it short. */
 #define IN_VAIN_MS 3600000
 
 struct position {
-    uint64_t segment; /* 0: none */
+    uint64_t segment; /* Id of the segment being read, or 0 for none */
     uint64_t offset;
     bool has_ended;
 };
@@ -39,19 +45,20 @@ struct position {
 struct fill {
     struct tiers *tiers;
     struct lifts lifts;
-    _Atomic uint64_t segment;   /* See fill_segment */
-    _Atomic uint64_t evacuated; /* See fill_evacuate; 0: none */
+    _Atomic uint64_t segment;   /* The segment being emptied, or 0; for other threads */
+    _Atomic uint64_t evacuated; /* The segment requested by fill_evacuate, or 0 */
     _Atomic uint64_t promoted;
     atomic_bool is_off;
 
-    /* Only for the fetcher. */
+    /* Only the fetcher thread uses the fields below. */
     struct position sweep, evacuation;
     bool is_filling;
-    uint64_t promoted_seen; /* At the beginning of the sweep */
+    uint64_t promoted_seen; /* Value of `promoted` when the sweep began */
     uint64_t budget_seen, demoted_seen;
     uint64_t rests_until_ms;
     uint64_t calm_ms;
-    uint64_t filled_ms; /* The last step since the last demotion; 0: none */
+    /* Time of the sweep's last step; 0 if there was none since the last demotion. */
+    uint64_t filled_ms;
 };
 
 struct fill *fill_new(struct tiers *tiers)
@@ -72,9 +79,9 @@ void fill_free(struct fill *fill)
     }
 }
 
-/* ---- Whether, and where ---- */
+/* ---- Deciding when to fill, and from which segment ---- */
 
-/* Bytes by which the warm tier may grow until only this share of its budget is free. */
+/* Returns the bytes by which the warm tier may grow until only 1/`share` of its budget is free. */
 static uint64_t warm_room_bytes(const struct fill *fill, unsigned share)
 {
     struct warm_usage usage;
@@ -84,6 +91,8 @@ static uint64_t warm_room_bytes(const struct fill *fill, unsigned share)
     return level > usage.used_bytes ? level - usage.used_bytes : 0;
 }
 
+/* Adjusts the pause in filling. A new budget resets the pause. A demotion starts a pause, which
+ * doubles if filling ran shortly before. */
 static void changes_follow(struct fill *fill, uint64_t now_ms)
 {
     const uint64_t budget = mover_warm_budget(fill->tiers->mover);
@@ -106,7 +115,8 @@ static void changes_follow(struct fill *fill, uint64_t now_ms)
     fill->demoted_seen = demoted;
 }
 
-/* The first segment above `id` that has live records; 0: none. */
+/* Returns the lowest id above `id` of a segment with live records. Returns 0 if there is none, or
+ * on an error. */
 static uint64_t segment_after(const struct fill *fill, uint64_t id)
 {
     struct warm_segment *segments = NULL;
@@ -122,6 +132,8 @@ static uint64_t segment_after(const struct fill *fill, uint64_t id)
     return found;
 }
 
+/* Whether the sweep should read a piece now. Advances to the next segment if the current segment
+ * has ended. */
 static bool sweep_is_due(struct fill *fill, uint64_t now_ms)
 {
     struct warm_usage usage;
@@ -170,28 +182,31 @@ void fill_rest(struct fill *fill)
     atomic_store(&fill->segment, 0);
 }
 
-/* ---- One piece ---- */
+/* ---- Reading one piece of a segment ---- */
 
-/* Room for the values of one step, by their plain size. */
+/* The room in the warm tier that one step may use. Values count with their uncompressed size. */
 struct room {
     uint64_t left_bytes;
     bool is_untouched;
-    bool is_too_small; /* For the first value */
+    bool is_too_small; /* Not even the first live value of the step fitted */
 };
 
-/* A value may take twice its size in pages that are not full. */
+/* Estimates the room that an item will take in the warm tier: twice its size, since pages may be
+ * only half full. */
 static uint64_t item_cost_bytes(const struct cold_item *item)
 {
     return 2 * (uint64_t)(item->key_len + item->value_len);
 }
 
-/* TIERS_BUSY: the record is live, but the step is full. */
+/* Queues a cold record for promotion if the index still points to it. Returns TIERS_BUSY if the
+ * record is live, but `room` or the queue is exhausted. */
 static int item_lift(struct fill *fill, struct warm_read *read, const struct cold_item *item,
                      struct room *room)
 {
     struct warm_item now;
     int error = warm_get(read, item->space, item->key, item->key_len, &now);
-    /* Readers and the scrubber report a damaged item of the index. */
+    /* A failed lookup only skips the record. Readers and the scrubber report damage in the index.
+     */
     if (error || !now.cold || !copies_same_place(&now.location, &item->location)) {
         return 0;
     }
@@ -211,7 +226,9 @@ static int item_lift(struct fill *fill, struct warm_read *read, const struct col
     return 0;
 }
 
-/* Moves `at` behind the records that it has dealt with. 0 or TIERS_BUSY: the segment goes on. */
+/* Reads one piece of a segment, queues its live records for promotion, and advances `at` past the
+ * processed records. After 0 or TIERS_BUSY the caller may continue with this segment. Any other
+ * result ends the segment. */
 static int piece_lift(struct fill *fill, struct warm_read *read, struct position *at,
                       struct room *room)
 {
@@ -229,7 +246,8 @@ static int piece_lift(struct fill *fill, struct warm_read *read, struct position
             status = status ? status : item_lift(fill, read, &item, room);
         }
         warm_read_end(read);
-        /* A value that may never fit must not hold up those behind it. */
+        /* Skip a value that is too large even for an empty step, so that it does not block the
+         * later values. */
         at->offset = room->is_too_small ? cold_piece_offset(piece) : at->offset;
     }
     cold_piece_close(piece);
@@ -259,7 +277,7 @@ void fill_step(struct fill *fill, struct warm_read *read)
     }
 }
 
-/* ---- Other threads ---- */
+/* ---- Functions for threads other than the fetcher ---- */
 
 void tiers_room_fill(struct tiers *tiers, bool fills)
 {

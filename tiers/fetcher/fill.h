@@ -1,7 +1,9 @@
-/* Filling: cold values return by themselves while the warm tier is well below its budget.
+/* Filling: promotes cold values in the background while the warm tier is well below its budget.
  *
- * The fetcher reads the cold segments in disk order, and the mover promotes their live values. Compaction
- * then deletes the empty segments. */
+ * The fetcher thread reads the cold segments in disk order, in pieces of about a megabyte. The
+ * mover thread writes their live values to the warm tier. Compaction then deletes the empty
+ * segments.
+ */
 #ifndef TIERS_FETCHER_FILL_H
 #define TIERS_FETCHER_FILL_H
 
@@ -11,24 +13,29 @@ struct fill;
 struct mover;
 struct warm_read;
 
-/* NULL: out of memory. */
+/* Creates the state of filling. Returns NULL if out of memory. */
 struct fill *fill_new(struct tiers *tiers);
-/* NULL is ignored. */
+/* Frees `fill`, which may be NULL. */
 void fill_free(struct fill *fill);
 
-/* Fetcher. Whether there is a piece to read now. */
+/* Whether fill_step has a piece to read now. Fetcher thread only. */
 bool fill_is_due(struct fill *fill);
-/* Fetcher. Reads that piece, and waits for the disk. */
+/* Reads the next piece, and queues its live values for the mover. Blocks on the cold disk. Fetcher
+ * thread only, after fill_is_due has returned true. */
 void fill_step(struct fill *fill, struct warm_read *read);
-/* Fetcher. In the place of fill_step, if the SSD has no room. */
+/* Notes that no segment is being emptied now. The fetcher calls it instead of fill_step if the SSD
+ * has no room. */
 void fill_rest(struct fill *fill);
 
-/* Mover. Writes the values that wait. True: there were some. */
+/* Writes the queued values to the warm tier. Returns false if none were ready, or the write failed.
+ * Mover thread only. */
 bool fill_promote(struct fill *fill, struct mover *mover);
-/* Any thread. The segment that is being emptied, and is not worth compacting; 0: none. */
+/* Returns the id of the segment that filling is emptying, or 0. That segment is not worth
+ * compacting. Any thread may call it. */
 uint64_t fill_segment(const struct fill *fill);
-/* Any thread. Asks to empty this segment whatever the budget, since the cold disk has no room for its live
- * records. No effect until an earlier such segment is done. */
+/* Requests the promotion of all live values of a segment, regardless of the budget. Compaction uses
+ * this when the cold disk has no room for their copies. Does nothing while an earlier request is
+ * unfinished. Any thread may call it. */
 void fill_evacuate(struct fill *fill, uint64_t segment);
 
 #endif

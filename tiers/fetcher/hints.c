@@ -1,9 +1,13 @@
-/* See hints.h.
+/* Gathers hints for other nodes, and queues the hints that they send. A hint names a key in use,
+ * and its heat: how often it was read recently. hints.h has the format.
  *
- * Readers add hints when they go below the hot tier. A hit in the hot tier adds none. Instead the
- * fetcher goes through that tier in rounds, and names the keys that are in use.
+ * Readers add a hint when they read from the warm or cold tier. A hit in the hot tier adds none.
+ * Instead the fetcher thread walks through the hot tier in rounds, and adds hints for the keys in
+ * use.
  *
- * Failures: a full queue drops the new hint. A batch is checked whole before any of it is used. */
+ * Failures: a full queue drops the new hint. A received batch is validated completely before any of
+ * it is used.
+ */
 #include "fetcher/hints.h"
 
 #include "base/bytes.h"
@@ -24,11 +28,13 @@
 #define IN_BYTES     (256u << 10)
 #define GATHERING_MS 5000
 
-/* A step of a round looks at this many buckets, about 2000 keys, and finds at most this many bytes. */
+/* Limits for one step of a round through the hot tier: the hash buckets visited (about 2000 keys),
+ * and the bytes of hints produced. */
 #define STEP_BUCKETS 512
 #define STEP_BYTES   (24u << 10)
 #define STEP_MS      100
-/* Pauses between rounds: after tiers_hints_repeat, if the hot tier had hits, and otherwise. */
+/* Pauses between rounds. REPEAT applies after tiers_hints_repeat, USED if the hot tier had hits,
+ * and IDLE otherwise. */
 #define REST_REPEAT_MS 1000
 #define REST_USED_MS   10000
 #define REST_IDLE_MS   300000
@@ -96,7 +102,7 @@ static size_t hints_span(const unsigned char *bytes, size_t n_bytes, uint64_t *n
     return at;
 }
 
-/* False: the queue is full. */
+/* Appends a hint for the record's key. Returns false if the queue is full. */
 static bool queue_add(struct hint_queue *queue, unsigned heat, const struct tiers_record *record)
 {
     if (HINT_HEAD_BYTES + (size_t)record->key_len > queue->capacity - queue->n_bytes) {
@@ -124,7 +130,7 @@ static uint64_t queue_move(struct hint_queue *from, struct hint_queue *to, size_
     return n;
 }
 
-/* ---- Out ---- */
+/* ---- Outgoing hints ---- */
 
 void hints_add(struct tiers *tiers, enum hint_source source, const struct tiers_record *record)
 {
@@ -155,7 +161,8 @@ size_t tiers_hints_take(struct tiers *tiers, void *ret_bytes, size_t room)
     uint64_t n = 0;
     atomic_store(&hints->taken_ms, engine_now_ms(tiers));
     pthread_mutex_lock(&hints->mutex);
-    /* Each source gets its share first. The rest goes to the most important ones. */
+    /* Each source first gets an equal share of the batch. The second loop fills the remaining room,
+     * from the most important source down. */
     for (size_t i = 0; i < HINT_SOURCES_N; i++) {
         n += queue_move(&hints->out[i], &batch, batch.capacity / HINT_SOURCES_N);
     }
@@ -193,12 +200,13 @@ static void hot_found(void *context, uint64_t hash, const struct tiers_record *r
         return;
     }
     const unsigned heat = heat_estimate(found->heat, hash);
-    /* A new key may stay in the hot tier although nobody reads it. */
+    /* Check for reads, because a new key may stay in the hot tier although nobody reads it. */
     if ((was_read || heat > 0) && record->space == TIERS_SPACE_USER && !record->tombstone) {
         (void)queue_add(&found->queue, heat, record);
     }
 }
 
+/* Begins a round if the pause since the last round is over. Returns whether it did. */
 static bool round_begin(struct tiers *tiers, uint64_t now_ms)
 {
     struct hints *hints = tiers->hints;
@@ -215,7 +223,8 @@ static bool round_begin(struct tiers *tiers, uint64_t now_ms)
     return true;
 }
 
-/* The round waits while its hints do. */
+/* Visits the next buckets of the hot tier, and queues hints for the keys in use. Does not advance
+ * while the outgoing queue lacks room for a step. */
 static void round_continue(struct tiers *tiers, uint64_t now_ms)
 {
     struct hints *hints = tiers->hints;
@@ -224,7 +233,7 @@ static void round_continue(struct tiers *tiers, uint64_t now_ms)
     pthread_mutex_lock(&hints->mutex);
     const bool has_room = hints->out[HINT_HOT].n_bytes <= STEP_BYTES;
     pthread_mutex_unlock(&hints->mutex);
-    /* A third stays free for the keys of the last bucket. */
+    /* Stop when the buffer is two thirds full, so that the keys of the last bucket still fit. */
     for (unsigned i = 0;
          has_room && hints->walking && i < STEP_BUCKETS && found.queue.n_bytes < STEP_BYTES / 3 * 2;
          i++) {
@@ -268,7 +277,7 @@ uint64_t hints_gather_step(struct tiers *tiers)
     return hints->walking ? STEP_MS : FETCHER_IDLE_MS;
 }
 
-/* ---- In ---- */
+/* ---- Incoming hints ---- */
 
 void hints_lose(struct hints *hints, uint64_t n)
 {
@@ -276,7 +285,7 @@ void hints_lose(struct hints *hints, uint64_t n)
     atomic_store(&hints->lost, true);
 }
 
-/* Adds the number of its hints to *n. */
+/* Validates a received batch, and adds the number of its hints to *n. */
 static int batch_check(const unsigned char *bytes, size_t n_bytes, uint64_t *n)
 {
     if (n_bytes <= HEADER_BYTES || n_bytes > TIERS_HINTS_BYTES_MAX ||

@@ -1,8 +1,10 @@
-/* Hints that wait to be taken out of the engine, or to be used in it. include/tiers/hints.h has the
- * contract. Any thread, unless marked otherwise.
+/* Queues of outgoing and incoming hints. A hint tells another node that a key is in use, and its
+ * heat: how often it was read recently. include/tiers/hints.h has the public interface. Any thread
+ * may call these functions, unless marked otherwise.
  *
- * A batch is "TKVHINT", u8 version (1), and one or more hints. A hint is u8 heat (0 to HEAT_MAX), u16
- * length of the key (little-endian, 1 to TIERS_LONG_KEY_BYTES_MAX), and the key. */
+ * A batch is "TKVHINT", u8 version (1), and one or more hints. A hint is u8 heat (0 to HEAT_MAX),
+ * u16 length of the key (little-endian, 1 to TIERS_LONG_KEY_BYTES_MAX), and the key.
+ */
 #ifndef TIERS_FETCHER_HINTS_H
 #define TIERS_FETCHER_HINTS_H
 
@@ -12,7 +14,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* Each source has a queue of its own, so that a busy one leaves room for the others. */
+/* What has caused a hint, the most important source first. Each source has its own queue, so that a
+ * busy source leaves room for the others. */
 enum hint_source { HINT_PROMOTED, HINT_WARM, HINT_HOT, HINT_SOURCES_N };
 
 struct hint {
@@ -28,28 +31,28 @@ struct hint_queue {
 };
 
 struct hints {
-    /* Whether hints of a source are wanted. Reads of the warm tier are not while their queue is full:
-     * under a heavy load they are a sample, and cost the other reads nothing. */
+    /* For each source, whether to gather its hints. HINT_WARM is switched off while its queue is
+     * full. So under heavy load only a sample of the warm reads pays for a hint. */
     atomic_bool wanted[HINT_SOURCES_N];
-    _Atomic uint64_t taken_ms; /* Last call of tiers_hints_take */
+    _Atomic uint64_t taken_ms; /* Time of the last call of tiers_hints_take */
     atomic_bool repeat;
     atomic_bool lost; /* Received hints were dropped since the last tiers_hints_put */
     _Atomic uint64_t sent, received, dropped;
 
-    pthread_mutex_t mutex; /* Guards the queues. A leaf */
+    pthread_mutex_t mutex; /* Guards the queues. No other lock is taken while it is held */
     struct hint_queue out[HINT_SOURCES_N];
     struct hint_queue in;
 
-    /* The round through the hot tier. Only for the fetcher. */
+    /* State of the periodic walk (a "round") through the hot tier. Fetcher thread only. */
     struct hot_walk walk;
     bool walking;
-    uint64_t walked_ms; /* End of the last round */
-    uint64_t hits_seen; /* Hits in the hot tier at its beginning */
+    uint64_t walked_ms; /* Time of the last step of a round */
+    uint64_t hits_seen; /* The hot tier's hit count when the last round began */
 };
 
-/* NULL: out of memory. */
+/* Creates empty queues. Returns NULL if out of memory. */
 struct hints *hints_new(void);
-/* NULL is ignored. */
+/* Frees `hints`, which may be NULL. */
 void hints_free(struct hints *hints);
 
 static inline bool hints_wanted(const struct hints *hints, enum hint_source source)
@@ -57,19 +60,22 @@ static inline bool hints_wanted(const struct hints *hints, enum hint_source sour
     return atomic_load_explicit(&hints->wanted[source], memory_order_relaxed);
 }
 
-/* Tells of a key that a reader has used, if hints_wanted. */
+/* Queues an outgoing hint for a key that a reader has used. The caller checks hints_wanted first.
+ */
 void hints_add(struct tiers *tiers, enum hint_source source, const struct tiers_record *record);
 
-/* The rest is for the fetcher. */
+/* ---- Functions for the fetcher thread ---- */
 
-/* Goes on with the round through the hot tier. Stops all gathering if nobody takes hints. Returns the
- * milliseconds until the next step. */
+/* Continues the walk through the hot tier that gathers hints. Stops all gathering if
+ * tiers_hints_take has not been called for some seconds. Returns the milliseconds until the next
+ * step. */
 uint64_t hints_gather_step(struct tiers *tiers);
 /* Moves the oldest received hints into an empty queue, as many as fit. */
 void hints_receive(struct hints *hints, struct hint_queue *queue);
-/* Decodes the hint at the beginning of the bytes, and returns its size. 0: there is no valid one. */
+/* Decodes the hint at the beginning of `bytes`, and returns its encoded size. Returns 0 if no valid
+ * hint begins there. */
 size_t hint_decode(const unsigned char *bytes, size_t n_bytes, struct hint *ret_hint);
-/* Counts received hints for which there was no room. */
+/* Records that `n` received hints were dropped for lack of room. */
 void hints_lose(struct hints *hints, uint64_t n);
 
 #endif

@@ -1,10 +1,15 @@
-/* See keep_warm.h.
+/* Keeps the values under the keep-warm prefixes on the SSD (see keep_warm.h).
  *
- * The first walk begins at opening, or with new prefixes. So it makes no difference how a value became cold: under other
- * prefixes, or in the engine that a checkpoint came from. Later walks follow flushes, to keep the figures
- * true, and take a small part of the time.
+ * The fetcher thread walks through the index under each prefix, counts keys and bytes, and lists
+ * the cold keys. It then reads their values, and queues them for the mover thread, which promotes
+ * them.
  *
- * Failures: a value that cannot be read or written stays cold, and a later walk finds it again. */
+ * The first walk begins when the engine opens, or when the prefixes change. So it also finds values
+ * that were demoted under earlier prefixes, or by the engine that sent a checkpoint. Later walks
+ * follow flushes, to keep the statistics current. Long pauses between walks limit their cost.
+ *
+ * Failures: a value that cannot be read or written stays cold, and a later walk finds it again.
+ */
 #include "fetcher/keep_warm.h"
 
 #include "base/key.h"
@@ -19,27 +24,29 @@
 #include <string.h>
 
 #define STEP_ITEMS 1024
-/* The pause after a walk: at least REST_MS_MIN, and REST_FACTOR times its own time. */
+/* The pause after a walk is at least REST_MS_MIN. If no value was promoted, it is also at least
+ * REST_FACTOR times the walk's duration. */
 #define REST_MS_MIN 1000
 #define REST_FACTOR 50
-/* The pause if none of the cold values could be brought up. */
+/* The pause after a walk if none of its cold values could be promoted. */
 #define RETRY_MS 30000
 
-/* Of a prefix in an event. */
+/* A prefix in a log event is truncated to about this length. */
 #define SHOWN_BYTES      100
 #define SHOWN_ROOM_BYTES (SHOWN_BYTES + sizeof("%00"))
 
 struct prefix {
     size_t len;
     unsigned char bytes[TIERS_LONG_KEY_BYTES_MAX];
-    /* No key has this prefix, but some would if it were written otherwise: a constant advice */
+    /* A static text that suggests another spelling, if only that spelling matches any key.
+     * Otherwise NULL. */
     const char *_Atomic advice;
-    bool advice_told; /* Mover */
+    bool advice_told; /* The advice was logged. Mover thread only */
 };
 
 struct prefixes {
     size_t n;
-    struct prefix at[]; /* In key order. None begins with another */
+    struct prefix at[]; /* In key order. No entry is a prefix of another */
 };
 
 struct figures {
@@ -47,24 +54,27 @@ struct figures {
 };
 
 struct keep_warm {
-    struct figures figures; /* Of the last walk; those of the present one if they are higher */
+    /* Totals of the last complete walk, or of the current walk once they are higher. */
+    struct figures figures;
     atomic_bool no_room;
     _Atomic uint64_t promoted;
-    bool over_budget_told, no_room_told; /* Mover */
+    bool over_budget_told, no_room_told; /* Which warnings were logged. Mover thread only */
 
-    /* The walk. Only for the fetcher. */
-    struct prefixes *walked; /* Becomes `prefixes` at the next step. Written under the mutex */
+    /* State of the walk through the keys. Fetcher thread only. */
+    /* The prefixes that the walk uses. Each step sets this to `prefixes`, under the mutex. */
+    struct prefixes *walked;
     bool walking;
-    size_t at; /* The prefix */
+    size_t at; /* Index of the current prefix in `walked` */
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
-    size_t key_len; /* Of the last key under it; 0: none yet */
+    /* Length of `key`, the last key visited under the current prefix; 0 before the first. */
+    size_t key_len;
     struct figures counted;
     uint64_t spent_ms, ended_ms;
-    uint64_t changes_seen, promoted_seen; /* At its beginning */
+    uint64_t changes_seen, promoted_seen; /* changes_count() and `promoted` when the walk began */
 
     struct lifts lifts;
 
-    pthread_mutex_t mutex; /* Guards the rest. A leaf */
+    pthread_mutex_t mutex; /* Guards `prefixes`. No other lock is taken while it is held */
     struct prefixes *prefixes;
 };
 
@@ -99,7 +109,8 @@ static bool prefixes_cover(const struct prefixes *prefixes, const void *key, siz
     return false;
 }
 
-/* NULL: out of memory. */
+/* Returns a sorted copy of the prefixes, without those that another prefix covers. Returns NULL if
+ * out of memory. */
 static struct prefixes *prefixes_new(const struct tiers_key *keys, size_t n)
 {
     struct prefixes *prefixes = calloc(1, sizeof(*prefixes) + n * sizeof(struct prefix));
@@ -190,10 +201,10 @@ bool keep_warm_has_prefixes(struct keep_warm *keep_warm)
     return has_prefixes;
 }
 
-/* ---- The walk ---- */
+/* ---- Walking through the keys under the prefixes ---- */
 
-/* The first key with this prefix, or the next one after `after` (may be NULL). TIERS_NOT_FOUND: there is
- * none. */
+/* Finds the next key under `prefix` that follows `after`, or the first key if `after` is NULL.
+ * Returns TIERS_NOT_FOUND if there is no such key. */
 static int item_next(struct warm_read *read, struct tiers_key prefix, const struct tiers_key *after,
                      struct tiers_key *ret_key, struct warm_item *ret_item)
 {
@@ -220,7 +231,8 @@ static bool has_keys(struct warm_read *read, const unsigned char *prefix, size_t
            item_next(read, (struct tiers_key){prefix, len}, NULL, &key, &item) == 0;
 }
 
-/* For a prefix without keys. NULL: no usual mistake explains that. */
+/* Looks for a common spelling mistake in a prefix that matches no key. Returns a static text for
+ * the warning, or NULL if no such mistake is found. */
 static const char *advice_find(struct warm_read *read, const struct prefix *prefix)
 {
     unsigned char slashed[1 + TIERS_LONG_KEY_BYTES_MAX] = {'/'};
@@ -237,7 +249,8 @@ static const char *advice_find(struct warm_read *read, const struct prefix *pref
     return NULL;
 }
 
-/* Counts the next items of the present prefix. TIERS_NOT_FOUND: they were its last. */
+/* Counts up to *n_left further keys under the current prefix, and adds the cold ones to `cold`.
+ * Returns TIERS_NOT_FOUND at the end of the prefix. */
 static int items_count(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold,
                        unsigned *n_left)
 {
@@ -253,7 +266,8 @@ static int items_count(struct tiers *tiers, struct warm_read *read, struct fetch
         }
         memcpy(keep->key, key.bytes, key.len);
         keep->key_len = key.len;
-        key.bytes = keep->key; /* The next call ends the life of the other copy */
+        /* The next item_next invalidates the bytes that it has returned, so use the copy. */
+        key.bytes = keep->key;
         engine_count(&keep->counted.keys, 1);
         if (item.cold) {
             engine_count(&keep->counted.cold_keys, 1);
@@ -272,12 +286,14 @@ static void figure_publish(_Atomic uint64_t *figure, uint64_t counted, bool is_f
     }
 }
 
+/* Visits up to STEP_ITEMS further keys, prefix by prefix, and publishes the totals. */
 static void walk_continue(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold)
 {
     struct keep_warm *keep = tiers->keep_warm;
     const uint64_t begin_ms = engine_now_ms(tiers);
     unsigned n_left = STEP_ITEMS;
-    /* Readers and the scrubber report a damaged item. Here it only ends the walk through its prefix. */
+    /* An error only ends the walk through the current prefix. Readers and the scrubber report
+     * damage in the index. */
     while (keep->at < keep->walked->n && items_count(tiers, read, cold, &n_left) != 0) {
         struct prefix *prefix = &keep->walked->at[keep->at++];
         if (keep->key_len == 0) {
@@ -293,13 +309,15 @@ static void walk_continue(struct tiers *tiers, struct warm_read *read, struct fe
     figure_publish(&keep->figures.cold_keys, keep->counted.cold_keys, !keep->walking);
 }
 
-/* A demotion that had begun before a prefix came may take values under it. */
+/* Returns a counter that grows whenever a new walk may find something new. Demotions count too: a
+ * demotion that began before a prefix was added may still move values under that prefix. */
 static uint64_t changes_count(const struct tiers *tiers)
 {
     return atomic_load(&tiers->counters.flushes) + atomic_load(&tiers->counters.demoted_keys);
 }
 
-/* True: there are new prefixes, and what the walk has found so far is dropped. */
+/* Switches the walk to the prefixes that keep_warm_replace has set. If they have changed, drops the
+ * results so far and returns true. */
 static bool walk_follow(struct keep_warm *keep, struct fetch_list *cold)
 {
     pthread_mutex_lock(&keep->mutex);
@@ -343,7 +361,8 @@ uint64_t keep_warm_walk_step(struct tiers *tiers, struct warm_read *read, struct
         keep->changes_seen = changes_count(tiers);
         keep->promoted_seen = atomic_load(&keep->promoted);
     }
-    /* A list that is filled in large parts is seldom sorted. */
+    /* Wait until the list is at least half empty. Refilling it in large portions saves sorting it
+     * often. */
     if (!keep->walking || cold->bytes > cold->bytes_max / 2 || warm_read_begin(read) != 0) {
         return FETCHER_IDLE_MS;
     }
@@ -366,7 +385,7 @@ void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats)
     stats->keep_warm_over_budget = is_over_budget(tiers);
 }
 
-/* ---- Offers ---- */
+/* ---- Handing fetched values to the mover ---- */
 
 bool keep_warm_takes(struct keep_warm *keep_warm, bool fits)
 {
@@ -399,7 +418,8 @@ static void prefix_show(const struct prefix *prefix, char ret_shown[static SHOWN
     }
 }
 
-/* The next advice that was not told yet, and its prefix. NULL: there is none. */
+/* Returns the next advice that was not logged yet, or NULL. Marks it as logged, and writes its
+ * prefix in printable form to `ret_shown`. */
 static const char *advice_take(struct keep_warm *keep, char ret_shown[static SHOWN_ROOM_BYTES])
 {
     const char *advice = NULL;

@@ -1,7 +1,9 @@
-/* The values that must stay warm: those under the prefixes of tiers_options.keep_warm.
+/* Keeps the values under the prefixes of tiers_options.keep_warm on the SSD.
  *
- * Demotion passes over them. The fetcher walks through their keys: it measures them, and reads those
- * that are cold. The mover writes these into the warm tier, whatever their heat and its budget. */
+ * Demotion skips these values. The fetcher thread walks through their keys, adds up their sizes,
+ * and reads the values that are cold. The mover thread writes those values to the warm tier, even
+ * if nobody reads them or the tier is over budget.
+ */
 #ifndef TIERS_FETCHER_KEEP_WARM_H
 #define TIERS_FETCHER_KEEP_WARM_H
 
@@ -11,31 +13,35 @@ struct keep_warm;
 struct mover;
 struct warm_read;
 
-/* Copies the prefixes. NULL: out of memory. */
+/* Creates the keep-warm state, with a copy of the prefixes. Returns NULL if out of memory. */
 struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n);
-/* NULL is ignored. */
+/* Frees `keep_warm`, which may be NULL. */
 void keep_warm_free(struct keep_warm *keep_warm);
 
-/* Any thread. Whether the value of this user key must stay warm. */
+/* Whether the value of this user key must stay warm. Any thread may call it. */
 bool keep_warm_covers(struct keep_warm *keep_warm, const void *key, size_t key_len);
-/* Any thread. */
+/* Whether any prefix is configured. Any thread may call it. */
 bool keep_warm_has_prefixes(struct keep_warm *keep_warm);
-/* Any thread. Copies the prefixes, which take the place of all others. False: out of memory. */
+/* Replaces all prefixes by a copy of `prefixes`. Returns false if out of memory. Any thread may
+ * call it. */
 bool keep_warm_replace(struct keep_warm *keep_warm, const struct tiers_key *prefixes, size_t n);
-/* Any thread. Fills in the figures that begin with keep_warm. */
+/* Fills in the keep_warm_* fields of `stats`. Any thread may call it. */
 void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats);
 
-/* Fetcher. Goes on with the walk, and adds cold keys to the list. Waits while that is full. Returns the
- * milliseconds until the next step. */
+/* Continues the walk, and adds cold keys to the list `cold`. The walk pauses while that list is
+ * more than half full. Returns the milliseconds until the next step. Fetcher thread only. */
 uint64_t keep_warm_walk_step(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold);
-/* Fetcher. Whether one more batch may be offered. `fits`: the SSD has room for it. */
+/* Whether keep_warm_offer can accept one more batch of values. `fits` says whether the SSD has
+ * room; if not, keep_warm_tell warns. Fetcher thread only. */
 bool keep_warm_takes(struct keep_warm *keep_warm, bool fits);
-/* Fetcher. Queues a value for the mover, with a reference of its own. */
+/* Queues a fetched value for the mover, and retains the record. Fetcher thread only. */
 void keep_warm_offer(struct keep_warm *keep_warm, const struct tiers_record *record);
 
-/* Mover. Reports what the walk has found. */
+/* Logs new warnings: a misspelled prefix, an exceeded budget, or a lack of room. Mover thread only.
+ */
 void keep_warm_tell(struct tiers *tiers);
-/* Mover. Writes the values that wait. True: there were some. */
+/* Writes the queued values to the warm tier. Returns false if none were ready, or the write failed.
+ * Mover thread only. */
 bool keep_warm_promote(struct mover *mover);
 
 #endif

@@ -1,4 +1,9 @@
-/* See lifts.h. The fetcher only appends. So the mover sorts and reads its part without the mutex. */
+/* A queue of cold values that the fetcher thread has read, and that the mover thread writes to the
+ * warm tier.
+ *
+ * The fetcher only appends. So the mover can sort and read the records at the front without holding
+ * the mutex.
+ */
 #include "fetcher/lifts.h"
 
 #include "fetcher/fetcher.h"
@@ -22,7 +27,7 @@ void lifts_close(struct lifts *lifts)
     pthread_mutex_destroy(&lifts->mutex);
 }
 
-/* ---- Fetcher ---- */
+/* ---- Functions for the fetcher thread ---- */
 
 bool lifts_have_room(struct lifts *lifts, size_t n)
 {
@@ -54,10 +59,11 @@ void lifts_hand_over(struct lifts *lifts)
     pthread_mutex_unlock(&lifts->mutex);
 }
 
-/* ---- Mover ---- */
+/* ---- Functions for the mover thread ---- */
 
-/* 1: the key's item is cold and has this value. 0: it is not. Where the cold copy lies by now does not
- * matter: the digest covers the value and all metadata. */
+/* Checks that the index still has this version of the key, and that its value is cold. Returns 1 if
+ * so, 0 if not, or a negative error. The cold location is not compared, because the digest covers
+ * the value and all metadata. */
 static int record_is_cold(struct warm_write *write, const struct tiers_record *record)
 {
     struct warm_item item;
@@ -70,7 +76,8 @@ static int record_is_cold(struct warm_write *write, const struct tiers_record *r
            item.meta.mod_revision == tiers_record_meta(record)->mod_revision;
 }
 
-/* The records are in key order. A key may be there twice, but a transaction takes it once. */
+/* Promotes the records that are still cold, in one transaction. The records must be in key order. A
+ * key may occur twice, but is written only once. */
 static int records_write(struct tiers *tiers, const struct tiers_record *const *records, size_t n)
 {
     struct warm_write *write = NULL;

@@ -1,4 +1,5 @@
-/* Cold values that the fetcher has read, on their way to the warm tier whatever their heat. */
+/* A queue of cold values that the fetcher thread has read. The mover thread writes them to the warm
+ * tier, without asking the placement policy. */
 #ifndef TIERS_FETCHER_LIFTS_H
 #define TIERS_FETCHER_LIFTS_H
 
@@ -6,36 +7,41 @@
 
 #include <pthread.h>
 
-/* The fetcher reads no more while this much waits. */
+/* Limits of the queue, in records and in bytes. The fetcher stops reading while either is reached.
+ */
 #define LIFTS_MAX       8192
 #define LIFTS_BYTES_MAX (2u << 20)
 
 struct mover;
 
 struct lifts {
-    pthread_mutex_t mutex; /* Guards all but retry_ms. A leaf */
+    /* Guards all fields but retry_ms. No other lock is taken while it is held. */
+    pthread_mutex_t mutex;
     const struct tiers_record *records[LIFTS_MAX];
     size_t n, bytes;
-    size_t
-        n_ready; /* The mover may take these first ones, and removes them when it has written them */
-    uint64_t retry_ms; /* Mover. It writes nothing before this time */
+    /* Number of records at the front that were handed over. The mover writes them, and then removes
+     * them. */
+    size_t n_ready;
+    uint64_t retry_ms; /* Earliest time for a write after a failure. Mover thread only */
 };
 
-/* `lifts` is all zeros. */
+/* Initializes a queue, which the caller must have zeroed. */
 void lifts_open(struct lifts *lifts);
 void lifts_close(struct lifts *lifts);
 
-/* Fetcher. Whether `n` more may be added. */
+/* Whether `n` more records may be added. Fetcher thread only. */
 bool lifts_have_room(struct lifts *lifts, size_t n);
-/* Fetcher. Whether the mover has finished with all of them. */
+/* Whether the queue is empty: the mover has finished with all records. Fetcher thread only. */
 bool lifts_are_done(struct lifts *lifts);
-/* Fetcher. Takes a reference of its own. The mover gets the record with the next lifts_hand_over. */
+/* Appends a record, and retains it. The mover sees the record only after the next lifts_hand_over.
+ * Fetcher thread only. */
 void lifts_add(struct lifts *lifts, const struct tiers_record *record);
 void lifts_hand_over(struct lifts *lifts);
 
-/* Mover. Writes the values that wait, in one transaction, and wakes the fetcher. Leaves out those that
- * have changed or are warm by now. Returns the number of all. After a failure, which it reports, it drops
- * them and returns 0. */
+/* Writes the handed-over values in one transaction, and wakes the fetcher. Skips values that have
+ * changed or are already warm. Returns the number of records removed from the queue, including
+ * skipped ones. On a failure it reports the error, drops the records and returns 0. Mover thread
+ * only. */
 size_t lifts_promote(struct lifts *lifts, struct mover *mover);
 
 #endif

@@ -1,14 +1,15 @@
 /* Heat: an estimate of how often a key was read recently. It covers every key of the store, in
  * constant memory.
  *
- * It is a count-min sketch (Cormode, Muthukrishnan 2005) of 4-bit counters, with conservative
- * update. Counters are halved as accesses come, each once in ten accesses per counter of the
- * sketch. So old accesses fade, as in TinyLFU (Einziger et al. 2017). The halvings are spread
- * evenly over the accesses. heat_age can make them come sooner.
+ * The estimate comes from a count-min sketch (Cormode, Muthukrishnan 2005) of 4-bit counters, with
+ * conservative update. In a sketch of N counters, each counter is halved once in 10 * N accesses.
+ * So old accesses fade, as in TinyLFU (Einziger et al. 2017). The halvings are spread evenly over
+ * the accesses. heat_age can make them come sooner.
  *
- * The sketch decides which keys enter the hot tier. The warm tier is far larger, and needs a longer
- * memory: each access also counts in a tracker (heat/tracker.h). The accesses of the tracker's sample tell
- * what to expect of each history (placement/density.h).
+ * The sketch decides which keys enter the hot tier. The warm tier is far larger, and needs
+ * statistics that reach further back. So each access also counts in a tracker (heat/tracker.h),
+ * which keeps a short access history for each key. From a sample of the tracker's keys, the engine
+ * learns how many reads to expect after each history: the hit density (placement/density.h).
  *
  * Between two halvings an estimate is never too low, up to HEAT_MAX, unless threads race for a
  * counter. Any thread may call any function; a lost increment does no harm.
@@ -28,41 +29,49 @@
 
 struct heat;
 
-/* `counters` is rounded up to a power of two, at least 128. A byte holds two counters, and
- * HEAT_SKETCH_BYTES_MAX must hold all. The tracker is tiny. Returns NULL if out of memory. */
+/* Creates a sketch, and a tracker of minimal size. `counters` is rounded up to a power of two, at
+ * least 128. A byte holds two counters, and all must fit into HEAT_SKETCH_BYTES_MAX. Returns NULL
+ * if out of memory. */
 struct heat *heat_new(size_t counters);
 void heat_free(struct heat *heat);
 
-/* Both sizes are powers of two, from 64 to their maximum. Keys keep their estimates, as far as a
- * smaller tracker has room. One thread at a time; accesses may go on meanwhile. */
+/* Resizes the sketch and the tracker. Both sizes are powers of two, from 64 to their maximum. Keys
+ * keep their statistics, as far as a smaller tracker has room. Only one thread may resize at a
+ * time, but others may count accesses meanwhile. */
 void heat_resize(struct heat *heat, size_t sketch_bytes, size_t tracker_bytes);
 const struct tracker *heat_tracker(const struct heat *heat);
-/* Sets tracker.joins_bursts. Call it before other threads use the heat. */
+/* Makes the tracker ignore repeated reads in a burst: see joins_bursts in heat/tracker.h. Call it
+ * before other threads use `heat`. */
 void heat_bursts_join(struct heat *heat);
 
-/* Count one read, of the key alone or as part of a list. Return the new estimate, 1 to HEAT_MAX. */
+/* Both functions count one read, and return the new estimate, 1 to HEAT_MAX. Use heat_touch_listed
+ * for a read that is part of a list. */
 unsigned heat_touch(struct heat *heat, uint64_t key_hash);
 unsigned heat_touch_listed(struct heat *heat, uint64_t key_hash);
-/* Notes an overwrite in the key's history. It adds no heat. */
+/* Records an overwrite in the key's access history. The heat does not rise. */
 void heat_touch_written(struct heat *heat, uint64_t key_hash);
-/* Notes a read, unless one is known since the last write. For hits in memory, of which only a sample counts. */
+/* Records a read in the tracker, unless the tracker already knows of a read since the key's last
+ * write. Use it for hits in the hot tier, because only a sample of those reaches heat_touch. */
 void heat_read_confirm(struct heat *heat, uint64_t key_hash);
 
-/* The single reads so far of keys that were hardly used before an overwrite. Without it, they would be cold. */
+/* Returns how often a key was read for the first time after an overwrite. Busy keys do not count.
+ * So this estimates the reads whose value would have been cold without the overwrite. */
 uint64_t heat_writes_read(const struct heat *heat);
 
-/* The history of a key, with the density of a value of this size. See tiers_key_use. */
+/* Returns the key's access history, with the hit density for a value of `stored_bytes`.
+ * `mean_bytes` is the mean size of the warm values. See tiers_key_use. */
 struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash, uint32_t stored_bytes,
                               uint32_t mean_bytes);
 
-/* Updates the densities by the accesses since the last call, which was so many ticks ago. `keys`: of the
- * store. One thread at a time. */
+/* Updates the hit densities from the accesses since the last call. `ticks` is the time since that
+ * call (tiers/placement.h defines a tick), and `keys` the number of keys in the store. Only one
+ * thread may call it at a time. */
 void heat_learn(struct heat *heat, uint64_t keys, double ticks);
 
-/* Makes the processor fetch the memory that an estimate reads. */
+/* Prefetches the key's cache lines in the sketch and the tracker. */
 void heat_prefetch(const struct heat *heat, uint64_t key_hash);
 
-/* Returns the estimate, 0 to HEAT_MAX. */
+/* Returns the key's heat, 0 to HEAT_MAX, without counting an access. */
 unsigned heat_estimate(const struct heat *heat, uint64_t key_hash);
 
 /* Ages the sketch by the `accesses` since the last call, so that each counter is halved about once in
@@ -71,9 +80,10 @@ void heat_age(struct heat *heat, uint64_t accesses, uint64_t half_life);
 
 size_t heat_bytes(const struct heat *heat);
 
-/* Sketch and tracker as words, to copy them to ones of the same size, as on another node. heat_save
- * copies `n` words, beginning with number `first`; heat_load writes them back. Accesses may go on
- * meanwhile. A resize in between mixes the words up, but is safe. */
+/* These functions copy the sketch and the tracker as an array of heat_words words, for example to
+ * another node. Source and target must have the same size. heat_save copies `n` words out, from
+ * index `first` on, and heat_load writes them back. Other threads may count accesses meanwhile. A
+ * concurrent resize garbles the statistics, but is memory-safe. */
 size_t heat_words(const struct heat *heat);
 void heat_save(const struct heat *heat, size_t first, uint64_t *ret_words, size_t n);
 void heat_load(struct heat *heat, size_t first, const uint64_t *words, size_t n);

@@ -1,5 +1,8 @@
-/* See heat_file.h. A new file gets its name when it is complete, so a crash of the process leaves a whole
- * one. Nothing is synced: after a power cut the checksum tells whether the file is of use. */
+/* Saves the access statistics (heat) to a file, and loads them. heat_file.h has the format.
+ *
+ * A save writes a temporary file and renames it, so a crash of the process leaves a complete file.
+ * Nothing is synced: after a power cut, the checksum shows whether the file is usable.
+ */
 #include "heat/heat_file.h"
 
 #include "base/bytes.h"
@@ -16,7 +19,8 @@
 #define PIECE_WORDS 4096
 #define PATH_BYTES  4096
 #define NEW_SUFFIX  ".new"
-/* One hit in memory out of eight is counted. */
+/* Loading credits this many reads to each key that was in the hot tier, because only one in eight
+ * hits in that tier was counted. */
 #define UNCOUNTED_HITS 4
 
 static uint64_t hashes_offset(const struct heat *heat)
@@ -36,7 +40,8 @@ static bool header_fits(int fd, const struct heat *heat, XXH3_state_t *hash)
     return XXH3_64bits_update(hash, header, sizeof(header)) == XXH_OK;
 }
 
-/* Reads all words. With `load` also puts them into the sketch. */
+/* Reads all words of the file. Adds them to `hash` unless that is NULL, and stores them in `heat`
+ * if `load` is set. Returns false on failure. */
 static bool words_read(int fd, struct heat *heat, XXH3_state_t *hash, bool load)
 {
     unsigned char bytes[PIECE_WORDS * 8];
@@ -106,7 +111,8 @@ bool heat_file_load(const char *directory, struct heat *heat)
     return taken;
 }
 
-/* Zeros become holes: the sketch of a small store is mostly empty. */
+/* Writes all words of `heat`, and adds them to `hash`. Leaves a hole in the file for a chunk of
+ * zeros, because the sketch of a small store is mostly empty. Returns false on failure. */
 static bool words_write(int fd, const struct heat *heat, XXH3_state_t *hash)
 {
     unsigned char bytes[PIECE_WORDS * 8];
@@ -147,7 +153,8 @@ static bool heat_file_write(int fd, const struct heat *heat)
     return ok;
 }
 
-/* Returns where they end, or 0. */
+/* Writes the key hashes that `next` supplies, from offset `at` on. Returns the end offset, or 0 on
+ * failure. */
 static uint64_t hashes_write(int fd, uint64_t at, heat_file_hashes next, void *context)
 {
     unsigned char bytes[PIECE_WORDS * 8];

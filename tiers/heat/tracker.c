@@ -1,11 +1,16 @@
-/* The tracker: see tracker.h. A bucket has two words, and a word has three entries. An entry has 8
- * bits of the key's hash that are never all zero, 4 bits of count and 4 of recency. 0 is a free entry.
- * The highest 16 bits of a word have 5 more for each entry: the gap, and whether the key was written.
+/* The tracker: a lossy hash table with the access history of the most used keys (see tracker.h).
  *
- * Releases 0.3 and 0.4 have a fourth entry in these bits. Either layout can be read as the other: the
- * wrong bits mislead only until the next access.
+ * A bucket has two 64-bit words, and a word has three 16-bit entries. An entry has a tag (8 bits of
+ * the key's hash, never 0), 4 bits of read count and 4 bits of recency. An entry of 0 is free. The
+ * top 16 bits of a word hold 5 more bits for each entry: the gap between the last access and the
+ * read before it, and whether the last access was a write. Times are in ticks; struct tiers_key_use
+ * describes the fields.
  *
- * The entries of the hottest keys are not written, so that threads can share their cache lines.
+ * Releases 0.3 and 0.4 store a fourth entry in the top bits. Either layout can be read as the
+ * other: the wrong bits mislead only until the next access.
+ *
+ * An entry that would not change is not written, so threads can share the cache lines of the
+ * hottest keys.
  */
 #include "heat/tracker.h"
 
@@ -21,15 +26,18 @@
 #define EXTRA_BITS  5
 #define EXTRA_MASK  UINT64_C(0x1F)
 
-/* This gap, with a count below 2, stands for tiers_key_use.listed. Such a key begins as an old one, so that
- * a pass over all keys replaces its own entries. */
+/* GAP_LISTED together with a count below 2 encodes tiers_key_use.listed: the key's only read was
+ * part of a list. Such a key starts with the low recency RECENCY_LISTED. So a scan over all keys
+ * evicts its own entries, and not those of keys in use. */
 #define GAP_LISTED     (USE_MAX - 1)
 #define RECENCY_LISTED 3
 
-/* The table also has deleted keys. So at least this part of a store's keys counts as unused. */
+/* tracker_census counts at least 1/UNUSED_SHARE_MIN of the keys as unused. The table also holds
+ * deleted keys, so it overstates the number of used keys. */
 #define UNUSED_SHARE_MIN 50
 
-/* The place of an entry, and its word as it was read. */
+/* Locates an entry: the address of its word, the loaded value of that word, and the entry's index
+ * in it. */
 struct slot {
     _Atomic uint64_t *place;
     uint64_t word;
@@ -41,7 +49,8 @@ static _Atomic uint64_t *bucket_of(const struct tracker *tracker, uint64_t key_h
     return &tracker->words[tracker_word_of(tracker, key_hash)];
 }
 
-/* The low bits of a hash choose the bucket, and samplers choose by the high ones. */
+/* Returns the key's 8-bit tag, which is never 0. The tag uses the middle bits of the hash, because
+ * the low bits choose the bucket, and samplers use the high bits. */
 static uint64_t tag_of(uint64_t key_hash)
 {
     uint64_t tag = key_hash >> 32 & 0xFF;
@@ -64,7 +73,8 @@ static inline struct tiers_key_use use_at(uint64_t word, unsigned i)
                                   .written = (extra >> 4 & 1) != 0};
 }
 
-/* The word with another entry. An unused key leaves it free. */
+/* Returns `word` with entry `i` set to `tag` and `use`. Frees the entry instead if count and
+ * recency are both 0. */
 static inline uint64_t word_with(uint64_t word, unsigned i, uint64_t tag, struct tiers_key_use use)
 {
     const unsigned shift = i * ENTRY_BITS, extra_shift = EXTRA_SHIFT + i * EXTRA_BITS;
@@ -80,7 +90,8 @@ static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot
 {
     for (unsigned i = 0; i < TRACKER_BUCKET_WORDS; i++) {
         uint64_t word = atomic_load_explicit(&bucket[i], memory_order_relaxed);
-        /* Adding 255 to the difference of two tags carries into the next byte, unless it is 0. */
+        /* Compare all three tags at once. Adding 255 to the XOR of two tags carries into the next
+         * byte, unless the tags are equal. */
         uint64_t differences = (word >> 8 & 0xFF * EACH_ENTRY) ^ tag * EACH_ENTRY;
         uint64_t equal = ~(differences + 0xFF * EACH_ENTRY) >> 8 & EACH_ENTRY;
         if (equal != 0) {
@@ -92,14 +103,16 @@ static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot
     return false;
 }
 
-/* The ticks since the last read. After an overwrite, `gap` has those up to it. */
+/* Returns the ticks since the key's last read, or USE_MAX if that was long ago or never. If the
+ * last access was a write, `gap` holds the ticks between that read and the write. */
 static uint8_t read_age(struct tiers_key_use use)
 {
     const unsigned age = USE_MAX - use.recency + (use.written && !use.listed ? use.gap : 0u);
     return age >= GAP_LISTED || use_is_unread(use) ? USE_MAX : (uint8_t)age;
 }
 
-/* Whether a write must leave the entry: it has recent reads, or had many. */
+/* Whether the entry has recent or many reads. A write to another key must not evict such an entry.
+ */
 static bool use_is_kept(struct tiers_key_use use)
 {
     return !use_is_unread(use) && (use.count > 2 || read_age(use) <= USE_MAX - RECENCY_LISTED);
@@ -128,6 +141,7 @@ static struct slot slot_least_used(_Atomic uint64_t *bucket)
     return least;
 }
 
+/* Returns the access history that results from `use` by one more access of this kind. */
 static struct tiers_key_use use_after(struct tiers_key_use use, enum use_kind kind,
                                       bool joins_bursts)
 {
@@ -209,7 +223,8 @@ void tracker_census(const struct tracker *tracker, uint64_t keys, uint32_t ret_k
 uint64_t tracker_words_merged(uint64_t a, uint64_t b)
 {
     for (unsigned from = 0; from < TRACKER_KEYS_PER_WORD; from++) {
-        /* A table that has grown has copies of a key. Else the least used one gives way. */
+        /* Choose the entry of `a` to compete with. Prefer the same key, since growing a table
+         * duplicates keys. Otherwise take the least used entry. */
         unsigned place = 0;
         for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD; i++) {
             if (tag_at(a, i) == tag_at(b, from)) {

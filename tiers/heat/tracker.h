@@ -1,10 +1,12 @@
-/* The tracker: how often and how recently keys were used, for the placement of their values.
+/* The tracker records how often and how recently keys were used, for the placement of their values.
  *
- * It is a table of fixed size with three keys in eight bytes. A new key replaces the least used of
- * six. So in a large store it knows the most used keys, and the others count as unused. In a full
- * table, about 2 % of the unknown keys are taken for a known one.
+ * It is a hash table of fixed size, with three keys in eight bytes. A new key evicts the least used
+ * of the six keys in its bucket. So in a large store the tracker knows the most used keys, and the
+ * others count as unused. In a full table, about 2 % of the unknown keys are mistaken for a known
+ * key.
  *
- * It has no clock: the owner ages it. Any thread may call any function; a lost update does no harm.
+ * The tracker has no clock. Time passes in ticks, when the owner calls tracker_age. Any thread may
+ * call any function; a lost update does no harm.
  */
 #ifndef TIERS_HEAT_TRACKER_H
 #define TIERS_HEAT_TRACKER_H
@@ -19,30 +21,34 @@
 
 struct use_aging {
     unsigned ticks;
-    unsigned skipped; /* Those of them that do not count from RECENCY_SLOW down */
-    bool halve;       /* The counts */
+    /* How many of `ticks` do not apply to keys whose recency is RECENCY_SLOW or lower. */
+    unsigned skipped;
+    bool halve; /* Whether to halve the read counts */
 };
 
 #define TRACKER_KEYS_PER_WORD 3
 
 struct tracker {
-    _Atomic uint64_t *words; /* Owned by the caller; zeros at first */
+    _Atomic uint64_t *words; /* The table. The caller owns it, and zeroes it first */
     _Atomic size_t n_words;  /* A power of two, at least 2 */
-    /* From a count of 2 on, further reads in the same tick change nothing: a burst says little about later reads */
+    /* If set, repeated reads in the same tick do not raise a count of 2 or more. A burst of reads
+     * says little about later reads. */
     bool joins_bursts;
 };
 
-/* USE_REPEAT is a read that counts even in a burst. */
+/* Kinds of access. USE_LIST is a read as part of a list. USE_REPEAT is a read that raises the count
+ * even if joins_bursts is set. */
 enum use_kind { USE_READ, USE_WRITE, USE_LIST, USE_REPEAT };
 
-/* Counts one access. Returns the history before it, without density and sizes. A write replaces no key that is in use. */
+/* Counts one access. Returns the key's history before this access, without density and sizes. A
+ * write of an unknown key is not recorded if it would evict a key that is being read. */
 struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash,
                                    enum use_kind kind);
 struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash);
-/* Makes the processor fetch the memory that the functions above read. */
+/* Prefetches the key's bucket into the CPU cache. */
 void tracker_prefetch(const struct tracker *tracker, uint64_t key_hash);
 
-/* A large table has a sample of the keys in its first words. */
+/* The keys in the first TRACKER_SAMPLE_WORDS words of the table serve as a sample of all keys. */
 #define TRACKER_SAMPLE_WORDS ((size_t)32768)
 #define TRACKER_BUCKET_WORDS 2
 
@@ -51,11 +57,12 @@ static inline size_t tracker_word_of(const struct tracker *tracker, uint64_t key
     return key_hash * TRACKER_BUCKET_WORDS & (tracker->n_words - 1);
 }
 
-/* Counts the sample's keys by their state, for a store of so many keys. */
+/* Counts the keys of the sample by their density_state. `keys` is the number of keys in the store,
+ * from which the number of unused keys is estimated. */
 void tracker_census(const struct tracker *tracker, uint64_t keys,
                     uint32_t ret_keys[DENSITY_STATES]);
 
-/* The most used keys of two words, for a table that is folded up to a smaller one. */
+/* Merges two words into one word that keeps their most used entries. Used to shrink the table. */
 uint64_t tracker_words_merged(uint64_t a, uint64_t b);
 
 /* Ages all keys, and forgets those that become unused. */

@@ -1,23 +1,29 @@
-/* Compaction of cold segments. Mover thread, and a producer thread while no limit holds.
+/* Compaction of cold segments: copies the live records of a segment, and then deletes its file. It
+ * runs on the mover thread. If no rate limit is set, a producer thread prepares batches in
+ * parallel.
  *
- * The happy path: choose the segment with the smallest live share, and read it from its start.
- * Append each live record again. After each batch, sync, and move the pointers in a warm transaction
- * that checks revision and location again. A producer thread prepares the next batches of the
- * segment meanwhile. One step is one batch or several; other work goes between steps, and no
- * producer runs then. When no live byte is left, one transaction deletes the segment's row. Then
- * the file goes; a reader that has it open may finish first.
+ * - Choose a segment (compact_choice.c), and scan it from its start.
+ * - Append each live record to the cold tier again.
+ * - After each batch, sync. Then point the keys to the copies, in an index transaction that checks
+ *   revision and location again.
+ * - When no live byte is left, delete the segment's row from the index, and then its file. A reader
+ *   that has the file open may finish first.
  *
- * A scan keeps the order of the records. compact_order.c feeds the same batches in key order, from several segments.
+ * One step moves one or several batches. The mover does other work between steps, and no producer
+ * runs then.
  *
- * A full disk may lack room for all live records of a segment. Then a scan that verifies every record
- * copies only those of a tail that fit. One transaction shortens the row, and then the file loses that
- * tail. This makes room for a longer one. If not even a tail fits, the fetcher brings the live values to
- * the warm tier (fetcher/fill.h).
+ * A scan keeps the order of the records. compact_order.c fills the same kind of batches in key
+ * order, from several segments.
  *
- * Failures: without any space the work pauses. It loses nothing, since the old records stay until the
- * end. The first scan does not verify dead records. If it meets anything odd, or live records are
- * left at the end, a second scan verifies every record. It saves all intact records of a damaged
- * segment. If live records are still left, the segment stays: see mover/trouble.h.
+ * A full disk may lack room for all live records of a segment. Then a scan that verifies every
+ * record copies only the records of a tail of the file, as many as fit. One transaction stores the
+ * shorter size, and then the file is truncated. This makes room for a longer tail. If no tail fits,
+ * the fetcher promotes the live values to the warm tier (fetcher/fill.h).
+ *
+ * Failures: without any space the work pauses. Nothing is lost, since the old records stay until
+ * the end. The first scan does not verify dead records. If it meets damage, or live records are
+ * left at the end, a second scan verifies every record. That scan saves all intact records of a
+ * damaged segment. If live records are still left, the segment stays: see mover/trouble.h.
  */
 #include "fetcher/fill.h"
 #include "mover/compact_batch.h"
@@ -27,31 +33,39 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Time between two searches for a segment to compact, while there is none. */
+/* After a search has found no segment to compact, the next search waits this long. */
 #define CHECK_MS 250
-/* The pause after a failure. A failure of demotion is none: compaction makes the room that it lacks. */
+/* The pause after compaction has failed. A failed demotion does not pause compaction, because
+ * compaction frees the space that demotion needs. */
 #define RETRY_MS 2000
-/* Thorough compaction gives up after this many damaged segments. */
+/* A compaction on request (mover_compact_thorough_begin) gives up after this many damaged segments.
+ */
 #define THOROUGH_FAILURES_MAX 16
 
-/* Batches that may be prepared beside the one whose pointers move. */
+/* How many batches the producer may prepare while the mover updates the index for an earlier batch.
+ */
 #define BATCHES_AHEAD   2
 #define BATCHES_AT_ONCE (BATCHES_AHEAD + 1)
 
-/* Batches in a row before other work gets its turn, and before a due flush does. */
+/* The most batches in one step, before other work gets its turn. The lower limit applies if a flush
+ * is due. */
 #define BATCHES_MAX       16
 #define BATCHES_FLUSH_MAX 3
 
 /* The compaction of one segment. */
 struct compaction {
     uint64_t segment;
-    uint64_t live_bytes, room_bytes; /* At its beginning. With less room, it moves only a tail */
+    /* The segment's live bytes at the start, and the disk space reserved for their copies. If the
+     * space is smaller, only a tail of the segment is moved. */
+    uint64_t live_bytes, room_bytes;
     struct compact_tail tail;
     struct cold_scan *scan;
     bool verify;      /* Verify each record, dead ones too */
     unsigned damages; /* Damaged places that were met and reported */
-    char odd[256];    /* Why the first scan stopped, in case the second finds no damage; or "" */
-    struct compact_batch *batches[BATCHES_AT_ONCE]; /* Used in turns. Only the first: no producer */
+    /* Error text of the first scan, or "". Reported if the second scan finds no damage. */
+    char odd[256];
+    /* Used round-robin. Without a producer thread, only the first is allocated. */
+    struct compact_batch *batches[BATCHES_AT_ONCE];
 };
 
 static bool is_partial(const struct compaction *compaction)
@@ -80,7 +94,7 @@ static void index_failed(struct mover *mover, int error, const char *what)
     compaction_pause(mover, error);
 }
 
-/* ---- One segment after the other ---- */
+/* ---- Beginning and ending the compaction of a segment ---- */
 
 static void damage_report(struct mover *mover, unsigned places, const char *text)
 {
@@ -162,7 +176,7 @@ static enum trouble_try try_of(int error)
     return error == TIERS_CORRUPT || error == TIERS_IO ? TROUBLE_UNREAD : TROUBLE_POSTPONED;
 }
 
-/* For a scan that has reached its end, and has left live records behind. */
+/* Classifies why a scan that has reached the end of its segment has left live records behind. */
 static enum trouble_try try_of_scan(const struct cold_scan *scan)
 {
     const enum cold_sight sight = cold_scan_sight(scan);
@@ -182,7 +196,8 @@ static void segment_failed(struct mover *mover, uint64_t id, int error, enum tro
     failure_note(mover, error);
 }
 
-/* False: the segment cannot be opened. */
+/* Allocates the state for compacting a segment, and opens its scan. On failure, reports the error
+ * and returns false. */
 static bool compaction_begin(struct mover *mover, const struct warm_segment *segment,
                              uint64_t room_bytes)
 {
@@ -194,7 +209,8 @@ static bool compaction_begin(struct mover *mover, const struct warm_segment *seg
         compaction->live_bytes = segment->live_bytes;
         compaction->room_bytes = room_bytes;
         compaction->tail.excess_bytes = segment->live_bytes - room_bytes;
-        /* No count of live bytes would show that a wrong header has concealed a record of the tail. */
+        /* A partial compaction must verify every record. A damaged header could hide a live record
+         * in the tail, and the segment's count of live bytes would not reveal that. */
         compaction->verify = is_partial(compaction);
         compaction->batches[0] = compact_batch_open(mover);
         bool more = mover->threaded && compaction->batches[0] != NULL && !is_partial(compaction);
@@ -233,7 +249,8 @@ static void compaction_repeat(struct mover *mover)
     }
 }
 
-/* The scan has ended: drops the segment, unless damage keeps live records in it. */
+/* Finishes a complete scan by deleting the segment. If live records remain, repeats the scan with
+ * verification. If they remain even then, keeps the segment and reports it as damaged. */
 static void compaction_end(struct mover *mover)
 {
     struct compaction *compaction = mover->compaction.current;
@@ -241,7 +258,7 @@ static void compaction_end(struct mover *mover)
     unsigned damages = compaction->damages;
     const enum trouble_try tried = try_of_scan(compaction->scan);
     bool dropped = false;
-    /* The file's space is free only when nobody has it open. */
+    /* Close the scan first: a deleted file keeps its space while it is open. */
     mover_scan_close(mover, compaction->scan);
     compaction->scan = NULL;
     int error = mover_segment_drop(mover, id, &dropped);
@@ -265,7 +282,8 @@ static void compaction_end(struct mover *mover)
     }
 }
 
-/* The scan for a tail has ended, and has met no damage. */
+/* Finishes a partial compaction whose scan has met no damage, by cutting off the copied tail. If no
+ * tail fitted on the disk, asks the fetcher to promote the segment's values instead. */
 static void tail_end(struct mover *mover)
 {
     const struct compaction *compaction = mover->compaction.current;
@@ -287,10 +305,10 @@ static void tail_end(struct mover *mover)
     }
 }
 
-/* ---- Batches: one after the other, or some at once ---- */
+/* ---- Moving the records in batches ---- */
 
-/* Counts the bytes of a prepared batch against the limits, and reports its damage. False: preparing
- * has failed. */
+/* Charges a prepared batch to the rate limits, and reports any damage that it has met. If preparing
+ * the batch has failed, pauses compaction and returns false. */
 static bool records_take(struct mover *mover, const struct compact_batch *batch)
 {
     damage_report(mover, batch->damages, batch->damage);
@@ -304,7 +322,7 @@ static bool records_take(struct mover *mover, const struct compact_batch *batch)
     return true;
 }
 
-/* Moves the pointers of a batch. False: it failed. */
+/* Points the index to the batch's copies. On failure, pauses compaction and returns false. */
 static bool records_point(struct mover *mover, const struct compact_batch *batch)
 {
     int error = compact_batch_point(batch);
@@ -325,14 +343,16 @@ static bool compaction_is_allowed(struct mover *mover)
            mover_copies_wait_ms(mover, now_ms) == 0;
 }
 
-/* With a limit, no batch is prepared ahead: its bytes count only when its turn comes. */
+/* Whether no rate limit applies to compaction. Only then may batches be prepared ahead, because a
+ * batch is charged to the limits only when the mover takes it. */
 bool mover_compact_is_unlimited(const struct mover *mover)
 {
     return mover->compaction.rate.bytes_per_second_max == 0 &&
            mover->copies.rate.bytes_per_second_max == 0;
 }
 
-/* See producer_make. */
+/* Prepares batch number `n`: copies the next live records, and syncs them. Returns whether another
+ * batch can follow. This is the producer's callback (see producer_make). */
 static bool records_prepare(void *context, unsigned n)
 {
     struct compaction *compaction = context;
@@ -342,15 +362,15 @@ static bool records_prepare(void *context, unsigned n)
     return batch->copies.error == 0 && batch->scan_status == 0;
 }
 
-/* Whether batch `n` of a run (from 0) may follow before other work gets its turn. */
+/* Whether the step may go on with batch number `n` (from 0), or must yield to other work. */
 static bool may_follow(struct mover *mover, unsigned n)
 {
     return n < BATCHES_MAX && compaction_is_allowed(mover) && !mover_is_called(mover) &&
            (n < BATCHES_FLUSH_MAX || !mover_flush_due(mover)) && !mover_demote_allowed(mover);
 }
 
-/* Moves as many batches as may follow each other. Returns the last one. NULL: one has failed, and
- * the failure has been handled. */
+/* Moves batches of live records until the scan stops or other work is due. Returns the last batch.
+ * Returns NULL if a batch has failed; that failure is already reported. */
 static const struct compact_batch *records_move(struct mover *mover)
 {
     struct compaction *compaction = mover->compaction.current;
@@ -377,13 +397,16 @@ static const struct compact_batch *records_move(struct mover *mover)
         finished = prepared && records_point(mover, current);
     } while (finished && mover_producer_await(mover, &producer, ++n));
     unsigned n_prepared = mover_producer_stop(mover, &producer);
-    /* If batch `n` has failed, the later ones get no pointers. */
+    /* If batch `n` has failed, the batches prepared after it are only accounted for. The index
+     * never points to their copies. */
     for (unsigned i = n + 1; !finished && i < n_prepared; i++) {
         (void)records_take(mover, compaction->batches[i % BATCHES_AT_ONCE]);
     }
     return finished ? current : NULL;
 }
 
+/* Moves the next batches of the current segment. If the scan has stopped, then finishes, repeats or
+ * abandons the segment's compaction. */
 static void compaction_step(struct mover *mover)
 {
     uint64_t id = mover->compaction.current->segment;
@@ -411,7 +434,8 @@ static void compaction_step(struct mover *mover)
     }
 }
 
-/* Whether the last try has found no room, and another one would only read the segment again. */
+/* Whether to skip this attempt because the last attempt found no disk space. True shortly after
+ * that attempt, and as long as a retry would only read the same segment in vain. */
 static bool is_cramped(const struct mover *mover, const struct warm_segment *segment,
                        uint64_t room_bytes)
 {
@@ -424,7 +448,8 @@ static bool is_cramped(const struct mover *mover, const struct warm_segment *seg
             room_bytes <= cramped->room_bytes + cramped->room_bytes / 8);
 }
 
-/* False: it must wait for room. */
+/* Reserves disk space for the segment's live records, and does the first step of copying them.
+ * Returns false if compaction must wait for free space. */
 static bool segment_rewrite(struct mover *mover, const struct warm_segment *segment)
 {
     mover_cold_enter(mover);
@@ -440,7 +465,8 @@ static bool segment_rewrite(struct mover *mover, const struct warm_segment *segm
     return !waits;
 }
 
-/* False: it must wait for room. */
+/* Deletes the segment if it has no live records, or else begins to copy them. Returns false if
+ * compaction must wait for free space. */
 static bool segment_compact(struct mover *mover, const struct warm_segment *segment)
 {
     bool dropped = false;
@@ -456,6 +482,8 @@ static bool segment_compact(struct mover *mover, const struct warm_segment *segm
     return true;
 }
 
+/* Continues the current compaction, or chooses a segment and begins to compact it. Returns false if
+ * there was nothing to do now. */
 static bool segments_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -488,7 +516,9 @@ static bool segments_step(struct mover *mover)
     return has_worked;
 }
 
-/* Free space matters more than order. But later writes must not hold up a caller. */
+/* Does one step of compaction. Freeing space normally goes before merging segments by key. If a
+ * caller waits for the merge, both get a step, so that new writes cannot delay that caller for
+ * ever. */
 bool mover_compact_step(struct mover *mover)
 {
     if (mover->compaction.order.is_asked) {

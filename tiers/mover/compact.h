@@ -1,5 +1,6 @@
-/* Compaction: frees the space of cold records that no key points to any more, and brings neighbouring keys
- * together. Mover thread. */
+/* Compaction of the cold tier does two jobs. It frees the space of dead records, which no key
+ * points to any more. It also merges segments in key order, so that neighbouring keys need fewer
+ * seeks. Only the mover thread calls these functions. */
 #ifndef TIERS_MOVER_COMPACT_H
 #define TIERS_MOVER_COMPACT_H
 
@@ -12,38 +13,40 @@
 struct mover;
 struct warm_segment;
 
-/* Compaction that also takes small gains, on request. */
+/* State of a thorough compaction, which runs on request and also rewrites segments with few dead
+ * records. */
 struct compact_thorough {
-    uint64_t id_end; /* It covers the segments below this id. 0: it has ended */
-    int failure;     /* The last one since it began */
+    uint64_t id_end; /* Only segments below this id are covered. 0 after the end */
+    int failure;     /* The last error, or 0 */
     unsigned n_failures;
 };
 
-/* Not even a tail of the chosen segment has fitted on the disk. Another try needs a change. */
+/* Describes the last attempt for which the disk was too full to copy even a tail of the segment.
+ * The attempt is repeated only after these figures have changed. */
 struct compact_cramped {
-    uint64_t until_ms; /* No try before this time. 0: the last one has fitted */
+    uint64_t until_ms; /* Earliest time for a retry; 0 if the last attempt had room */
     uint64_t segment, live_bytes, room_bytes;
 };
 
-/* Compaction in key order. */
+/* State of merging segments in key order. */
 struct compact_order {
-    struct compact_pass *pass; /* NULL: none */
-    unsigned passes_left;      /* With that one */
+    struct compact_pass *pass; /* The running pass, or NULL */
+    unsigned passes_left;      /* Includes the running pass */
     bool is_asked;
-    bool has_begun;         /* Ever, since the start */
-    uint64_t demoted_bytes; /* The counter at the last beginning */
-    uint64_t check_ms;      /* It does not begin unasked before this time */
-    uint64_t rest_ms;       /* No step before this time */
-    int failure;            /* The last one since it began */
+    bool has_begun;         /* A merge has begun since the engine was opened */
+    uint64_t demoted_bytes; /* Total demoted bytes when the last merge began */
+    uint64_t check_ms;      /* Earliest start of an automatic merge */
+    uint64_t rest_ms;       /* Earliest time for the next step */
+    int failure;            /* The last error of this merge, or 0 */
 };
 
 struct mover_compaction {
-    struct compaction *current; /* NULL: none */
-    struct rate rate;           /* Limit for reads and writes */
-    uint64_t check_ms;          /* Nothing to compact: do not look again before this time */
-    uint64_t retry_ms;          /* It has failed: no work before this time */
-    bool tail_is_dropped;       /* And its space may not be free yet */
-    uint64_t wanted;            /* See mover_compact_want */
+    struct compaction *current; /* The running compaction of a segment, or NULL */
+    struct rate rate;           /* Rate limit for bytes read and written */
+    uint64_t check_ms;          /* Earliest time to search for a segment again */
+    uint64_t retry_ms;          /* After a failure, the time when work resumes */
+    bool tail_is_dropped;       /* A segment was shortened, and the space may not be free yet */
+    uint64_t wanted;            /* Id of the segment set by mover_compact_want, or 0 */
     struct compact_thorough thorough;
     struct compact_cramped cramped;
     struct compact_order order;
@@ -53,48 +56,55 @@ void mover_compact_open(struct mover *mover);
 /* Abandons the current compaction. This loses nothing. */
 void mover_compact_abandon(struct mover *mover);
 
-/* Does one step within the bandwidth limits. It deletes a segment without live records, begins to
- * rewrite a segment that is mostly dead or damaged, or continues with that. Or it merges scattered segments by key.
- * True: call it again, there may be more to do. */
+/* Does one step of compaction, within the rate limits. A step deletes a segment without live
+ * records, or copies records out of a mostly dead or damaged segment, or works on a merge in key
+ * order. Returns true if there may be more to do. */
 bool mover_compact_step(struct mover *mover);
 /* Makes the next step look for a segment at once. */
 void mover_compact_soon(struct mover *mover);
-/* Milliseconds until the limit on bandwidth allows the next step. */
+/* Returns the milliseconds until the rate limit allows the next step. */
 uint64_t mover_compact_wait_ms(struct mover *mover, uint64_t now_ms);
 bool mover_compact_is_unlimited(const struct mover *mover);
 
-/* The steps rewrite this sealed segment next, however little of it is dead. 0: none. */
+/* Requests that the sealed segment `id` be rewritten next, however little of it is dead. An `id` of
+ * 0 cancels the request. */
 void mover_compact_want(struct mover *mover, uint64_t id);
 
-/* From `begin` on, the steps also rewrite the present segments of which a tenth is dead. The status is
- * TIERS_PENDING until they have, or have given up; then 0 or the failure. */
+/* Thorough compaction. After `begin`, mover_compact_step also rewrites each existing segment of
+ * which at least a tenth is dead. `status` returns TIERS_PENDING until that work has finished or
+ * was given up, and then 0 or the error. */
 void mover_compact_thorough_begin(struct mover *mover);
 int mover_compact_thorough_status(const struct mover *mover);
 void mover_compact_thorough_end(struct mover *mover);
 
-/* compact_order.c. From `ask` on, the steps merge all scattered segments for which the disk has room. The status is
- * TIERS_PENDING until they have; then 0 or the failure. Call `end` then, or earlier: that loses nothing. */
+/* Merging in key order on request (compact_order.c). After `ask`, mover_compact_step merges all
+ * scattered segments for which the disk has room. `status` returns TIERS_PENDING until then, and
+ * afterwards 0 or the error. Call `end` at last; calling it early cancels the merge without losing
+ * data. */
 void mover_order_ask(struct mover *mover);
 int mover_order_status(const struct mover *mover);
 void mover_order_end(struct mover *mover);
-/* Ends it with this status. */
+/* Ends the merge, and stores `error` for mover_order_status. TIERS_NO_SPACE is not stored. */
 void mover_order_fail(struct mover *mover, int error);
-/* For mover_compact_step. False: there was nothing to do now. */
+/* Does one step of the merge, for mover_compact_step. Returns false if there was nothing to do now.
+ */
 bool mover_order_step(struct mover *mover);
-/* Milliseconds until its rest ends. */
+/* Returns the milliseconds until the merge may do its next step. */
 uint64_t mover_order_wait_ms(const struct mover *mover, uint64_t now_ms);
 /* Whether a merge is about to empty the segment. */
 bool mover_order_has(const struct mover *mover, uint64_t id);
 
-/* compact_drop.c. Both return 0 or a failure of the index. The first deletes a segment; *ret_dropped is false
- * if it has live records. The second cuts off the records from `offset` on, which must all be dead. */
+/* These functions free disk space (compact_drop.c), and return 0 or an error of the index.
+ * mover_segment_drop deletes a segment, but sets *ret_dropped to false if it has live records.
+ * mover_tail_drop cuts off the records from `offset` on, which must all be dead. */
 int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped);
 int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset);
 
-/* compact_choice.c. Chooses among all segments; n: none. Seals the active one if it deserves compaction. */
+/* Returns the index of the segment to compact next, or `n` for none (compact_choice.c). Seals the
+ * active segment if it deserves compaction. */
 size_t mover_compact_next(struct mover *mover, const struct warm_segment *segments, size_t n);
-/* Pure. Chooses the segment with the smallest live share, if less than half of it is alive and it
- * is not excluded. n: none. */
+/* Returns the index of the segment with the smallest share of live bytes, among those that are less
+ * than half alive and not excluded. Returns `n` if there is none. Has no side effects. */
 size_t mover_compact_choose(const struct warm_segment *segments, size_t n,
                             bool (*excluded)(const void *context, uint64_t id),
                             const void *context);

@@ -1,11 +1,12 @@
-/* Compaction of one batch: see compact_batch.h.
+/* One batch of compaction: copies live cold records, and points the index to the copies (see
+ * compact_batch.h).
  *
- * Most records of a segment are dead when its turn comes. So the batch first looks the key up, with
- * the unverified fields of the header. It verifies and decodes only live records.
+ * Most records of a segment are dead by the time it is compacted. So the batch first looks the key
+ * up, with the unverified fields of the record's header. It verifies and decodes only live records.
  *
- * A wrong header has one of two effects. A live record seems dead, and its segment still has live
- * bytes at the end. Or the length is wrong, and no record begins at the next place. In both cases a
- * second scan verifies everything (mover/compact.c).
+ * A damaged header has one of two effects. A live record seems dead, and its segment still has live
+ * bytes at the end. Or the length is wrong, and no record begins at the next offset. In both cases
+ * a second scan verifies everything (mover/compact.c).
  */
 #include "mover/compact_batch.h"
 
@@ -21,7 +22,8 @@
 
 #define KEY_ARENA_BYTES (2u << 20)
 
-/* A sync costs about three seeks. So a batch of gathered records grows part by part while no other work waits. */
+/* Sizes for compact_batch_gather. A sync costs about three seeks, so large batches are cheaper. A
+ * batch grows by one part at a time, up to the maximum, while no other work waits. */
 #define GATHERED_PART_BYTES (4u << 20)
 #define GATHERED_BYTES_MAX  (64u << 20)
 
@@ -55,15 +57,19 @@ void compact_batch_close(struct compact_batch *batch)
     free(batch);
 }
 
-/* ---- Preparing ---- */
+/* ---- Preparing: copying the live records ---- */
 
-/* 1: the item's key, or its kept version, pointed to it when the batch began. 0: it is dead. A dead record of a sealed
- * segment never becomes live again. If a live one has died since, its pointer shows that when it is
- * to move. */
+/* Checks whether a cold record is live: whether its key, or a replaced version that is kept for the
+ * history, pointed to it when the batch began. Returns 1 if live, 0 if dead, or a negative error.
+ *
+ * A dead record of a sealed segment never becomes live again. A live record may die later, so
+ * moved_point checks again.
+ */
 static int item_live(const struct compact_batch *batch, const struct cold_item *item)
 {
     const int error = copies_owner_find(batch->read, item);
-    /* The segment is sound, and stays as long as the index cannot tell. */
+    /* If the engine tolerates damage in the index, only postpone the compaction. The segment is
+     * intact, and must stay while it is unknown which records are live. */
     return error == 0                                  ? 1
            : error == TIERS_NOT_FOUND                  ? 0
            : damage_endure(batch->mover->tiers, error) ? TIERS_BUSY
@@ -104,8 +110,9 @@ static void damage_text_keep(struct compact_batch *batch)
              cold_error_text(batch->mover->tiers->cold));
 }
 
-/* Returns the next record, with its value if it is live. 1: live. 0: dead, damaged, or the scan has
- * ended or failed (see batch->scan_status). Below 0: the look-up has failed. */
+/* Reads the next record of the scan, with its value if it is live. Returns 1 for a live record, or
+ * a negative error if the lookup fails. Returns 0 if the record is dead or damaged, or the scan has
+ * stopped (see batch->scan_status). */
 static int record_next(struct compact_batch *batch, struct cold_scan *scan, bool verify,
                        struct cold_item *ret_item)
 {
@@ -124,7 +131,9 @@ static int record_next(struct compact_batch *batch, struct cold_scan *scan, bool
     return status == 0 ? live : 0;
 }
 
-/* Whether the record belongs to the tail. That begins with a block, so that the rest is a whole segment. */
+/* Whether the record belongs to the tail that will be cut off. Call it for each record in order.
+ * The tail begins once enough live bytes were skipped, and at a block boundary, so that the
+ * truncated file is a valid segment. */
 static bool tail_has(struct compact_tail *tail, const struct cold_location *location, bool is_live)
 {
     if (tail->offset == 0 && tail->excess_bytes == 0 && location->offset % COLD_BLOCK_BYTES == 0) {
@@ -137,7 +146,8 @@ static bool tail_has(struct compact_tail *tail, const struct cold_location *loca
     return tail->offset != 0;
 }
 
-/* Returns 0, or the failure of batch->copies.step. */
+/* Copies live records from the scan until the batch is full or the scan stops. Returns 0 or an
+ * error; batch->copies.step then says which step has failed. */
 static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool verify,
                       struct compact_tail *tail)
 {
@@ -166,8 +176,12 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
     return 0;
 }
 
-/* As batch_fill, for one part. TIERS_PENDING: another one may follow. A record may have died since it was gathered.
- * It must not be copied then: a purge may have passed. */
+/* Copies about GATHERED_PART_BYTES of records from `gather`. Returns TIERS_PENDING if another part
+ * may follow, 0 if the batch ends here, or an error.
+ *
+ * Looks each record up again, because it may have died since it was read. Copying it then could
+ * bring back a value that a purge has erased.
+ */
 static int part_fill(struct compact_batch *batch, struct cold_gather *gather)
 {
     for (uint64_t bytes = 0; bytes < GATHERED_PART_BYTES; cold_gather_advance(gather)) {
@@ -192,7 +206,8 @@ static int part_fill(struct compact_batch *batch, struct cold_gather *gather)
     return TIERS_PENDING;
 }
 
-/* Call it between mover_cold_enter and mover_cold_leave. */
+/* Whether the batch may grow by another part: no rate limit applies, and no other work waits. Call
+ * it between mover_cold_enter and mover_cold_leave. */
 static bool part_may_follow(struct mover *mover)
 {
     mover_cold_leave(mover);
@@ -211,7 +226,8 @@ static int moved_compare(const void *a, const void *b)
     return key_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
-/* False: there is no snapshot. */
+/* Empties the batch, and opens a snapshot of the index. Returns false if opening fails. Call
+ * batch_end in either case. */
 static bool batch_begin(struct compact_batch *batch)
 {
     batch->n = 0;
@@ -228,7 +244,8 @@ static bool batch_begin(struct compact_batch *batch)
 
 static void batch_end(struct compact_batch *batch)
 {
-    /* A transaction takes its keys in order. A key has one live record, and may have a kept one. */
+    /* Sort, because a write transaction needs its keys in ascending order. A key may occur twice:
+     * with its current version, and with a replaced version that is kept for the history. */
     qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
     /* The records found so far are saved, whatever has stopped the scan. */
     copies_sync(&batch->copies, batch->mover->tiers->cold, batch->n > 0);
@@ -271,9 +288,9 @@ int compact_batch_take(const struct compact_batch *batch)
     return mover_copies_take(batch->mover, &batch->copies, &texts) ? 0 : batch->copies.error;
 }
 
-/* ---- Pointing ---- */
+/* ---- Pointing the index to the copies ---- */
 
-/* Moves one pointer of that space, if it still leads to the old record. */
+/* Points the key's item in `space` to the copy, if the item still points to the old record. */
 static int moved_point(struct warm_write *write, enum tiers_space space,
                        struct compact_moved *moved)
 {
@@ -291,7 +308,8 @@ static int moved_point(struct warm_write *write, enum tiers_space space,
     return warm_put(write, space, moved->key, moved->key_len, &now);
 }
 
-/* The transaction also has the rows of the segments that grew. */
+/* Points the index to all copies of the batch, in one transaction. That transaction also stores the
+ * new sizes of the segments that grew. */
 static int pointers_move(const struct compact_batch *batch)
 {
     struct mover *mover = batch->mover;
@@ -307,7 +325,8 @@ static int pointers_move(const struct compact_batch *batch)
     for (size_t i = 0; i < batch->n && error == 0; i++) {
         error = moved_point(write, batch->moved[i].space, &batch->moved[i]);
     }
-    /* Also if the key was replaced after the scan had found the record. */
+    /* A record that no current key points to may belong to a version that is kept for the history.
+     * That includes keys that were overwritten after the scan had found the record. */
     for (size_t i = 0; i < batch->n && error == 0 && warm_kept_changed(write)->n_cold > 0; i++) {
         error =
             batch->moved[i].is_pointed ? 0 : moved_point(write, WARM_SPACE_KEPT, &batch->moved[i]);

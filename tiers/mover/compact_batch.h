@@ -17,7 +17,7 @@ struct mover;
 
 /* A live record that was appended again. */
 struct compact_moved {
-    const unsigned char *key; /* In the batch's keys */
+    const unsigned char *key; /* Points into compact_batch.keys */
     uint16_t key_len;
     uint8_t space;
     bool is_pointed;
@@ -28,7 +28,7 @@ struct compact_moved {
 
 /* The search for the longest tail of a segment whose live records fit on the disk. */
 struct compact_tail {
-    uint64_t excess_bytes; /* Live bytes that the scan must still pass over */
+    uint64_t excess_bytes; /* Live bytes that the scan must still skip before the tail may begin */
     uint64_t offset;       /* Where the tail begins; 0: not found yet */
 };
 
@@ -37,37 +37,39 @@ struct compact_batch {
     struct warm_read *read;
     struct compact_moved *moved;
     size_t n;
-    uint64_t bytes; /* Of these records at their old places */
+    uint64_t bytes; /* Total size of the copied records, in their old segments */
     unsigned char *keys;
     size_t keys_used;
     uint64_t scanned; /* Bytes read for this batch */
     unsigned damages; /* Damaged places that the scan has skipped */
-    char damage[256]; /* One sentence about the first one, or about the end of the scan */
+    char damage[256]; /* Error text for the first damage that the scan has met */
     /* Why the scan stopped. 0: the batch is full. TIERS_NOT_FOUND: the segment has ended.
      * TIERS_CORRUPT: there is damage, and `verify` was not set. Others: the scan cannot
      * continue. */
     int scan_status;
-    uint64_t failed_segment; /* Of the gathered record that has stopped the batch */
+    /* After an error in compact_batch_gather: the segment of the unreadable record. */
+    uint64_t failed_segment;
     struct copies copies;
 };
 
-/* NULL: out of memory. */
+/* Allocates a reusable batch. Returns NULL on failure. */
 struct compact_batch *compact_batch_open(struct mover *mover);
-/* NULL is ignored. */
+/* Frees `batch`, which may be NULL. */
 void compact_batch_close(struct compact_batch *batch);
 
-/* Fills the batch with the next live records of the scan, and makes the copies durable. `verify`:
- * verifies dead records, too, and continues behind damage. `tail`: copies only the records of the
- * tail, and needs `verify`; NULL: copies all. */
+/* Copies the next live records of the scan, and makes the copies durable. With `verify`, also
+ * verifies dead records, and continues after damage. If `tail` is not NULL, copies only the records
+ * of the segment's tail; this requires `verify`. */
 void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,
                            struct compact_tail *tail);
 
-/* The same for the next records that were gathered. It ends early if other work waits, and behind a record that
- * cannot be read. Mover thread. */
+/* Like compact_batch_prepare, but takes the records from `gather`, which has read them into memory.
+ * The batch ends early if other work waits, or after an unreadable record. Mover thread only. */
 void compact_batch_gather(struct compact_batch *batch, struct cold_gather *gather);
 
-/* Mover thread. Both return 0, or a failure that they have reported. The first counts a prepared batch against the
- * limits. The second moves the pointers that still lead to the old places. */
+/* compact_batch_take charges a prepared batch to the rate limits. compact_batch_point then updates
+ * the index items that still point to the old records. Both return 0, or an error that they have
+ * already reported. Mover thread only. */
 int compact_batch_take(const struct compact_batch *batch);
 int compact_batch_point(const struct compact_batch *batch);
 

@@ -1,18 +1,20 @@
-/* Which segment compaction takes next: see compact.h. Mover thread.
+/* Chooses the cold segment to compact next (see compact.h). Runs on the mover thread.
  *
- * Copying a segment that is half alive frees a byte for each byte written. Smaller gains pay only if the
- * disk is short of space, or if somebody asks for them.
+ * Copying a segment that is half alive frees a byte for each byte written. A fuller segment is only
+ * a "small gain". It is compacted only if the disk is short of space, or on request (thorough
+ * compaction).
  */
 #include "cold/dictionary.h"
 #include "cold/header.h"
 #include "fetcher/fill.h"
 #include "mover/private.h"
 
-/* The least dead part of a segment whose gain is small. */
+/* Even for a small gain, at least 1/SMALL_GAIN_SHARE of the segment must be dead. */
 #define SMALL_GAIN_SHARE 10
-/* Bytes of a segment that may be no record, however well it is packed. */
+/* Allowance for a segment's header, dictionary and padding, which compaction cannot free. */
 #define OVERHEAD_BYTES (2 * COLD_BLOCK_BYTES + COLD_DICTIONARY_BYTES_MAX)
-/* The active segment ends early only for this many dead bytes, or if all its records are dead. */
+/* The active segment is sealed early only if it has this many dead bytes, if all its records are
+ * dead, or on request. */
 #define ACTIVE_DEAD_BYTES_MIN (1u << 20)
 
 static double live_share(const struct warm_segment *segment)
@@ -83,7 +85,8 @@ static void active_end(struct mover *mover)
     mover_cold_leave(mover);
 }
 
-/* Comes before any choice, so that no record is copied to a segment that is about to be copied. */
+/* Seals the active segment if it deserves compaction. Call this before choosing a segment, so that
+ * no record is copied into a segment that is about to be compacted too. */
 static void active_end_if_dead(struct mover *mover, const struct warm_segment *segments, size_t n)
 {
     struct cold *cold = mover->tiers->cold;
@@ -102,7 +105,8 @@ static size_t empty_choose(const struct warm_segment *segments, size_t n)
     return i;
 }
 
-/* A damaged segment whose time has come, whatever its live share. */
+/* Returns the index of a damaged segment that is due for another attempt, whatever its live share,
+ * or `n` for none. Seals that segment if it is the active segment. */
 static size_t damaged_choose(struct mover *mover, const struct warm_segment *segments, size_t n,
                              uint64_t now_ms)
 {
@@ -121,7 +125,8 @@ static size_t damaged_choose(struct mover *mover, const struct warm_segment *seg
     return n;
 }
 
-/* The best small gain among the segments below `id_end`. */
+/* Returns the index of the emptiest segment that offers at least a small gain and has an id below
+ * `id_end`, or `n` for none. */
 static size_t small_gain_choose(const struct warm_segment *segments, size_t n, uint64_t id_end,
                                 const struct choice *choice)
 {
@@ -156,13 +161,15 @@ size_t mover_compact_next(struct mover *mover, const struct warm_segment *segmen
     if (chosen < n && segments[chosen].id < thorough->id_end) {
         return chosen;
     }
-    /* Before all segments that later writes have made, so that these cannot prolong the work. */
+    /* The segments of a thorough compaction go before all newer segments, so that later writes
+     * cannot prolong that request. */
     const size_t asked = small_gain_choose(segments, n, thorough->id_end, &choice);
     if (asked < n) {
         return asked;
     }
     thorough->id_end = 0;
-    /* On a full disk the others go first, since they make more room. */
+    /* On a full disk, the segment requested by mover_compact_want comes last, because the other
+     * candidates free more space. */
     const size_t wanted = wanted_choose(segments, n, &choice);
     chosen = chosen < n || mover->compaction.cramped.until_ms != 0 ? chosen : wanted;
     chosen = chosen < n ? chosen : damaged_choose(mover, segments, n, choice.now_ms);

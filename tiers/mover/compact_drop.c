@@ -1,11 +1,12 @@
-/* Frees the space of a compacted segment, or of its tail: see compact.h. Mover thread.
+/* Frees the space of a compacted segment, or of its tail (see compact.h). Runs on the mover thread.
  *
- * The row changes first. If the file then stays as it is, the next start deletes or shortens it. While a
- * checkpoint is open, it may still read the segment: a later compaction frees the space then.
+ * The segment's row in the index changes first, and then its file. If a crash or a failure leaves
+ * the file as it was, the next start deletes or shortens it. Nothing is freed while a checkpoint is
+ * open, because the checkpoint may still read the segment. A later compaction then frees the space.
  */
 #include "mover/private.h"
 
-/* Deletes the segment's row, unless it has live records. */
+/* Deletes the segment's row from the index, unless the segment has live records. */
 static int row_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
 {
     struct warm_write *write = NULL;

@@ -1,13 +1,20 @@
-/* Compaction in key order: brings the cold values of neighbouring keys together. See compact.h. Mover thread.
+/* Compaction in key order: brings the cold values of neighbouring keys together (see compact.h).
+ * Runs on the mover thread. One *pass* has these stages:
  *
- * The happy path: a *pass* walks through the index and makes a plan (compact_plan.h). For each group of segments it
- * walks again, and collects their records until its memory is full. It reads those in disk order. Batches
- * (compact_batch.h) append them in key order, and move the pointers. Steps are short, and keep no snapshot.
+ * - SURVEY walks through the index, and plans which *groups* of segments to merge (compact_plan.h).
+ * - COLLECT walks through the index again, and notes records of the current group, as many as fit
+ *   into memory.
+ * - READ reads these records in disk order.
+ * - WRITE appends them in key order, and points the index to the copies (compact_batch.h).
+ * - DROP waits until the group's empty segments are deleted, and begins the next group.
  *
- * This file deletes nothing. compact.c drops the segments that have become empty, and scans those with a rest.
+ * Each step is short, and no snapshot stays open between steps. This file deletes nothing:
+ * compact.c deletes the segments that have become empty, and compacts those that still have some
+ * live records.
  *
- * Failures: a segment that cannot be read leaves its group, and is noted as damaged (mover/trouble.h). Any other
- * failure, or a disk that is short of space, ends the work. A later pass finds what is left, also after a crash.
+ * Failures: a segment that cannot be read leaves its group, and is noted as damaged
+ * (mover/trouble.h). Any other failure, or a disk that is short of space, ends the work. A later
+ * pass finds the remaining work, also after a crash.
  */
 #include "base/number.h"
 #include "cold/gather.h"
@@ -19,31 +26,36 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Unasked, one pass begins if demotion has added a quarter of the cold tier, and a segment's worth. */
+/* A pass begins automatically once demotion has added 1/GROWTH_SHARE of the cold tier's size, and
+ * at least one segment. That is checked every CHECK_MS. An explicit request gets up to PASSES_ASKED
+ * passes. */
 #define GROWTH_SHARE 4
 #define CHECK_MS     600000
 #define PASSES_ASKED 4
 
-/* Memory. The first part takes the place of the batches that a scan prepares ahead. The hot tier lends the rest. */
+/* Memory for sorting records. OWN_BYTES is always available, because this merge prepares no batches
+ * ahead as compact.c does. The rest is borrowed from the hot tier's budget. */
 #define OWN_BYTES         (8u << 20)
 #define LENT_BYTES_WANTED (56u << 20)
 #define LENT_BYTES_MAX    (248u << 20)
 
 #define STEP_KEYS  16384
 #define STEP_READS 4
-/* After a step, unasked work rests this many times as long. Asked work rests as long, while clients read the disk. */
+/* An automatic pass pauses after each step, for REST_FACTOR times the step's duration. A requested
+ * pass pauses only while clients read the cold disk, and only for as long as the step took. */
 #define REST_FACTOR 4
 #define REST_MS_MAX 2000
 
-/* SURVEY comes once. Each group has COLLECT, READ and WRITE in turns, and DROP at its end. */
+/* The stages of a pass. SURVEY runs once. Each group repeats COLLECT, READ and WRITE, and ends with
+ * DROP. */
 enum stage { STAGE_SURVEY, STAGE_COLLECT, STAGE_READ, STAGE_WRITE, STAGE_DROP };
 
 struct compact_pass {
     enum stage stage;
     struct compact_plan *plan;
     struct compact_batch *batch;
-    struct cold_gather *gather; /* NULL: no group has begun */
-    /* The walk has passed this key */
+    struct cold_gather *gather; /* Buffer for the group's records; NULL before the first group */
+    /* Position of the walk through the index: the last key that it has visited. */
     enum tiers_space space;
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len;
@@ -79,7 +91,8 @@ void mover_order_end(struct mover *mover)
     mover->compaction.order.is_asked = false;
 }
 
-/* A lack of room is no failure: freeing space comes next, and needs less. */
+/* Ends the merge, and stores the error. TIERS_NO_SPACE does not count as a failure: ordinary
+ * compaction runs next, and needs less free space. */
 void mover_order_fail(struct mover *mover, int error)
 {
     if (error != TIERS_NO_SPACE) {
@@ -111,7 +124,8 @@ static int pass_begin(struct mover *mover)
     return pass != NULL && pass->plan != NULL && pass->batch != NULL ? 0 : TIERS_NO_MEMORY;
 }
 
-/* What copies may take of the cold disk. 0: one of the disks is short of space. */
+/* Returns how many bytes of the cold disk a merge may use for copies. Returns 0 if the SSD or the
+ * cold disk is short of space. */
 static uint64_t room_bytes(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -138,7 +152,8 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
         pass_end(mover);
         return;
     }
-    /* No record is copied to a segment that is about to be copied. */
+    /* Seal the active segment, so that no record is copied into a segment that is about to be
+     * merged too. */
     mover_cold_enter(mover);
     cold_seal(tiers->cold);
     mover_cold_leave(mover);
@@ -147,7 +162,8 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
     memory_borrow(tiers, lent);
     pass->gather = cold_gather_new(tiers->cold, OWN_BYTES + lent);
     pass->stage = STAGE_COLLECT;
-    /* Kept versions go first, so that they hold no segment whose other records have left. */
+    /* Begin with the replaced versions that are kept for the history. Otherwise they would keep
+     * segments alive whose other records have already moved. */
     pass->space = WARM_SPACE_KEPT;
     pass->key_len = 0;
     pass->is_at_end = false;
@@ -158,7 +174,8 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
 
 /* ---- Steps ---- */
 
-/* Shows the next keys to the plan, or collects their records. TIERS_NOT_FOUND: the space has ended. */
+/* Visits up to STEP_KEYS further keys. Passes their cold locations to the plan (SURVEY), or notes
+ * them for reading (COLLECT). Returns TIERS_NOT_FOUND at the end of the current key space. */
 static int keys_walk(struct compact_pass *pass, struct warm_read *read)
 {
     if (pass->space == WARM_SPACE_KEPT && !warm_read_has_kept(read)) {
@@ -187,6 +204,8 @@ static int keys_walk(struct compact_pass *pass, struct warm_read *read)
     return 0;
 }
 
+/* Does one step of the SURVEY or COLLECT stage. At the end of a key space, advances to the next
+ * space or stage. */
 static void walk_step(struct mover *mover, struct compact_pass *pass)
 {
     int error = warm_read_begin(pass->batch->read);
@@ -259,7 +278,8 @@ static void write_step(struct mover *mover, struct compact_pass *pass)
     }
 }
 
-/* The next group needs the room of this one. So it waits until compact.c has dropped the empty segments. */
+/* Begins the next group once compact.c has deleted the empty segments of the current group. The
+ * next group needs their disk space. */
 static void drop_step(struct mover *mover, struct compact_pass *pass)
 {
     struct warm_segment *segments = NULL;
@@ -276,7 +296,7 @@ static void drop_step(struct mover *mover, struct compact_pass *pass)
     }
 }
 
-/* ---- When ---- */
+/* ---- Scheduling ---- */
 
 static void order_begin(struct mover *mover, bool is_asked)
 {
@@ -311,7 +331,8 @@ uint64_t mover_order_wait_ms(const struct mover *mover, uint64_t now_ms)
     return number_most(mover->compaction.order.rest_ms, now_ms) - now_ms;
 }
 
-/* After a start, the whole cold tier counts as new. */
+/* Begins an automatic pass if the cold tier has grown enough since the last pass. For the first
+ * pass after startup, the whole cold tier counts as growth. */
 static void order_begin_if_due(struct mover *mover, uint64_t now_ms)
 {
     struct compact_order *order = &mover->compaction.order;

@@ -1,10 +1,17 @@
-/* See compact_plan.h.
+/* Plans which cold segments to merge by key (see compact_plan.h).
  *
- * A merge of k sorted runs with memory M reads pieces of M / k. So a wide merge seeks much, and a narrow one leaves
- * many runs. The plan takes the narrowest that orders the store in one pass, as far as the memory allows.
+ * A *stretch* is a sequence of cold values with consecutive keys, about STRETCH_BYTES in all. A
+ * *piece* is a part of a stretch that is contiguous on the disk, and so costs one seek. The plan
+ * counts the pieces in each segment, and forms *groups* of the segments whose pieces are small.
  *
- * Each merge divides the seeks of its records by GAIN_MIN or more, and none takes a segment whose pieces have
- * PIECE_BYTES. That bounds how often a byte is rewritten, without any stored state. */
+ * A merge of k sorted runs with memory M reads chunks of M / k. So a wide merge seeks often, and a
+ * narrow merge leaves many runs. The plan takes the narrowest merge that orders the store in one
+ * pass, as far as the memory allows.
+ *
+ * Each merge divides the seeks of its records by GAIN_MIN or more. No merge takes a segment whose
+ * pieces average PIECE_BYTES or more. That bounds how often a byte is rewritten, without any stored
+ * state.
+ */
 #include "mover/compact_plan.h"
 
 #include "base/number.h"
@@ -15,8 +22,9 @@
 
 #define STRETCH_BYTES    (4u << 20)
 #define STRETCH_KEYS_MAX 8192
-/* A stretch with more seeks is scattered: a list pays them again for each of its pages. A pass aims lower, so that a
- * few new values do not call for the next. */
+/* A stretch that needs more than SEEKS_MAX seeks counts as scattered: a list request pays these
+ * seeks again for each page of results. A pass aims at SEEKS_WANTED, so that a few new values do
+ * not trigger another pass. */
 #define SEEKS_MAX    3
 #define SEEKS_WANTED 2
 #define PIECE_BYTES  (STRETCH_BYTES / SEEKS_MAX)
@@ -24,18 +32,20 @@
 /* Records with a gap up to this size count as neighbours. */
 #define GAP_BYTES (128u << 10)
 
-/* The pieces in which a merge reads. */
+/* Size of the chunks that a merge reads from each sorted run. */
 #define READ_BYTES_MIN    (1u << 20)
 #define READ_BYTES_WANTED (4u << 20)
-/* Each group costs a walk through the index. Only a lack of room makes more than GROUPS_WANTED. */
+/* Limits for the number of groups, since each group costs a walk through the index. A plan exceeds
+ * GROUPS_WANTED only if disk space forces smaller groups. */
 #define GROUPS_WANTED 64
 #define GROUPS_MAX    256
 
-/* Of a segment or a group. Only scattered stretches count; they are numbered from 1. */
+/* The seeks that a segment or a group causes. Only scattered stretches count; they are numbered
+ * from 1. */
 struct tally {
     uint64_t id, live_bytes;
     uint64_t seeks;
-    uint64_t first, last; /* Stretches */
+    uint64_t first, last; /* Numbers of the first and last stretch that caused a seek */
 };
 
 struct compact_plan {
@@ -44,7 +54,7 @@ struct compact_plan {
     uint64_t stretch_bytes;
     uint64_t n_scattered;
     unsigned n_groups;
-    size_t from, to; /* The present group: those of these segments that are worth it */
+    size_t from, to; /* The current group: the segments in [from, to) that are worth merging */
     size_t n;
     struct tally segments[];
 };
@@ -64,7 +74,7 @@ void compact_plan_free(struct compact_plan *plan)
     free(plan);
 }
 
-/* plan->n: there is none. */
+/* Returns the index of segment `id` in the plan, or plan->n if it is absent. */
 static size_t segment_find(const struct compact_plan *plan, uint64_t id)
 {
     size_t low = 0, high = plan->n;
@@ -87,7 +97,9 @@ static void tally_add(struct tally *sum, const struct tally *part)
     sum->live_bytes += part->live_bytes;
 }
 
-/* A run that goes on in the next segment is as good as a merge could make it. */
+/* Whether record `i` of a stretch, sorted by disk location, begins a new piece. A sorted run that
+ * continues at the start of the next segment counts as one piece, since no merge could improve it.
+ */
 static bool begins_piece(const struct gather_place *places, size_t i)
 {
     if (i == 0 || places[i].at < places[i - 1].at) {
@@ -99,6 +111,8 @@ static bool begins_piece(const struct gather_place *places, size_t i)
                : places[i].offset > COLD_DICTIONARY_BYTES_MAX + GAP_BYTES;
 }
 
+/* Ends the current stretch. If it is scattered, charges one seek for each piece to the segment in
+ * which that piece begins. */
 static void stretch_end(struct compact_plan *plan)
 {
     unsigned seeks = 0;
@@ -135,7 +149,7 @@ static bool is_worth_it(const struct tally *segment)
     return segment->seeks * PIECE_BYTES > segment->live_bytes;
 }
 
-/* The sorted runs that lie side by side. */
+/* Estimates the number of sorted runs with overlapping keys, as the mean seeks per stretch. */
 static uint64_t runs_of(const struct tally *tally)
 {
     return tally->seeks / (tally->last - tally->first + 1);

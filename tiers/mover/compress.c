@@ -1,9 +1,11 @@
-/* See mover/compress.h.
+/* Trains zstd dictionaries, and runs the sweep that compresses the values already stored in the
+ * warm tier.
  *
- * The cold tier takes over each dictionary of the warm tier. So its first segment has one, and demotion
- * can copy frames. It also trains its own, since it compresses shorter values.
+ * The cold tier adopts each dictionary of the warm tier. So even its first segment has a
+ * dictionary, and demotion can copy compressed values as they are. The cold tier also trains its
+ * own dictionaries, since it compresses shorter values too.
  *
- * Failures: without space or memory the sweep rests. Any other failure stops the engine.
+ * Failures: without space or memory the sweep pauses. Any other failure stops the engine.
  */
 #include "mover/private.h"
 #include "warm/purge.h"
@@ -35,7 +37,8 @@ bool mover_dictionary_train(struct mover *mover)
     if (for_warm) {
         cold_dictionary_use(tiers->cold, warm_dictionary_newest(tiers->warm));
     }
-    /* Without its origins, the dictionary only costs the next purge more work. */
+    /* Store which keys have trained the dictionary, for purges. A lack of space or memory is
+     * tolerated here: it only costs the next purge more work. */
     error = warm_origins_put(tiers->warm, cold_dictionary_current(tiers->cold));
     if (error && error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY) {
         engine_fail(tiers, error, "a dictionary could not be stored");
@@ -50,7 +53,8 @@ bool mover_dictionary_train(struct mover *mover)
 bool mover_sweep_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
-    /* Beside a checkpoint LMDB cannot use pages again, so that the file would grow. */
+    /* The sweep waits while a checkpoint is open (`exports`). Its snapshot keeps LMDB from reusing
+     * pages, so the file would grow. */
     if (!warm_sweep_due(tiers->warm) || atomic_load(&tiers->exports) > 0 ||
         engine_now_ms(tiers) < mover->compression.retry_ms || mover_flush_due(mover)) {
         return false;

@@ -1,4 +1,5 @@
-/* The mover's work for the compression of the warm tier: see warm/sweep.h. Mover thread. */
+/* Background work for compression: training dictionaries, and the sweep that compresses the values
+ * already stored in the warm tier (warm/sweep.h). Mover thread only. */
 #ifndef TIERS_MOVER_COMPRESS_H
 #define TIERS_MOVER_COMPRESS_H
 
@@ -8,16 +9,16 @@
 struct mover;
 
 struct mover_compression {
-    uint64_t retry_ms; /* The sweep rests until then */
+    uint64_t retry_ms; /* After a failure, the time when the sweep resumes */
 };
 
 void mover_compress_open(struct mover *mover);
 
-/* Trains a dictionary for the warm or the cold tier, if there are enough samples. True: it has
- * tried. */
+/* Trains a dictionary for the warm or the cold tier, if there are enough samples. Returns true if
+ * it made an attempt, even an unsuccessful one. */
 bool mover_dictionary_train(struct mover *mover);
 
-/* One step of the sweep, if it is due. True: it has made one. */
+/* Does one step of the sweep, if a step is due. Returns true if a step has succeeded. */
 bool mover_sweep_step(struct mover *mover);
 
 #endif

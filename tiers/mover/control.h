@@ -1,4 +1,5 @@
-/* Runs the controller, and publishes its thresholds. Mover thread. */
+/* Runs the controller (controller.h) once per time window, and publishes its thresholds for
+ * promotion and for admission to the hot tier. Mover thread only. */
 #ifndef TIERS_MOVER_CONTROL_H
 #define TIERS_MOVER_CONTROL_H
 
@@ -11,19 +12,19 @@ struct mover;
 
 struct mover_control {
     struct controller_state state;
-    uint64_t window_ms; /* Start of the window */
-    uint64_t told_ms;   /* Time of the last event */
-    unsigned untold;    /* Changes since that event */
+    uint64_t window_ms; /* Start time of the current window */
+    uint64_t told_ms;   /* When threshold changes were last logged */
+    unsigned untold;    /* Threshold changes that are not logged yet */
     unsigned promote_heat_told;
     unsigned admit_heat_told;
-    uint64_t reads_seen; /* Totals at the last step */
+    uint64_t reads_seen; /* This and the next two fields: the counters at the start of the window */
     uint64_t reads_cold_seen;
     uint64_t admitted_seen;
     bool refusal_told; /* The event about refused io_uring was sent */
-    /* For mover_placement, which any thread may call. */
+    /* The fields below are atomic, because any thread may read them through mover_placement. */
     _Atomic uint64_t changed_ms; /* When the thresholds last changed */
     _Atomic unsigned reason;     /* enum controller_reason of the last step */
-    _Atomic unsigned admission;  /* enum controller_admission */
+    _Atomic unsigned admission;  /* enum controller_admission of the last step */
     _Atomic uint64_t promote_us_max;
 };
 

@@ -1,31 +1,32 @@
-/* Decides how hot a key must be to stay in the warm tier, or to return to it. Pure: statistics in,
- * thresholds out.
+/* The controller decides which rank a value needs to stay in the warm tier, or to return to it. It
+ * only computes: statistics in, thresholds out. A rank runs from 0 to HEAT_MAX, and many names here
+ * call it "heat".
  *
- * Demotion takes the coldest values, just enough to bring the warm tier back into its budget. The
- * mover's hand samples a histogram of value bytes by heat. From it follows the heat that cuts off
- * this part. Promotion asks for more heat than demotion took, so that a key does not move back and
- * forth. It asks for still more while few reads reach the cold tier. Under an eager placement policy it
- * asks for one read only.
+ * Demotion takes the lowest ranks, just enough to bring the warm tier back into its budget. It
+ * scans the keys in rounds, and builds a histogram of value bytes by rank. The histogram gives the
+ * *cut*: the highest rank to demote. Promotion requires a rank above the cut, so that a value does
+ * not move back and forth. It requires still more while few reads reach the cold tier. Under an
+ * eager placement policy, one read is enough.
  *
- * Both compare ranks: that of the placement policy, less the cost of its size. The model counts time of the
- * disks:
+ * A value's rank comes from the placement policy, less a penalty for its size. The penalty follows
+ * a model of disk time:
  *
- * - A move takes 50 us, and 20 ns per byte. A promoted value pushes another one out, so that a
+ * - A move takes 50 us, and 20 ns per byte. A promoted value pushes another value out, so a
  *   promotion costs two moves.
  * - Each later read of the value saves 8 ms, the seek of a hard disk. The model expects as many
- *   later reads as the tracker counted recently.
- * - So a value loses one degree of heat for every 8 ms that its promotion costs: none below 200 KB,
- *   five at 1 MB.
+ *   later reads as the key has had recently.
+ * - So a value loses one rank for every 8 ms that its promotion costs: none below 200 KB, five at 1
+ *   MB.
  *
- * controller_step looks at the reads once in a window. If more than the wanted share reach the cold
- * tier, promotion asks for one degree less in each window. After three windows with less than half
- * of that share it asks for one more. In between it stays. Promotions may take at most half the
- * time that cold reads took recently, and at most half of all time. They cannot save more than
- * those reads cost, so that useless promotions do little harm.
+ * controller_step looks at the reads once in each time window. If the share of cold reads is above
+ * its target, the threshold for promotion falls by one in each window. After three windows with
+ * less than half the target, it rises by one. Promotions may take at most half the time that cold
+ * reads took recently, and at most half of all time. They could not save more than those reads
+ * cost, and with this limit useless promotions do little harm.
  *
  * A full hot tier admits keys that were read twice recently. If more than an eighth of its records
- * were replaced in a window, it asks for one read more, up to eight. After three windows with less
- * than a 64th it asks for one less.
+ * were replaced in a window, it requires one more read, up to eight. After three windows with less
+ * than a 64th, it requires one read less.
  */
 #ifndef TIERS_MOVER_CONTROLLER_H
 #define TIERS_MOVER_CONTROLLER_H
@@ -35,65 +36,73 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Bytes of inline values in the warm file, by the rank of their keys. */
+/* Bytes of the values stored in the warm tier, by rank. */
 struct controller_histogram {
     uint64_t bytes[HEAT_MAX + 1];
 };
 
 void controller_histogram_add(struct controller_histogram *histogram, unsigned heat,
                               uint64_t bytes);
-/* Lets old samples fade. Call it before each new batch. Enough of them stay that a folder of hot values
- * does not pass for the whole warm tier. */
+/* Halves the histogram once its total reaches `budget_bytes`, so that old samples fade. Call it
+ * before each new batch. Enough samples stay that one folder of hot values cannot dominate the
+ * histogram. */
 void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes);
 
-/* While writes alone fill the tier, the ranks up to this one are those of the unread values. */
+/* While `writes_alone` is set (see below), the ranks up to this one are reserved for unread values.
+ */
 #define CONTROLLER_UNREAD_RANK_MAX 1
 
 struct controller_input {
-    uint64_t warm_used_bytes;  /* That count against the budget */
-    uint64_t warm_index_bytes; /* Those of them that cannot leave */
+    uint64_t warm_used_bytes;  /* Bytes that count against the budget */
+    uint64_t warm_index_bytes; /* The part of warm_used_bytes that cannot be demoted */
     uint64_t warm_budget_bytes;
-    uint64_t warm_free_bytes; /* The file can still grow by this */
+    uint64_t warm_free_bytes; /* Unused bytes of the LMDB map */
     struct controller_histogram histogram;
-    bool first_round;              /* Since the start: the histogram may have only the first keys */
-    bool merges_at_once;           /* The tier keeps its budget, garbage included */
-    bool writes_alone;             /* Unread values get a round of their own */
-    unsigned rounds_in_vain;       /* Rounds of the hand that freed little */
-    uint64_t bytes_per_second_max; /* Limit of writing to the cold tier; 0: none */
+    bool first_round; /* First round since startup: the histogram may cover only the first keys */
+    /* Merges remove garbage at once, so that even the garbage fits into the budget. */
+    bool merges_at_once;
+    /* Writes far outnumber reads, so first try a round that demotes only unread values. */
+    bool writes_alone;
+    unsigned rounds_in_vain;       /* Number of recent rounds that freed little */
+    uint64_t bytes_per_second_max; /* Rate limit for writes to the cold tier; 0 for none */
 };
 
 struct controller_decision {
-    unsigned demote_heat_max;      /* Keys up to this rank leave */
-    uint32_t demote_value_len_min; /* Shorter values stay: a pointer would save nothing */
-    /* Limits for the items of one transaction: bytes of their values, and bytes of the file that
-     * those which leave free. */
+    unsigned demote_heat_max;      /* The cut: values up to this rank are demoted */
+    uint32_t demote_value_len_min; /* Values with a smaller stored size stay warm */
+    /* Limits for one batch: the total size of the values that it examines, and the bytes that it
+     * frees in the warm tier. */
     uint64_t demote_batch_bytes;
     uint64_t demote_room_bytes;
 };
 
-/* Bytes that demotion should free, to get a little below the budget. 0: none. */
+/* Returns the bytes that demotion should free to get a little below the budget, or 0. */
 uint64_t controller_excess_bytes(uint64_t used_bytes, uint64_t budget_bytes);
 
 void controller_decide(const struct controller_input *input,
                        struct controller_decision *ret_decision);
 
-/* True: another round would find nothing more to demote. */
+/* Whether the decision already demotes every movable value, so that another round could find
+ * nothing more. */
 bool controller_exhausted(const struct controller_decision *decision);
 
-/* ---- Once in a window ---- */
+/* ---- Thresholds that are updated once in each time window ---- */
 
 #define CONTROLLER_WINDOW_MS 1000
 
-/* The rank of a key under the placement policy, less the cost of its value's size, 0 to HEAT_MAX. */
+/* Returns the placement policy's rank `heat`, less the penalty for a value of this size. The result
+ * is 0 to HEAT_MAX. */
 unsigned controller_rank(unsigned heat, uint64_t value_len);
 
 /* Disk time for promoting a value, in microseconds, by the model above. */
 uint64_t controller_promotion_us(uint64_t value_len);
 
-/* Disk time that `n` cold reads add to the allowance of a window, which has had `granted_us` so far. */
+/* Returns the disk time for promotions that `n` cold reads earn. `granted_us` is the time already
+ * granted in this window; the sum is capped at half the window. */
 uint64_t controller_earned_us(uint64_t n, uint64_t granted_us);
 
-/* Reasons for the heat that promotion asks for: name, counter of windows, text. */
+/* The possible reasons for the threshold of promotion. Each entry has a name, the engine counter
+ * for windows with that reason, and a text for operators. */
 #define CONTROLLER_REASONS(X)                                                                      \
     X(START, windows_few_reads, "nothing has been measured yet")                                   \
     X(FEW_READS, windows_few_reads, "too few reads for a decision")                                \
@@ -103,7 +112,7 @@ uint64_t controller_earned_us(uint64_t n, uint64_t granted_us);
     X(COLD_SHARE_HELD, windows_cold_share_held, "the share of cold reads is near its target")      \
     X(WARM_HOTTER, windows_warm_hotter, "the warm tier has no colder values to replace")
 
-/* Reasons for the heat that a full hot tier asks for. */
+/* The possible reasons for the threshold of admission to a full hot tier, in the same form. */
 #define CONTROLLER_ADMISSIONS(X)                                                                   \
     X(CALM, windows_hot_calm, "few records of the hot tier are replaced")                          \
     X(STEADY, windows_hot_steady, "a moderate part of the hot tier is replaced")                   \
@@ -121,20 +130,20 @@ enum controller_admission {
 #undef X
 };
 
-/* Constant strings. */
+/* These functions return a reason's text for operators, as a static string. */
 const char *controller_reason_text(enum controller_reason reason);
 const char *controller_admission_text(enum controller_admission admission);
 
-/* The controller's memory between two steps. All zero: the beginning. */
+/* State that the controller keeps between two steps. Initialize it with zeros. */
 struct controller_state {
-    double reads; /* Of existing keys. Older reads fade by a third per window */
+    double reads; /* Recent reads of existing keys. The sum decays by a third per window */
     double reads_cold;
-    unsigned extra_heat; /* Promotion asks for this much above demotion's cut */
+    unsigned extra_heat; /* Extra rank that promotion requires while cold reads are rare */
     unsigned calm_windows;
-    unsigned admit_extra_heat; /* A full hot tier asks for this much above 2 */
+    unsigned admit_extra_heat; /* Heat that a full hot tier requires beyond the minimum of 2 */
     unsigned quiet_windows;
     unsigned cut_heat;     /* Highest rank that demotion took recently */
-    unsigned cut_patience; /* Agings that the cut outlasts before it falls */
+    unsigned cut_patience; /* Number of windows with `aged` to skip before cut_heat falls */
     unsigned cut_waited;
 };
 
@@ -143,20 +152,21 @@ struct controller_window {
     uint64_t reads_cold;
     uint32_t cold_read_permille_max;
     uint64_t hot_keys;
-    uint64_t hot_admitted;    /* By reads, in this window */
-    bool demoted;             /* Demotion took values in this window, */
-    unsigned demote_heat_max; /* up to this rank */
-    bool aged;                /* The ranks of the values that stay may have fallen */
-    bool eager, exact;        /* See tiers_rule */
-    bool warm_has_room;       /* It is far below its budget */
+    uint64_t hot_admitted;    /* Records that reads have added to a full hot tier in this window */
+    bool demoted;             /* Values were demoted in this window */
+    unsigned demote_heat_max; /* If `demoted`: the highest rank of the last demoted batch */
+    bool aged;                /* The access statistics were aged, so ranks may have fallen */
+    bool eager, exact;        /* Properties of the placement policy: see struct tiers_rule */
+    bool warm_has_room;       /* The warm tier is far below its budget */
     uint64_t warm_values;
 };
 
 struct controller_thresholds {
-    unsigned promote_heat_min; /* Lowest rank of cold values that may return */
+    unsigned promote_heat_min; /* Lowest rank with which a cold value is promoted */
     unsigned admit_heat_min;   /* Lowest heat of keys that enter a full hot tier */
-    unsigned deserving_rank;   /* Lowest rank of cold values that enter it; 0: any */
-    uint64_t promote_us_max;   /* Disk time for promotions until the next window */
+    /* Lowest rank with which a cold value enters a full hot tier; 0 admits any. */
+    unsigned deserving_rank;
+    uint64_t promote_us_max; /* Disk time for promotions until the next window */
     enum controller_reason reason;
     enum controller_admission admission;
 };

@@ -1,11 +1,13 @@
-/* Copies in the cold tier: common code of demotion and compaction. Mover thread.
+/* Code shared by demotion and compaction. Both append copies of values to the cold tier, sync them,
+ * and then point the index to them. Runs on the mover thread.
  *
- * A sync names the segments that grew. Their rows go into the same transaction as the first
- * pointers into them. If that transaction fails, the next one gets the rows. So the index soon
- * knows every file.
+ * The index has a row with the size of each segment. A sync reports the segments that grew. Their
+ * rows are written in the same transaction as the first pointers to the new records. If that
+ * transaction fails, the next transaction writes the rows. So the index soon knows every file.
  *
- * Failures: after a full disk the batch is abandoned, to which nothing points yet, and the work
- * pauses. A failed sync stops the engine, unless the disk is watched (tiers/cold_disk.h).
+ * Failures: on a full disk the batch is abandoned, and the work pauses. That is safe, because
+ * nothing points to its copies yet. A failed sync stops the engine, unless the program monitors the
+ * cold disk (tiers/cold_disk.h).
  */
 #include "damage.h"
 #include "mover/private.h"
@@ -32,7 +34,7 @@ uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms)
     return rate_wait_ms(&mover->copies.rate, now_ms);
 }
 
-/* ---- Copies ---- */
+/* ---- Syncing and accounting for the copies ---- */
 
 void copies_sync(struct copies *copies, struct cold *cold, bool any)
 {
@@ -54,8 +56,8 @@ static void pending_add(struct mover_copies *copies, const struct cold_known *se
             return;
         }
     }
-    /* After many failures in a row, forgets the oldest. The next start finds its file and deletes
-     * it. */
+    /* The list is full only after many failed commits in a row. Then forget the oldest segment; the
+     * next start finds its file and deletes it. */
     if (copies->n_pending == MOVER_PENDING_MAX) {
         memmove(copies->pending, copies->pending + 1,
                 (MOVER_PENDING_MAX - 1) * sizeof(copies->pending[0]));
@@ -76,11 +78,12 @@ void mover_copies_forget(struct mover *mover, uint64_t segment)
     copies->n_pending = n;
 }
 
-/* An append or a sync has failed. */
+/* Handles a failed append or sync. Stops the engine if an fsync has failed on an unmonitored disk.
+ * Otherwise abandons the unsynced records, and pauses the work. */
 static void copying_failed(struct mover *mover, const struct copies *copies, const char *what)
 {
     struct tiers *tiers = mover->tiers;
-    /* TIERS_STOPPED: the failed fsync was part of an append. */
+    /* TIERS_STOPPED means that an fsync has failed during an append. */
     if (copies->error == TIERS_STOPPED ||
         (copies->step == COPIES_SYNC && copies->error == TIERS_IO &&
          !atomic_load(&cold_health_of(tiers->cold)->watched))) {
@@ -113,7 +116,7 @@ bool mover_copies_take(struct mover *mover, const struct copies *copies,
     return copies->error == 0;
 }
 
-/* ---- Pointers ---- */
+/* ---- Pointing the index to the copies ---- */
 
 static int rows_write(const struct mover_copies *copies, struct warm_write *write)
 {

@@ -1,5 +1,6 @@
-/* Copies of values in the cold tier, which demotion and compaction make before they move pointers.
- * Mover thread, except for copies_sync. */
+/* Code shared by demotion and compaction. Both first *prepare* a batch: they append copies of
+ * values to the cold tier, and sync them. Then they move the pointers in the index to the copies.
+ * Mover thread only, except for copies_sync and copies_owner_find. */
 #ifndef TIERS_MOVER_COPIES_H
 #define TIERS_MOVER_COPIES_H
 
@@ -26,61 +27,63 @@ static inline bool copies_same_place(const struct cold_location *a, const struct
 }
 
 struct mover_copies {
-    struct rate rate;        /* Limit for appends */
-    uint64_t appended_bytes; /* Those that this limit has counted */
-    uint64_t retry_ms;       /* No demotion or compaction before this time */
-    bool one_by_one;         /* Moving pointers has failed: prepare no batches ahead */
-    /* Segments that have grown, but whose rows are not yet committed. */
+    struct rate rate;        /* Rate limit for appends to the cold tier */
+    uint64_t appended_bytes; /* Total bytes charged to `rate` so far */
+    uint64_t retry_ms;       /* After a failure, the time when demotion resumes */
+    bool one_by_one;         /* The last index update has failed, so prepare no batches ahead */
+    /* Segments that have grown, but whose new sizes are not yet committed to the index. */
     struct cold_known pending[MOVER_PENDING_MAX];
     size_t n_pending;
 };
 
 enum copies_step { COPIES_LOOK_UP, COPIES_APPEND, COPIES_SYNC };
 
-/* How the copies of one batch were made. Belongs to the thread that prepares the batch. */
+/* The result of preparing one batch. Belongs to the thread that prepares the batch. */
 struct copies {
     struct cold_known touched[COLD_TOUCHED_MAX]; /* Segments that grew */
     size_t n_touched;
-    uint64_t appended_bytes; /* cold_appended_bytes afterwards */
-    int error;               /* Of the failed step; then there are no pointers to move */
+    uint64_t appended_bytes; /* Value of cold_appended_bytes() after the batch */
+    int error;               /* 0, or the error of `step`. After an error no pointer may move */
     enum copies_step step;
 };
 
-/* Ends the preparing of a batch. Syncs the copies if there are `any` and nothing has failed. */
+/* Finishes preparing a batch. Syncs its copies, unless there are none (`any` is false) or an
+ * earlier step has failed. */
 void copies_sync(struct copies *copies, struct cold *cold, bool any);
 
 void mover_copies_open(struct mover *mover);
-/* Whether demotion and compaction pause after a failure. */
+/* Whether demotion must pause, after a failure or because the cold disk is suspended. */
 bool mover_copies_paused(const struct mover *mover, uint64_t now_ms);
-/* Milliseconds until the limit on bandwidth allows further copies. */
+/* Returns the milliseconds until the rate limit allows further copies. */
 uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms);
 
-/* Texts for a failure of each step. */
+/* The message to log if a step of preparing fails, for each step. */
 struct copies_texts {
     const char *look_up;
     const char *append;
     const char *sync;
 };
 
-/* Takes over a prepared batch: remembers the segments that grew, and counts the written bytes. If a
- * step has failed, abandons the copies and reports it. Then pauses the work, or stops the engine,
- * and returns false. */
+/* Accounts for a prepared batch: remembers the segments that grew, and charges the written bytes to
+ * the rate limit. If preparing has failed, reports that, pauses the work or stops the engine, and
+ * returns false. */
 bool mover_copies_take(struct mover *mover, const struct copies *copies,
                        const struct copies_texts *texts);
-/* Ends a transaction that moves pointers. Commits it together with the rows of the segments that
- * grew. If `error` is not 0, aborts it. Returns 0 or the failure. */
+/* Ends a transaction that moves pointers. If `error` is 0, adds the new sizes of the segments that
+ * grew, and commits. Otherwise aborts. Returns 0 or the error. */
 int mover_copies_commit(struct mover *mover, struct warm_write *write, int error);
-/* Call it when the pointers of a batch have moved, or have failed to (`error`). Reports a failure
- * with `what`, and returns false. */
+/* Records the result of moving a batch's pointers. If `error` is not 0, reports it with the message
+ * `what`, and returns false. */
 bool mover_copies_pointed(struct mover *mover, int error, const char *what);
-/* The segment is deleted: drops its pending row. */
+/* Drops the uncommitted size of a segment that was deleted or shortened. */
 void mover_copies_forget(struct mover *mover, uint64_t segment);
 
-/* A warm transaction of background work has failed. Pauses demotion and compaction, or stops the
- * engine. */
+/* Handles an error of the index in background work, with the message `what`. A temporary error or
+ * tolerated damage pauses demotion for a while. Any other error stops the engine. */
 void mover_index_failed(struct mover *mover, int error, const char *what);
 
-/* 0: an item points to the record. TIERS_NOT_FOUND: it is dead. */
+/* Checks whether any item of the index points to this cold record. Returns 0 if so, TIERS_NOT_FOUND
+ * if the record is dead, or the error of the lookup. */
 int copies_owner_find(struct warm_read *read, const struct cold_item *record);
 
 #endif

@@ -1,28 +1,34 @@
-/* Defragmentation on request: see include/tiers/defragment.h. Mover thread, except for the two public
- * functions.
+/* Defragmentation on request: frees unused space on both disks (see include/tiers/defragment.h).
+ * Runs on the mover thread, except for the two public functions. One *round* has four phases:
  *
- * The happy path: wait until the changes before the request are flushed. Have compaction merge the
- * scattered segments by key, and then rewrite the others that are partly dead. Pack the warm tier. A round gets one
- * step in each step of the mover, so that other work cannot starve it, nor it other work.
+ * - FLUSH waits until the changes before the request are flushed.
+ * - ORDER has compaction merge the scattered cold segments by key.
+ * - COLD has compaction rewrite the other segments that are partly dead.
+ * - WARM merges the runs of the warm tier, and frees its unused pages.
  *
- * Failures: a phase that fails ends, and the next one follows: a full cold disk must not keep the SSD
- * from shrinking. The round reports the first failure. A mover that hangs cannot answer, so
- * tiers_defragment_status does that in its place.
+ * A round gets one step in each step of the mover, so neither the round nor other work can starve.
+ *
+ * Failures: a phase that fails ends, and the next phase follows, because a full cold disk must not
+ * keep the SSD from shrinking. The round reports its first failure. A mover that hangs cannot
+ * answer, so tiers_defragment_status detects that and fails the request.
  */
 #include "tiers/defragment.h"
 
 #include "mover/private.h"
 #include "warm/holes.h"
 
-/* How long a checkpoint or the flush limit may hold up a round. */
+/* A phase fails with TIERS_BUSY after it was blocked for this long, by an open checkpoint or by
+ * flushes that make no progress. */
 #define HELD_UP_MS_MAX 30000
-/* A step of the mover that takes this long waits for a disk that hangs. */
+/* If a step of the mover takes longer than this, a disk is assumed to hang. */
 #define STEP_MS_MAX 120000
 
-/* A phase returns 0 at its end, a failure, or one of these. */
+/* The step function of a phase returns 0 when the phase is complete, a negative error, or one of
+ * these. GOES_ON asks for the next step at once, and RESTS for a later step. IS_HELD_UP means that
+ * the phase is blocked. */
 enum { PHASE_GOES_ON = 1, PHASE_RESTS, PHASE_IS_HELD_UP };
 
-/* ---- Any thread ---- */
+/* ---- Public functions, for any thread ---- */
 
 uint64_t tiers_defragment(struct tiers *tiers)
 {
@@ -42,7 +48,8 @@ uint64_t tiers_defragment(struct tiers *tiers)
     return ticket;
 }
 
-/* Needs the mutex. Why the mover may never answer; 0: it will. */
+/* Returns an error if the mover may never answer: the engine has stopped, or a disk hangs.
+ * Otherwise returns 0. The caller holds the mover's mutex. */
 static int obstacle_find(struct tiers *tiers, uint64_t now_ms)
 {
     if (atomic_load(&tiers->stopped) != 0) {
@@ -104,7 +111,7 @@ static int cold_step(struct mover *mover)
     return status != TIERS_PENDING ? status : more ? PHASE_GOES_ON : PHASE_RESTS;
 }
 
-/* The mover's ordinary steps do the work. */
+/* Reports the progress of the WARM phase. The mover's ordinary merge steps do the work. */
 static int warm_step(struct mover *mover)
 {
     const int status = mover_merge_all_status(mover);
@@ -115,7 +122,8 @@ static int warm_step(struct mover *mover)
 
 /* ---- Rounds ---- */
 
-/* Begins a round if one is wanted. False: none is under way. */
+/* Notes that the mover is alive, and begins a round if a request waits. Returns whether a round is
+ * under way. */
 static bool round_continue(struct mover *mover)
 {
     struct mover_defragment *defragment = &mover->defragment;

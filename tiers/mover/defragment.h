@@ -1,4 +1,5 @@
-/* Defragmentation on request: see include/tiers/defragment.h. */
+/* The mover's part of defragmentation, which frees unused space on both disks on request.
+ * include/tiers/defragment.h has the public interface. */
 #ifndef TIERS_MOVER_DEFRAGMENT_H
 #define TIERS_MOVER_DEFRAGMENT_H
 
@@ -7,7 +8,8 @@
 
 struct mover;
 
-/* A round goes through the phases in this order, and then back to DEFRAGMENT_IDLE. */
+/* One defragmentation (a "round") goes through the phases in this order, and then back to
+ * DEFRAGMENT_IDLE. */
 enum defragment_phase {
     DEFRAGMENT_IDLE,
     DEFRAGMENT_FLUSH,
@@ -16,21 +18,24 @@ enum defragment_phase {
     DEFRAGMENT_WARM
 };
 
-/* All zeros at first. */
+/* State of defragmentation. Initialize it with zeros. */
 struct mover_defragment {
-    /* The mover's mutex guards these. The tickets are the last ones of their kind. */
+    /* The mover's mutex guards this group of fields. A ticket is the serial number of a request.
+     * These are the last tickets that were issued, begun and answered. */
     uint64_t ticket_wanted, ticket_begun, ticket_answered;
     int answer;
-    uint64_t stepped_ms; /* When the mover last looked at the work */
+    uint64_t stepped_ms; /* Time of the mover's last step, to detect a hang */
 
-    /* Mover thread */
+    /* Only the mover thread uses the fields below. */
     enum defragment_phase phase;
-    uint64_t flush_goal, durable_seen; /* Log indexes */
-    uint64_t free_ms;                  /* When nothing held the round up */
-    int failure;                       /* The first one of the round */
+    /* Log index to flush up to, and the durable index at the last step. */
+    uint64_t flush_goal, durable_seen;
+    uint64_t free_ms; /* Last time at which the round was not blocked */
+    int failure;      /* First error of the round, or 0 */
 };
 
-/* Mover thread. Does one step, if a round is wanted or under way. True: there is more to do at once. */
+/* Does one step of defragmentation, if a round is requested or under way. Returns true if there is
+ * more to do at once. Mover thread only. */
 bool mover_defragment_step(struct mover *mover);
 
 #endif

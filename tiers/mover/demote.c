@@ -1,20 +1,24 @@
-/* Demotion: moves the coldest values from the warm to the cold tier while the warm tier is over its
- * budget. Mover thread, and a producer thread while demotion is urgent.
+/* Demotion: moves the lowest-ranked values from the warm to the cold tier while the warm tier is
+ * over its budget. Runs on the mover thread.
  *
- * A hand goes round the user keys in key order. For each batch: rank its items, get
- * the threshold from the controller, append the values at or below it to the cold tier, sync. Only
- * then one warm transaction turns them into pointers. It checks each item again. If an item has
- * changed or is no longer inline, it stays, and its appended record is dead from the start. Copies
- * in the hot tier stay.
+ * A cursor, the *hand*, cycles through the user keys in key order, like the hand of a clock. One
+ * cycle is a *round*. Each batch of keys takes these steps:
  *
- * If demotion is urgent, a producer thread prepares the next batches while the mover moves the
- * pointers of this one. The mover waits for that thread before any other work: compaction must not
- * meet records to which nothing points yet.
+ * - Rank the values, and get the threshold from the controller.
+ * - Append the values at or below the threshold to the cold tier, and sync.
+ * - Replace these values by pointers, in one transaction of the index. An item that has changed
+ *   meanwhile stays as it is, and its appended record is dead from the start.
  *
- * The values then are garbage in their runs, until a merge frees their pages.
+ * Copies in the hot tier stay. The old values are garbage in the warm tier until a merge frees
+ * their pages.
  *
- * Failures: without space on either disk the work pauses (mover/copies.c). It stops if a whole round
- * frees nothing, because the remaining values must stay warm. It continues when the load has changed.
+ * If demotion is urgent, a producer thread prepares the next batches while the mover updates the
+ * index. The mover waits for that thread before any other work, because compaction must not meet
+ * records to which nothing points yet.
+ *
+ * Failures: without space on either disk the work pauses (mover/copies.c). Demotion stops if a
+ * whole round frees nothing, because the remaining values must stay warm. It resumes when the size
+ * of the warm tier has changed.
  */
 #include "fetcher/keep_warm.h"
 #include "mover/private.h"
@@ -23,28 +27,32 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-/* Batches that may be prepared beside the one whose pointers move. So neither thread waits for a
- * batch that takes longer than others. */
+/* How many batches the producer may prepare while the mover updates the index for an earlier batch.
+ * With this slack, one slow batch stalls neither thread. */
 #define BATCHES_AHEAD 2
 
-/* One more whose pointers move, and one that is collected ahead. */
+/* Batches in memory: the prepared batches, the batch whose index update runs, and the batch whose
+ * keys are being collected. */
 #define BATCHES_AT_ONCE (BATCHES_AHEAD + 2)
 
-/* Batches in a row before other work gets its turn, and before a due flush does. */
+/* The most batches in a row, before other work gets its turn. The lower limit applies if a flush is
+ * due. */
 #define BATCHES_MAX       40
 #define BATCHES_FLUSH_MAX 3
 
 /* Demotion is urgent if the warm tier exceeds its budget by more than an eighth. */
 #define URGENT_SHARE 8
 
-/* A round that frees this part of the budget is not in vain. */
+/* A round that frees less than 1/FRUITFUL_SHARE of the budget counts as "in vain". The controller
+ * then demotes higher ranks. */
 #define FRUITFUL_SHARE 32
 
 uint64_t mover_warm_budget(struct mover *mover)
 {
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
-    /* If the file cannot grow, the transactions that empty it still need room. */
+    /* Use at most half of the LMDB map, because even the transactions that free space need room in
+     * it. */
     uint64_t limit = usage.map_bytes / 2;
     return mover->tiers->budgets.warm_bytes < limit ? mover->tiers->budgets.warm_bytes : limit;
 }
@@ -53,7 +61,8 @@ uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage)
 {
     const uint64_t tolerated = mover_garbage_tolerated(usage);
     const uint64_t index_room = engine_index_room(mover_warm_budget(mover));
-    /* The garbage that stays grows with the index, so it must not take the room of the values either. */
+    /* Cap the tolerated garbage together with the index. That garbage grows with the index, so it
+     * must not take the room of the values either. */
     const uint64_t staying =
         usage->index_bytes + (usage->garbage_bytes < tolerated ? usage->garbage_bytes : tolerated);
     return usage->used_bytes - usage->garbage_bytes - usage->index_bytes +
@@ -82,10 +91,12 @@ bool mover_demote_due(struct mover *mover)
     }
     if (load + mover_promote_waiting_bytes(mover) > budget && !demotion->active) {
         demotion->active = true;
-        /* The first round after a start learns the ranks. */
+        /* A partial round must not count as in vain. Nor must the first round after startup, which
+         * only learns the ranks. */
         demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
     }
-    /* Other prefixes may let values leave that had to stay. */
+    /* Start afresh after tiers_resize: new keep-warm prefixes may release values that had to stay.
+     */
     if (atomic_exchange(&mover->tiers->resized, false)) {
         demotion->rounds_in_vain = 0;
         demotion->exhausted_bytes = 0;
@@ -97,7 +108,8 @@ bool mover_demote_due(struct mover *mover)
         demotion->exhausted_bytes = 0;
     }
     if (demotion->exhausted_bytes != 0) {
-        /* A round looks at all keys, so its cost grows with the bytes that cannot leave. */
+        /* The last round found nothing to demote. Retry only when the used bytes have changed by a
+         * sixteenth, because a round visits all keys and its cost grows with the tier's size. */
         const uint64_t staying =
             demotion->exhausted_bytes > budget ? demotion->exhausted_bytes : budget;
         if (load <= demotion->exhausted_bytes + staying / 16 &&
@@ -126,6 +138,8 @@ bool mover_demote_window_next(struct mover *mover)
 
 /* ---- One batch ---- */
 
+/* Ends a round: resets the hand to the first key, and judges whether the round has freed enough. If
+ * no value can be demoted any more, warns and suspends demotion. */
 static void round_end(struct mover *mover, const struct demote_batch *batch)
 {
     struct mover_demotion *demotion = &mover->demotion;
@@ -143,7 +157,8 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
                 : "the index alone takes %llu bytes of warm_bytes; all values are cold",
             (unsigned long long)usage.used_bytes);
     }
-    /* Steady writes may keep the tier over its budget, however much leaves. */
+    /* Judge the round by the bytes that it has freed, and not by the tier's size. Steady writes may
+     * keep the tier over its budget, however much is demoted. */
     if (demotion->round_room < mover_warm_budget(mover) / FRUITFUL_SHARE) {
         demotion->rounds_in_vain += !demotion->joined_round;
     } else if (demotion->rounds_in_vain > 0) {
@@ -156,7 +171,8 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
     demotion->round_can_leave = 0;
 }
 
-/* Takes over a prepared batch. False: preparing has failed. */
+/* Accounts for a prepared batch. If preparing it has failed, reports the error and returns false.
+ */
 static bool values_take(struct mover *mover, const struct demote_batch *batch)
 {
     static const struct copies_texts texts = {
@@ -177,7 +193,8 @@ static unsigned rank_highest(const struct demote_batch *batch)
     return highest;
 }
 
-/* Moves the pointers of a prepared batch. False: it failed. */
+/* Points the index to the cold copies of a prepared batch, and updates the counters. Returns false
+ * on failure. */
 static bool values_point(struct mover *mover, const struct demote_batch *batch)
 {
     struct mover_demotion *demotion = &mover->demotion;
@@ -219,13 +236,15 @@ static struct demote_batch *batch_at(const struct run *run, unsigned n)
     return run->batches[n % BATCHES_AT_ONCE];
 }
 
-/* The place for collecting batch `n` ahead. NULL: it will not follow. */
+/* Returns the buffer into which batch `n` is collected ahead, or NULL if `n` exceeds the limit for
+ * one run. */
 static struct demote_batch *batch_ahead(const struct run *run, unsigned n)
 {
     return n < BATCHES_MAX ? batch_at(run, n) : NULL;
 }
 
-/* See producer_make. */
+/* Prepares batch number `n`: appends its values to the cold tier, and syncs them. Returns whether
+ * another batch can follow. This is the producer's callback (see producer_make). */
 static bool values_prepare(void *context, unsigned n)
 {
     struct run *run = context;
@@ -260,8 +279,9 @@ static void next_allow(struct run *run, const struct demote_batch *current, unsi
     }
 }
 
-/* Cleans up after the producer has stopped. Batches behind `n` get no pointers: counts them and
- * reports their failures. If batch `n` failed, moves the hand back to where that batch began. */
+/* Cleans up after the producer has stopped. Batches after `n` never reach the index, so this only
+ * accounts for them and reports their failures. If batch `n` has failed, moves the hand back to the
+ * start of that batch. */
 static void run_end(const struct run *run, unsigned n, unsigned n_prepared, bool finished)
 {
     for (unsigned i = n + 1; i < n_prepared; i++) {
@@ -275,7 +295,8 @@ static void run_end(const struct run *run, unsigned n, unsigned n_prepared, bool
     }
 }
 
-/* Demotes as many batches as may follow each other. Returns their number. */
+/* Demotes one batch, and further batches while demotion is urgent and no other work is due. Returns
+ * the number of prepared batches. */
 static unsigned values_move(struct mover *mover,
                             struct demote_batch *const batches[BATCHES_AT_ONCE])
 {
@@ -304,7 +325,8 @@ static unsigned values_move(struct mover *mover,
 
 unsigned mover_demote(struct mover *mover)
 {
-    /* If memory is short, batches come one by one. */
+    /* Only the first batch is required. If the others cannot be allocated, demotion runs without
+     * the producer thread. */
     struct demote_batch *batches[BATCHES_AT_ONCE] = {demote_batch_open(mover)};
     bool more = mover->threaded && batches[0] != NULL;
     for (unsigned i = 1; i < BATCHES_AT_ONCE && more; i++) {

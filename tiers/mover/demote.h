@@ -8,35 +8,39 @@
 struct mover;
 struct warm_usage;
 
-/* A round begins and ends at the first key. */
+/* State of demotion. It scans the keys in *rounds*, each from the first key to the last. */
 struct mover_demotion {
-    bool active;       /* Set above the budget, cleared a little below it */
-    bool joined_round; /* It became active in the middle of this round */
+    bool active; /* Demotion is running. Set above the budget, and cleared a little below it */
+    /* Demotion began in the middle of this round, so the round cannot count as in vain. */
+    bool joined_round;
     uint64_t rounds;
-    bool in_window;           /* It took values in this window of the controller */
-    unsigned rank_taken;      /* The highest of the last batch that took values */
-    uint64_t round_keys;      /* Demoted in this round of the hand */
-    uint64_t round_room;      /* That they have freed */
-    uint64_t round_can_leave; /* Values of this round that could leave, whatever their heat */
-    unsigned rounds_in_vain;  /* See controller_input */
-    uint64_t exhausted_bytes; /* The load when nothing was left to demote; 0: something is */
+    bool in_window;      /* Values were demoted in the controller's current time window */
+    unsigned rank_taken; /* Highest demoted rank in the last batch that demoted anything */
+    uint64_t round_keys; /* Values demoted in this round */
+    uint64_t round_room; /* Bytes of the warm tier freed in this round */
+    /* Values that this round has skipped, but that a higher threshold would demote. */
+    uint64_t round_can_leave;
+    unsigned rounds_in_vain; /* Number of recent rounds that freed little */
+    /* mover_warm_load() when a round found nothing left to demote; otherwise 0. */
+    uint64_t exhausted_bytes;
 };
 
-/* Bytes that the warm tier may use. */
+/* Returns the bytes that the warm tier may use: warm_bytes, but at most half of the LMDB map. */
 uint64_t mover_warm_budget(struct mover *mover);
-/* The used bytes that count against that. No value leaves for garbage that a merge will remove, nor for an
- * index beyond its share. */
+/* Returns the used bytes that count against the budget. Excludes garbage that a merge will remove,
+ * and the part of the index beyond three quarters of the budget. So neither causes demotion. */
 uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage);
-/* Whether the warm tier is so far over its budget that no limit on bandwidth holds.
- * `leaving_bytes`: bytes that prepared batches are about to free. */
+/* Whether the warm tier is so far over its budget that demotion ignores its rate limit.
+ * `leaving_bytes` is the space that prepared batches are about to free. */
 bool mover_demote_urgent(struct mover *mover, uint64_t leaving_bytes);
 bool mover_demote_due(struct mover *mover);
-/* Whether demotion is due, and its limit on bandwidth allows it. */
+/* Whether demotion is due, and its rate limit allows a batch now. */
 bool mover_demote_allowed(struct mover *mover);
 /* Demotes one batch, or several in a row if demotion is urgent. Returns their number. */
 unsigned mover_demote(struct mover *mover);
 
-/* Begins a window of the controller. Returns whether demotion took values in the last one. */
+/* Starts a new time window of the controller (controller.h). Returns whether values were demoted in
+ * the previous window. */
 bool mover_demote_window_next(struct mover *mover);
 
 #endif

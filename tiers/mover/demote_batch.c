@@ -1,7 +1,12 @@
-/* Demotion of one batch: see demote_batch.h.
+/* Demotes one batch of values (see demote_batch.h), in three steps:
  *
- * The snapshot stays open from collecting to pointing, since it contains the values of the
- * candidates.
+ * - Collect and rank the *candidates*: the next items after the *hand*, which is demotion's cursor
+ *   in the index.
+ * - Append the values with a low rank to the cold tier, and sync.
+ * - Point the index to the cold copies.
+ *
+ * The batch's snapshot of the index stays open through all steps, since it contains the values of
+ * the candidates.
  */
 #include "mover/demote_batch.h"
 
@@ -15,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The heat of this many items is looked up together. */
+/* Items are ranked in groups of this size, so that their access statistics can be prefetched. */
 #define RANKED_AT_ONCE 16
 
 /* Values are prefetched this many items before they are copied. */
@@ -28,7 +33,8 @@
 #define COLLECTED_AT_ONCE (8 * RANKED_AT_ONCE)
 #define APPENDED_AT_ONCE  (11 * RANKED_AT_ONCE)
 
-/* The scan has read ahead for smaller values: see warm/read_ahead.h. */
+/* Values from this size on are prefetched from the SSD explicitly. The scan's read-ahead covers
+ * smaller values: see warm/read_ahead.h. */
 #define LARGE_VALUE_MIN (64u << 10)
 
 #define KEYS_BYTES (1u << 20)
@@ -72,7 +78,7 @@ void demote_batch_close(struct demote_batch *batch)
     free(batch);
 }
 
-/* ---- Preparing ---- */
+/* ---- Preparing: collecting candidates and copying their values ---- */
 
 /* Computes the ranks of the new candidates [from, batch->n), and adds them to the histogram. */
 static void candidates_rank(struct demote_batch *batch, size_t from, const uint64_t *hashes)
@@ -88,7 +94,8 @@ static void candidates_rank(struct demote_batch *batch, size_t from, const uint6
     }
 }
 
-/* Whether the batch may take no more items under this decision. */
+/* Whether a batch with these totals has reached one of the limits in `decision`, or the maximum
+ * number of items. */
 static bool batch_is_full(size_t n, uint64_t bytes, uint64_t room,
                           const struct controller_decision *decision)
 {
@@ -125,8 +132,8 @@ static uint64_t room_freed(const struct controller_decision *decision,
     return candidate_is_cold(decision, candidate) ? candidate->room : 0;
 }
 
-/* Takes up to RANKED_AT_ONCE further items. Prefetches their heat before it looks at it.
- * TIERS_NOT_FOUND: there are no more; the items before the end are taken. */
+/* Adds up to RANKED_AT_ONCE further items to the batch, and ranks them. Returns TIERS_NOT_FOUND at
+ * the end of the keys; the items before the end are still added. */
 static int candidates_take(struct demote_batch *batch)
 {
     const struct demote_hand *hand = &batch->mover->hand;
@@ -165,13 +172,16 @@ static int candidates_take(struct demote_batch *batch)
     return error;
 }
 
+/* Asks the controller which ranks to demote, and how large a batch may be. Stores the answer in
+ * mover->hand.decision. */
 static void hand_decide(const struct demote_batch *batch)
 {
     struct mover *mover = batch->mover;
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     uint64_t budget = mover_warm_budget(mover);
-    /* The first values that leave only fill up the garbage that counts as load. */
+    /* Compute the load as if the tolerated amount of garbage existed already. Demoted values become
+     * garbage, and up to that amount garbage still counts against the budget. */
     const uint64_t tolerated = mover_garbage_tolerated(&usage);
     struct warm_usage filled = usage;
     filled.garbage_bytes = number_most(usage.garbage_bytes, tolerated);
@@ -209,7 +219,7 @@ static void batch_reset(struct demote_batch *batch, uint64_t leaving_bytes)
     batch->last = false;
 }
 
-/* Begins a batch behind the hand, with its own snapshot. */
+/* Begins a new batch at the hand's position, and opens a snapshot for it. */
 static void collect_begin(struct demote_batch *batch, uint64_t leaving_bytes)
 {
     batch->hand_before = batch->mover->hand;
@@ -221,7 +231,7 @@ static void collect_begin(struct demote_batch *batch, uint64_t leaving_bytes)
     batch->reading = batch->copies.error == 0;
 }
 
-/* Takes items until there are `n_max`, the batch is full, the keys end, or a failure. */
+/* Collects items until the batch has `n_max` or is full, the keys end, or an error occurs. */
 static void collect_up_to(struct demote_batch *batch, size_t n_max)
 {
     while (batch->copies.error == 0 && !batch->last && batch->n < n_max && batch_has_room(batch)) {
@@ -231,7 +241,9 @@ static void collect_up_to(struct demote_batch *batch, size_t n_max)
     }
 }
 
-/* TIERS_NOT_FOUND: the value is damaged, and stays. In a new record it would get a valid checksum. */
+/* Verifies the candidate's value, and appends it to the cold tier. A damaged value is listed for
+ * repair instead, and the result is TIERS_NOT_FOUND. Copying it would give the damaged bytes a
+ * valid checksum. */
 static int candidate_append(struct demote_batch *batch, struct demote_candidate *candidate)
 {
     struct tiers *tiers = batch->mover->tiers;
@@ -256,9 +268,9 @@ static int candidate_append(struct demote_batch *batch, struct demote_candidate 
                              &item->meta, value, item->value_len, &frame, &candidate->location);
 }
 
-/* Appends the cold values. If the cold tier asks for a sync, the batch ends there. Meanwhile it
- * collects most of `ahead` (may be NULL). So the copies come at a pace that suits the disk, and the
- * disk has work while the next batch is collected. */
+/* Appends the values that are to be demoted. If the cold tier asks for a sync, the batch is cut
+ * short there. Between appends, collects most of the next batch into `ahead`, unless that is NULL.
+ * This spreads the writes out, and keeps the disk busy while the next batch is collected. */
 static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
 {
     for (size_t i = 0; i < batch->n; i++) {
@@ -297,7 +309,7 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
     return 0;
 }
 
-/* Moves the hand behind the batch. */
+/* Advances the hand to the last key of the batch. */
 static void hand_move(const struct demote_batch *batch)
 {
     struct demote_hand *hand = &batch->mover->hand;
@@ -331,7 +343,8 @@ void demote_batch_drop(struct demote_batch *batch)
     }
 }
 
-/* Shortens a batch that was collected ahead, if less has to leave by now. */
+/* Shortens the batch to the limits of its final decision. A batch that was collected ahead may have
+ * more than needs to be demoted by now. */
 static void batch_cut(struct demote_batch *batch)
 {
     uint64_t bytes = 0;
@@ -358,7 +371,8 @@ static void append_and_collect(struct demote_batch *batch, struct demote_batch *
     size_t n = batch->n;
     hand_move(batch);
     if (ahead != NULL) {
-        /* The bytes that earlier batches free are known only when it is prepared. */
+        /* Pass 0 for leaving_bytes. The space that earlier batches free is known only when `ahead`
+         * is prepared. */
         collect_begin(ahead, 0);
         ahead->collected = true;
     }
@@ -383,7 +397,8 @@ void demote_batch_prepare(struct demote_batch *batch, struct demote_batch *ahead
     batch->collected = false;
     batch->leaving_bytes = leaving_bytes;
     if (batch->copies.error == 0) {
-        /* The histogram now has this batch's heat. That matters most for the very first batch. */
+        /* Decide again, now that the histogram includes the ranks of this batch. That matters most
+         * for the very first batch. */
         hand_decide(batch);
         batch->decision = batch->mover->hand.decision;
         batch_cut(batch);
@@ -392,10 +407,10 @@ void demote_batch_prepare(struct demote_batch *batch, struct demote_batch *ahead
     copies_sync(&batch->copies, batch->mover->tiers->cold, batch->chosen_keys > 0);
 }
 
-/* ---- Pointing ---- */
+/* ---- Pointing the index to the cold copies ---- */
 
-/* Whether the item still is the one that was appended. `now` comes from the transaction that
- * changes it. */
+/* Whether the index still holds the warm value that was copied. `now` is the key's item as the
+ * write transaction sees it. */
 static bool item_is_unchanged(const struct demote_candidate *candidate, const struct warm_item *now)
 {
     return !now->cold && now->meta.mod_revision == candidate->item.meta.mod_revision &&

@@ -1,12 +1,13 @@
-/* The demotion of one batch of keys, in two halves. Preparing: look up, choose, append to the cold
- * tier, sync. Pointing: turn values into pointers in one warm transaction.
+/* Demotes one batch of values, in two halves. *Preparing* collects the next keys, chooses the
+ * values to demote, appends them to the cold tier, and syncs. *Pointing* replaces these values by
+ * pointers, in one transaction of the index.
  *
- * The halves of two batches may run at the same time. The preparing thread owns the hand and the
- * write path of the cold tier. It keeps them until the next batch is prepared or the demotion ends.
- * The mover thread owns all else.
+ * One batch may be prepared while another is pointed. The preparing thread owns struct demote_hand
+ * and the write path of the cold tier. It keeps them until the next batch is prepared or the
+ * demotion ends. The mover thread owns all else.
  *
- * A third batch may be collected ahead, while the disk writes the copies of the last one. So disk
- * and processor both have work.
+ * The keys of a third batch may be collected ahead, while the disk writes the copies of the
+ * previous batch. So disk and processor both have work.
  */
 #ifndef TIERS_MOVER_DEMOTE_BATCH_H
 #define TIERS_MOVER_DEMOTE_BATCH_H
@@ -18,22 +19,24 @@
 
 struct mover;
 
-/* Goes round the user keys in key order. Belongs to the preparing thread. */
+/* The *hand*: a cursor that cycles through the user keys in key order, like the hand of a clock.
+ * Belongs to the preparing thread. */
 struct demote_hand {
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
-    size_t key_len; /* 0: at the first key */
+    size_t key_len; /* Length of `key`, the last key visited; 0 before the first key */
     struct controller_histogram histogram;
-    struct controller_decision decision; /* The latest one */
+    struct controller_decision decision; /* The controller's latest decision */
 };
 
-/* An item under the hand. Its key lies in the batch, and its value in the batch's snapshot. */
+/* An item of the index that the batch may demote. `key` points into demote_batch.keys, and the
+ * value into the batch's snapshot. */
 struct demote_candidate {
     const void *key;
     size_t key_len;
     struct warm_item item;
-    uint64_t room; /* What an inline item frees if it leaves */
-    unsigned rank; /* See placer_rank */
-    bool kept;     /* It must stay warm, and has no rank */
+    uint64_t room; /* Bytes of the warm tier that demoting the value would free */
+    unsigned rank; /* Result of placer_rank. The lowest ranks are demoted first */
+    bool kept;     /* The key is under a keep-warm prefix; `rank` is then not set */
     bool chosen;
     struct cold_location location;
 };
@@ -41,48 +44,49 @@ struct demote_candidate {
 struct demote_batch {
     struct mover *mover;
     struct warm_read *read;
-    bool reading;   /* The snapshot is open */
-    bool collected; /* Collected ahead, not yet prepared */
+    bool reading;   /* `read` has an open snapshot */
+    bool collected; /* The candidates were collected ahead, but the batch is not prepared yet */
     struct demote_hand hand_before;
-    uint64_t leaving_bytes; /* That earlier batches will free when their pointers move */
+    uint64_t leaving_bytes; /* Space in the warm tier that earlier batches are about to free */
     struct demote_candidate *candidates;
     size_t n;
-    unsigned char *keys; /* Of the candidates */
+    unsigned char *keys; /* Storage for the keys of the candidates */
     size_t keys_used;
-    uint64_t bytes; /* Of inline values */
-    uint64_t room;  /* Bytes of the file that those of them free which are to leave */
+    uint64_t bytes; /* Total size of the candidates' values that are still warm */
+    uint64_t room;  /* Sum of `room` over the candidates that qualify for demotion */
     uint64_t chosen_keys;
     uint64_t chosen_bytes;
     uint64_t chosen_room;
-    uint64_t can_leave; /* Items that stay, but could leave */
+    uint64_t can_leave; /* Skipped values that a higher threshold would demote */
     bool last;          /* The hand has reached the last key */
     struct controller_decision decision;
     struct copies copies;
 };
 
-/* NULL: out of memory. */
+/* Allocates a reusable batch. Returns NULL on failure. */
 struct demote_batch *demote_batch_open(struct mover *mover);
-/* NULL is ignored. */
+/* Frees `batch`, which may be NULL. */
 void demote_batch_close(struct demote_batch *batch);
 
-/* Prepares the next batch under the hand. Collects its items, unless that was done ahead, and moves
- * the hand behind them. Makes copies of the cold ones durable in the cold tier.
+/* Prepares the next batch. Collects its items, unless that was done ahead, and advances the hand
+ * past them. Copies the lowest-ranked values to the cold tier, and syncs.
  *
- * `leaving_bytes`: bytes of the warm tier that earlier batches are about to free. `ahead` (may be
- * NULL): the batch to prepare after this one; its items are collected meanwhile. After a failure,
- * see batch->copies. The caller must then call demote_hand_return. */
+ * `leaving_bytes` is the space in the warm tier that earlier batches are about to free. `ahead` is
+ * the batch to prepare next, or NULL; its items are collected meanwhile. A failure is stored in
+ * batch->copies. The caller must then call demote_hand_return.
+ */
 void demote_batch_prepare(struct demote_batch *batch, struct demote_batch *ahead,
                           uint64_t leaving_bytes);
 
-/* Forgets items that were collected ahead, if there are any: the batch will not be prepared. Mover
- * thread, while nobody prepares. NULL is ignored. */
+/* Discards any items that were collected ahead, for a batch that will not be prepared. `batch` may
+ * be NULL. No other thread may be preparing a batch. */
 void demote_batch_drop(struct demote_batch *batch);
 
 /* Turns the chosen values into pointers, unless they have changed since. Mover thread. */
 int demote_batch_point(const struct demote_batch *batch);
 
-/* Mover thread, while nobody prepares. Moves the hand to where the batch began, or to the first
- * key. */
+/* demote_hand_return moves the hand back to the start of `batch`, and demote_hand_restart to the
+ * first key. Mover thread only, while no batch is being prepared. */
 void demote_hand_return(const struct demote_batch *batch);
 void demote_hand_restart(struct mover *mover);
 

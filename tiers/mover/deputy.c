@@ -1,8 +1,13 @@
-/* See mover/deputy.h. Without flushes the applier would soon stop, although writes need no cold disk.
+/* The deputy: a standby thread that flushes while the mover thread is blocked on the cold disk.
+ * Without flushes, writes would soon stop, although they do not need that disk.
  *
- * The deputy runs only while the disk is suspended. A mover that hangs may hold a snapshot of the warm
- * tier, so that LMDB cannot use pages again. Its file never shrinks. So the deputy rests once the file
- * has grown by a limit. If the thread cannot start, writes wait for the disk. */
+ * The deputy runs only while the cold disk is suspended. A blocked mover may hold a snapshot of the
+ * warm tier. LMDB then cannot reuse pages, so its file grows, and that file never shrinks. The
+ * deputy therefore stops flushing once the file has grown by warm_bytes, or by GROWTH_BYTES_MIN if
+ * that is more.
+ *
+ * Failures: if the thread cannot start, writes wait for the cold disk.
+ */
 #include "mover/private.h"
 #include "mover/producer.h"
 

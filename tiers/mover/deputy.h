@@ -12,20 +12,22 @@ struct mover;
 struct producer;
 
 struct mover_deputy {
-    /* Whoever holds it may flush and write to the warm tier. The mover's thread holds it all the time,
-     * except while it may wait for the cold disk. */
+    /* Only the holder of this mutex may flush or write to the warm tier. The mover thread always
+     * holds it, except during calls that may block on the cold disk. */
     pthread_mutex_t turn;
-    bool takes_turns; /* The mover's thread runs. Only for the mover */
+    bool takes_turns; /* The mover thread runs, and uses `turn`. Only the mover reads this */
 
     struct thread thread;
 };
 
-/* The mover calls these around everything that may wait for the cold disk. In between it must not use
- * the dirty records or a write transaction, and the warm tier may change. */
+/* mover_cold_enter releases `turn`, and mover_cold_leave takes it again. The mover calls them
+ * around everything that may block on the cold disk. In between it must not use the dirty records
+ * or a write transaction, and the warm tier may change. */
 void mover_cold_enter(struct mover *mover);
 void mover_cold_leave(struct mover *mover);
 
-/* The functions of cold.h and producer.h, between the two. */
+/* Wrappers that call the matching function of cold.h or producer.h between mover_cold_enter and
+ * mover_cold_leave. */
 int mover_scan_open(struct mover *mover, uint64_t id, struct cold_scan **ret_scan);
 void mover_scan_close(struct mover *mover, struct cold_scan *scan);
 bool mover_producer_await(struct mover *mover, struct producer *producer, unsigned n);

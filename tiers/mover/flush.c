@@ -1,11 +1,13 @@
-/* Flushing: makes dirty generations durable in the warm tier. Mover thread.
+/* Flushing: makes dirty records durable in the warm tier. Runs on the mover thread.
  *
- * The happy path: take the oldest generation. In one transaction write its records in key order, the versions
- * to keep, and its position. Commit, mark the records clean in the hot tier, release the generation.
+ * The unit of flushing is a *generation*: the records of consecutive log entries. A flush takes the
+ * oldest generation. One transaction writes its records in key order, the replaced versions that
+ * the history needs (mover/kept.h), and its log position. After the commit, the flush marks the
+ * records clean in the hot tier, and releases the generation.
  *
- * Failures: without space or memory the transaction is gone, and everything stays dirty. Appliers
- * must wait. The flush is repeated after a while. Any other failure (a failed fsync, a damaged index)
- * stops the engine.
+ * Failures: without space or memory the transaction is aborted, and everything stays dirty. Writes
+ * must wait, and the flush is retried after a pause. Any other failure (a failed fsync, a damaged
+ * index) stops the engine.
  */
 #include "base/prefetch.h"
 #include "damage.h"
@@ -13,24 +15,26 @@
 #include "mover/private.h"
 
 #define RETRY_MS 250
-/* In records. */
+/* How many records ahead the flush prefetches into the CPU cache. */
 #define PREFETCH_DISTANCE 4
-/* The same for the pages of an index that exceeds memory. */
+/* If the index is larger than memory, its pages are read ahead for this many records at once. */
 #define FETCH_DISTANCE 256
-/* Free space in the map for demotion: it needs pages to free pages. */
+/* Flushes leave 1/RESERVE_SHARE of the LMDB map free, up to RESERVE_BYTES_MAX. Demotion needs free
+ * pages for the transactions that make room. */
 #define RESERVE_SHARE     16
 #define RESERVE_BYTES_MAX (64ull << 20)
 
 /* Counts of one flush. */
 struct flushed {
-    bool hides_keys; /* The scrubber must name them */
+    /* A record marks its key as unreadable (tiers_hide), so the scrubber must list that key. */
+    bool hides_keys;
     uint64_t keys;
-    uint64_t bytes; /* Of keys and values */
+    uint64_t bytes; /* Total size of keys and values */
     uint64_t kept_lost;
 };
 
-/* Records lie scattered in memory. Fetches the headers and the keys of a batch that is needed soon. In one burst, their
- * misses of the TLB overlap. */
+/* Prefetches the headers and keys of TIERS_PREFETCH_MAX records, beginning at `from`. The records
+ * are scattered in memory, and prefetching them together overlaps their TLB misses. */
 static void records_prefetch(const struct dirty_generation *generation, size_t from)
 {
     for (size_t i = from; i < generation->n && i < from + TIERS_PREFETCH_MAX; i++) {
@@ -39,7 +43,8 @@ static void records_prefetch(const struct dirty_generation *generation, size_t f
     }
 }
 
-/* The same for all of one record, after its header was fetched. */
+/* Prefetches all of record `i`. Reads the record's header, which records_prefetch should have
+ * fetched earlier. */
 static void record_prefetch_rest(const struct dirty_generation *generation, size_t i)
 {
     if (i < generation->n) {
@@ -54,7 +59,8 @@ static int records_flush(struct warm_write *write, const struct dirty_generation
     int error = 0;
     for (size_t i = 0; i < generation->n && error == 0; i++) {
         const struct tiers_record *record = generation->records[i];
-        /* The disk gets many reads at once. */
+        /* Request the index pages for the next records together, so that the SSD reads them in
+         * parallel. */
         if (fetches && i % FETCH_DISTANCE == 0) {
             for (size_t k = i; k < generation->n && k < i + FETCH_DISTANCE; k++) {
                 warm_flush_fetch(write, generation->records[k]);
@@ -132,8 +138,8 @@ static void generation_clean(struct tiers *tiers, const struct dirty_generation 
     }
 }
 
-/* The generation is durable. Only now the hot tier unpins its records. If a key has a newer version,
- * that one stays pinned. */
+/* Finishes a flush after its commit: unpins the records in the hot tier, releases the generation,
+ * and publishes the durable position. A newer dirty version of a key stays pinned. */
 static void generation_done(struct tiers *tiers, struct dirty_generation *generation,
                             const struct flushed *flushed)
 {
@@ -203,7 +209,8 @@ int mover_flush_run(struct mover *mover, bool force)
         }
         generation_done(tiers, generation, &flushed);
         flush_succeeded(mover);
-        /* An applier that is faster than the disk must not keep the mover here for ever. */
+        /* Stop at the position that was applied when this call began. Otherwise writes that outrun
+         * the disk would keep the mover in this loop for ever. */
         tiers_position_durable(tiers, &durable);
         if (!force || durable.index >= goal.index) {
             break;
@@ -224,11 +231,12 @@ bool mover_flush_due(struct mover *mover)
     if (dirty_oldest(tiers->dirty) != NULL) {
         return true;
     }
-    /* Closing another generation would not help, but make many small runs. */
+    /* tiers_flush_limit blocks the oldest generation. Closing another generation would not help,
+     * and would lead to many small runs in the index. */
     if (dirty_held_back(tiers->dirty)) {
         return false;
     }
-    /* A waiting applier must not wait for the interval, nor a caller of tiers_flush_soon. */
+    /* Ignore the flush interval if writes are blocked, or tiers_flush_soon was called. */
     bool urgent = mover_flush_urgent(mover);
     tiers_position_applied(tiers, &applied);
     tiers_position_durable(tiers, &durable);

@@ -1,9 +1,16 @@
-/* See mover/kept.h.
+/* Stores and removes *kept versions*: overwritten or deleted versions that the engine keeps until
+ * the history has copied them (include/tiers/kept.h). They have their own key space in the index.
  *
- * The flush takes each pending version from a snapshot of the state before it, and puts it into the kept space. A cold record
- * stays live all along, since both changes are in one transaction.
+ * A version is *pending* until the write that replaces it is flushed. That flush reads the old item
+ * from a snapshot, and puts it into the kept space. Both changes are in one transaction, so a cold
+ * record stays live throughout.
  *
- * Failures: a version without room, or one that damage hides, is given up, and the same transaction notes that. A removal is repeated. */
+ * A version is removed when the program releases it, when a purge erases it, or when disk space
+ * runs short.
+ *
+ * Failures: a version is given up if there is no room for it, or if damage makes it unreadable. The
+ * same transaction records the loss. A failed removal is retried.
+ */
 #include "mover/kept.h"
 
 #include "base/array.h"
@@ -15,7 +22,8 @@
 
 #include <stdlib.h>
 
-/* A revision that replaces more is the first to lose its versions. */
+/* When room is short, revisions that replace more than FEW_KEYS keys lose their old versions first.
+ */
 #define FEW_KEYS        1024
 #define INDEX_SHARE     8
 #define INDEX_BYTES_MIN (64u << 20)
@@ -28,7 +36,8 @@ static uint64_t until_of(const struct kept_pending *pending)
     return tiers_record_meta(pending->by)->mod_revision;
 }
 
-/* Deletes must free space. */
+/* Returns the size limit for all kept versions. The limit is 0 while the SSD is nearly full, so
+ * that deleting keys really frees space. */
 static uint64_t bytes_allowed(struct tiers *tiers)
 {
     const uint64_t least_bytes = atomic_load(&tiers->kept_free_bytes) / 4 * 5;
@@ -40,7 +49,7 @@ static uint64_t bytes_allowed(struct tiers *tiers)
                : atomic_load(&tiers->kept->bytes_max);
 }
 
-/* ---- The flush ---- */
+/* ---- Storing versions during a flush ---- */
 
 struct keeping {
     struct warm *warm;
@@ -57,7 +66,8 @@ static int pendings_compare(const void *a, const void *b)
     return dirty_compare(x->by, TIERS_SPACE_USER, tiers_record_key(y->by), y->by->key_len);
 }
 
-/* The pending versions of the groups up to `index`, by key. The caller frees the array. */
+/* Lists the pending versions that the log entries up to `index` have replaced, sorted by key. Also
+ * sets their is_one_of_many. The caller frees the array. */
 static int pendings_list(struct kept *kept, uint64_t index, struct kept_pending ***ret_list,
                          size_t *ret_n)
 {
@@ -70,7 +80,8 @@ static int pendings_list(struct kept *kept, uint64_t index, struct kept_pending 
     if (n_max > 0 && !array_resize(&list, n_max)) {
         return TIERS_NO_MEMORY;
     }
-    /* The applier may be changing the link of the last one. */
+    /* Never read `next` of the last counted element: the applier thread may be appending to the
+     * list. */
     for (; n < n_max && at->index <= index; at = n < n_max ? at->next : NULL) {
         list[n++] = at;
     }
@@ -96,7 +107,9 @@ static bool has_room(const struct keeping *keeping, const struct kept_pending *p
            totals->index_bytes / 5 * fifths < keeping->index_bytes_max;
 }
 
-/* A purge may retire the dictionary of a frame, so such a value is kept plain. */
+/* Copies the replaced item of one key into the kept space, or records its loss. A value that was
+ * compressed with a dictionary is stored uncompressed, because a purge may remove that dictionary.
+ */
 static int pending_keep(struct keeping *keeping, const struct kept_pending *pending)
 {
     const void *key = tiers_record_key(pending->by);
@@ -123,7 +136,8 @@ static int pending_keep(struct keeping *keeping, const struct kept_pending *pend
     return error ? error : warm_put(keeping->write, WARM_SPACE_KEPT, key, key_len, &item);
 }
 
-/* The SSD gets many reads at once. */
+/* Requests the index pages for up to FETCH_DISTANCE keys, so that the SSD reads them in parallel.
+ */
 static void pages_fetch(struct keeping *keeping, struct kept_pending *const *list, size_t n)
 {
     for (size_t i = 0; i < n && i < FETCH_DISTANCE; i++) {
@@ -152,7 +166,9 @@ static int pendings_keep(struct tiers *tiers, struct keeping *keeping,
         error = pending_keep(keeping, list[i]);
     }
     warm_read_close(keeping->before);
-    return error == TIERS_BUSY ? TIERS_NO_MEMORY : error; /* LMDB has no place for a reader */
+    /* TIERS_BUSY means that LMDB's reader table is full. Report that as TIERS_NO_MEMORY, after
+     * which the flush is retried. */
+    return error == TIERS_BUSY ? TIERS_NO_MEMORY : error;
 }
 
 int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t index,
@@ -185,7 +201,7 @@ void mover_kept_flushed(struct tiers *tiers, uint64_t index, uint64_t n_lost)
     kept_pending_remove(tiers->kept, index);
 }
 
-/* ---- Removing ---- */
+/* ---- Removing versions ---- */
 
 static int write_end(struct warm_write *write, int error)
 {
@@ -195,7 +211,8 @@ static int write_end(struct warm_write *write, int error)
     return write != NULL && error == 0 ? warm_write_commit(write) : error;
 }
 
-/* A later version may have taken the place of a released one. */
+/* Deletes the kept versions that `names` identify by key and revision, in one transaction. Compares
+ * the revision, because a later version of the key may have replaced the released version. */
 static int names_remove(struct warm *warm, const struct tiers_record **names, size_t n)
 {
     struct warm_write *write = NULL;
@@ -218,7 +235,8 @@ static int names_remove(struct warm *warm, const struct tiers_record **names, si
     return write_end(write, error);
 }
 
-/* After a failure the versions stay, and the program meets them again. */
+/* Deletes the versions that the program has released with tiers_kept_release. After a failure they
+ * stay in the index, where the program finds them again. */
 static int released_remove(struct mover *mover)
 {
     struct kept *kept = mover->tiers->kept;
@@ -239,7 +257,8 @@ static int released_remove(struct mover *mover)
     return error;
 }
 
-/* The next version of the range. Moves the hand to it. */
+/* Finds the next kept version in the key range, and stores its key in the cursor state->hand.
+ * Returns TIERS_NOT_FOUND at the end of the range. */
 static int range_next(struct mover_kept *state, struct warm_read *read,
                       const struct kept_erasure *range, struct warm_item *ret_item)
 {
@@ -262,7 +281,9 @@ static int range_next(struct mover_kept *state, struct warm_read *read,
     return 0;
 }
 
-/* One step through a range. TIERS_NOT_FOUND: it was the last one. */
+/* Visits up to STEP_KEYS further versions in the range, and deletes those that were replaced at or
+ * before range->revision. With `is_loss`, records them as given up. Returns 0 if more remain,
+ * TIERS_NOT_FOUND if the range is finished, or an error. */
 static int range_remove(struct mover *mover, const struct kept_erasure *range, bool is_loss)
 {
     struct mover_kept *state = &mover->kept;
@@ -301,7 +322,9 @@ static void erasure_end(struct kept *kept)
     free(erasure);
 }
 
-/* 0: there is more to do. TIERS_NOT_FOUND: there is not. One range at a time has the hand. */
+/* Does one step of a bulk removal: either of versions that are given up, or of the key range of the
+ * oldest purge. Both use the same cursor, so one removal ends before the next begins. Returns 0
+ * after a step, TIERS_NOT_FOUND if there is nothing to do, or an error. */
 static int ranges_step(struct mover *mover)
 {
     struct kept *kept = mover->tiers->kept;

@@ -1,4 +1,6 @@
-/* Puts kept versions (include/tiers/kept.h) into the index, and takes them out. Mover thread, or its deputy. */
+/* Stores *kept versions* in the index, and removes them. These are overwritten or deleted versions
+ * that the engine keeps until the history has copied them (include/tiers/kept.h). Only for the
+ * mover thread, or the thread that flushes in its place (deputy.h). */
 #ifndef TIERS_MOVER_KEPT_H
 #define TIERS_MOVER_KEPT_H
 
@@ -8,23 +10,29 @@ struct mover;
 
 struct mover_kept {
     uint64_t retry_ms;
-    uint64_t
-        gives_up_until;  /* All versions that were replaced up to here are being removed; or 0 */
-    uint64_t erased_all; /* The last kept.erased_all that is done */
-    /* The last key that the removal of a range has passed. Length 0: none is under way */
+    /* If not 0, all versions that were replaced up to this revision are being removed. */
+    uint64_t gives_up_until;
+    uint64_t erased_all; /* Revision of the last kept_erase_all that was carried out */
+    /* Cursor for removing a key range: the last key visited. hand_len is 0 while no removal is
+     * under way. */
     unsigned char hand[TIERS_LONG_KEY_BYTES_MAX];
     size_t hand_len;
 };
 
-/* The last part of the flush of the groups up to `index`. *ret_n_lost: the versions that it has given up. Errors as for warm_put. */
+/* Stores the versions that the log entries up to `index` have replaced. Call it in the flush's
+ * transaction, after the records. Sets *ret_n_lost to the number of versions that it had to give
+ * up. Errors are as for warm_put. */
 int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t index,
                      uint64_t *ret_n_lost);
-/* After its commit. */
+/* Drops the flushed versions from the pending list, and counts the losses. Call it after the flush
+ * has committed. */
 void mover_kept_flushed(struct tiers *tiers, uint64_t index, uint64_t n_lost);
 
-/* Removes some versions that are released, erased or given up. True: there is more to do at once. */
+/* Removes some versions that are released, erased or given up. Returns true if there is more to do
+ * at once. */
 bool mover_kept_step(struct mover *mover);
-/* Whether it has yet to remove versions for this purge, or for an earlier one. */
+/* Whether versions remain to be removed for the purge with this serial number, or for an earlier
+ * purge. */
 bool mover_kept_erases(struct mover *mover, uint64_t serial);
 
 #endif

@@ -1,16 +1,26 @@
-/* See mover/merge.h.
+/* Schedules the merges of the warm tier's sorted runs (warm/merge.h), and hole punching, which
+ * returns free pages to the file system.
  *
- * The hand of the major merge moves only while there is too much garbage, so that it meets twice that
- * share. With a fifth of garbage, each overwritten byte makes it write two. Less garbage costs more writes.
- * So the limit is low only while few writes come, or while the budget has no room.
+ * A *minor* merge joins the newest runs. A *major* merge moves a key range of all runs into the
+ * oldest run, the *base*. That removes *garbage*: entries that were replaced or deleted.
  *
- * During a flood of writes, garbage and runs may grow further, as far as memory, disk and budget have room to spare.
- * Lists would pay for both, so they end that.
+ * The cursor of the major merge cycles through the keys, and advances only while there is too much
+ * garbage. So the range ahead of it has about twice the average share of garbage. With a fifth of
+ * garbage, the merge writes two bytes for each overwritten byte. Less garbage costs more writes, so
+ * the limit depends on the load:
  *
- * Moves leave their garbage in key order. So at rest the hand follows them, and meets all that a round of demotion frees.
+ * - *Calm*: few writes arrive, and the limit is low.
+ * - *Busy*: the limit is higher, unless the budget has no room.
+ * - *Flood*: large flushes arrive. Garbage and runs may grow further, as far as memory, disk and
+ *   budget have room to spare. That would slow list requests down, so frequent lists restore the
+ *   usual limits.
  *
- * Failures: without space or memory the merges rest, and go on with smaller steps. If the engine endures damage, it
- * goes on with minor merges of newer runs. Any other failure stops the engine.
+ * Demotion and compaction leave their garbage in key order. So while the tier is calm, the cursor
+ * follows them, and frees all the space of a round of demotion.
+ *
+ * Failures: without space or memory the merges pause, and resume with smaller steps. If the engine
+ * tolerates damage in the index, only minor merges of newer runs go on. Any other failure stops the
+ * engine.
  */
 #include "warm/merge.h"
 #include "base/number.h"
@@ -24,37 +34,46 @@
 #define RETRY_MS     1000
 #define HALVINGS_MAX 8
 
-/* Flushes of this many bytes in a millisecond keep the tier busy. */
+/* Each BUSY_BYTES_PER_MS flushed bytes add a millisecond of busy time, up to BUSY_MS_MAX. The tier
+ * is calm if at most CALM_MS of that time are left, and less than CALM_DIRTY_BYTES await a flush.
+ */
 #define BUSY_BYTES_PER_MS 8
 #define BUSY_MS_MAX       3000
 #define CALM_MS           1000
 #define CALM_DIRTY_BYTES  (64u << 10)
 
-/* A list reads a block of each run. */
+/* The number of runs above which a minor merge is due, for each level of load. Above RUNS_BEHIND,
+ * merges go before flushes. Runs should be few, because a list request reads a block of each run.
+ */
 #define RUNS_CALM   3
 #define RUNS_BUSY   12
 #define RUNS_FLOOD  28
 #define RUNS_BEHIND 32
 
-/* A flood lasts this long after a flush of this size. */
+/* A flush of at least FLOOD_BYTES starts a flood, which lasts FLOOD_MS. */
 #define FLOOD_MS             10000
 #define FLOOD_BYTES          (4u << 20)
 #define FLOOD_BYTES_PER_LIST (1u << 20)
 #define FLOOD_STEP_BYTES     (16u << 20)
-/* Its garbage may take these parts of the spare memory and disk. */
+/* During a flood, garbage may take 1/FLOOD_MEMORY_SHARE of the spare memory, and 1/FLOOD_DISK_SHARE
+ * of the free disk space. */
 #define FLOOD_MEMORY_SHARE 4
 #define FLOOD_DISK_SHARE   8
 
 #define GARBAGE_BYTES_MIN (16u << 10)
-/* Filters may take this part of hot_bytes. */
+/* The Bloom filters of the runs may take 1/FILTERS_SHARE of hot_bytes. Beyond that a major merge is
+ * due. */
 #define FILTERS_SHARE 8
-/* Merges that are behind may read this many bytes for each one of a flush. */
+/* Merges that have fallen behind may read this many bytes before a flush, for each byte of that
+ * flush. */
 #define CATCH_UP_FACTOR 6
 
-/* Free pages that stay, beside a share of the used ones. The next writes would need them again. */
+/* Holes are punched only when the free pages exceed this size, and a share of the used pages. The
+ * next writes would need a smaller amount again. */
 #define FREE_BYTES_CALM (8u << 20)
 #define FREE_BYTES_BUSY (128u << 20)
-/* Fewer stay on a disk that is short of space. */
+/* If the disk has less than DISK_SHORT_BYTES free, holes are punched as soon as the free pages
+ * exceed FREE_BYTES_SHORT. */
 #define DISK_SHORT_BYTES (256u << 20)
 #define FREE_BYTES_SHORT (1u << 20)
 
@@ -83,7 +102,7 @@ uint64_t mover_garbage_tolerated(const struct warm_usage *usage)
     return most((usage->block_bytes - usage->garbage_bytes) / 32, GARBAGE_BYTES_MIN);
 }
 
-/* Whether flushes wait for space, and merges can make some. */
+/* Whether flushes are blocked by a lack of space that a merge could free. */
 static bool garbage_is_in_the_way(const struct mover *mover, const struct warm_usage *usage)
 {
     const uint64_t spare = most((usage->map_bytes - usage->used_bytes) / 2, GARBAGE_BYTES_MIN);
@@ -91,7 +110,8 @@ static bool garbage_is_in_the_way(const struct mover *mover, const struct warm_u
            usage->garbage_bytes > number_least(mover_garbage_tolerated(usage), spare);
 }
 
-/* If even the smallest step fails, the demotion of large values may still help. */
+/* Whether demotion must wait for merges to free space. False once even the smallest merge step has
+ * failed, because demoting large values may still help then. */
 bool mover_merge_goes_first(const struct mover *mover)
 {
     struct warm_usage usage;
@@ -100,7 +120,8 @@ bool mover_merge_goes_first(const struct mover *mover)
            (mover->merges.halvings < HALVINGS_MAX || mover->merges.retry_ms == 0);
 }
 
-/* The garbage that a flood may leave. 0: there is no flood, or no room for more than usual. */
+/* Returns the raised garbage limit during a flood, in bytes. Returns 0 if there is no flood, or no
+ * room for more garbage than usual. */
 static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *usage)
 {
     struct tiers *tiers = mover->tiers;
@@ -118,7 +139,8 @@ static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *
     return bytes > live / 4 ? bytes : 0;
 }
 
-/* While it is busy, the tier may exceed its budget by an eighth. */
+/* Returns the garbage limit outside a flood, in bytes. While the tier is busy, garbage may take it
+ * an eighth over its budget. */
 static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     const uint64_t live = usage->block_bytes - usage->garbage_bytes;
@@ -130,7 +152,8 @@ static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage,
                                 : number_least(live / 4, most(room + budget / 8, live / 8)));
 }
 
-/* `eighths` of the limits: 8, or more. */
+/* Whether a major merge is due, because garbage, newer runs or Bloom filters exceed their limits.
+ * `eighths` scales these limits: 8 means 100 %. */
 static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bool calm,
                          uint64_t flood_garbage, unsigned eighths)
 {
@@ -142,7 +165,8 @@ static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bo
            usage->filter_bytes > mover->tiers->budgets.hot_bytes / FILTERS_SHARE / 8 * eighths;
 }
 
-/* A step rewrites a few blocks of each run. So it grows with a flood's runs. */
+/* Returns the largest size of a merge step. Steps are larger while a flood has left many runs,
+ * because each step rewrites a few blocks of every run. */
 static uint64_t step_bytes_max(struct mover *mover, const struct warm_usage *usage)
 {
     const bool grows = usage->runs > RUNS_BUSY && flood_garbage_max(mover, usage) > 0;
@@ -150,7 +174,8 @@ static uint64_t step_bytes_max(struct mover *mover, const struct warm_usage *usa
                 grows ? number_least(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES) : 0);
 }
 
-/* A step needs room for its pages beside the old ones. */
+/* Returns the size of the next merge step, at least 1. It shrinks after failures, and when the LMDB
+ * map is nearly full, because a step writes new pages while the old pages still exist. */
 static uint64_t step_bytes(struct mover *mover, const struct warm_usage *usage)
 {
     return number_least(step_bytes_max(mover, usage), (usage->map_bytes - usage->used_bytes) / 8) >>
@@ -166,7 +191,8 @@ static void merge_fail(struct mover *mover, int error)
                     : "the runs of the warm tier could not be merged");
 }
 
-/* Returns whether the step has succeeded. */
+/* Handles the result of a merge step, and returns whether it has succeeded. After a temporary
+ * error, pauses the merges and shrinks their steps. */
 static bool step_end(struct mover *mover, int error)
 {
     struct mover_merges *merges = &mover->merges;
@@ -181,7 +207,8 @@ static bool step_end(struct mover *mover, int error)
         merges->has_met_damage = true;
         return false;
     }
-    /* Without this, no commit might ever come. */
+    /* LMDB can reuse freed pages only after one more commit. Make an empty commit, since on a full
+     * disk no other commit might ever succeed. */
     if (error == TIERS_NO_SPACE && !warm_is_pinned(mover->tiers->warm)) {
         const int releasing = warm_pages_release(mover->tiers->warm);
         error = releasing ? releasing : error;
@@ -247,7 +274,12 @@ static void migration_tell(struct mover *mover, const struct warm_usage *usage)
     mover->merges.is_migrating = is_migrating;
 }
 
-/* Beside a snapshot that stays, every merge makes the file larger. Only those of new runs go on then. */
+/* Does one step of the most urgent work on the runs: building Bloom filters, a major merge, a minor
+ * merge, or writing second copies of essential rows (warm/twins.h). Returns whether a step has
+ * succeeded.
+ *
+ * While a long-lived snapshot is open, every merge makes the file larger, so major merges wait.
+ */
 static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     struct warm *warm = mover->tiers->warm;
@@ -271,7 +303,8 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
     if (is_minor_due) {
         return minor_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
     }
-    /* A failure for lack of space would hold the merges up. */
+    /* Write second copies only if there is enough free space, because a failure would pause the
+     * merges too. */
     return warm_twins_due(warm) && !atomic_load(&mover->tiers->no_space) &&
            warm_disk_free_bytes(warm) > TWINS_FREE_BYTES_MIN &&
            step_end(mover, warm_twins_step(warm, step_bytes(mover, usage)));
@@ -291,6 +324,8 @@ static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, b
                                         atomic_load(&mover->tiers->no_space)));
 }
 
+/* Begins or continues punching holes into the file where pages are free. Returns false if that is
+ * not due. */
 static bool holes_step(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     struct mover_merges *merges = &mover->merges;
@@ -320,7 +355,8 @@ bool mover_merge_step(struct mover *mover)
     mover->merges.is_calm = calm;
     warm_usage(mover->tiers->warm, &usage);
     migration_tell(mover, &usage);
-    /* Punching that has begun, or was asked for, does not wait for the end of the merges. */
+    /* Hole punching normally waits until no merge is due. It does not wait if it has already begun,
+     * or was requested. */
     const bool punches = mover->merges.is_punching ||
                          (mover->merges.are_holes_asked && mover->merges.rounds_asked == 0);
     const bool merged =
@@ -338,7 +374,8 @@ void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
         mover->merges.flood_until_ms = engine_now_ms(mover->tiers) + FLOOD_MS;
         mover->merges.has_lists = lists > flush_bytes / FLOOD_BYTES_PER_LIST;
     }
-    /* Lists do not lower the limit here: their arrival must not stall the writers. */
+    /* Use the flood's garbage limit here even if clients list keys. A limit that fell when lists
+     * arrive would stall the writers. */
     for (uint64_t bytes = 0; bytes <= CATCH_UP_FACTOR * flush_bytes &&
                              engine_now_ms(mover->tiers) >= mover->merges.retry_ms;
          bytes += step_bytes_max(mover, &usage)) {
@@ -363,7 +400,8 @@ bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_
            step_end(mover, warm_span_step(warm, span, step_bytes(mover, &usage), ret_is_done));
 }
 
-/* The hand may be anywhere in its first round. */
+/* Requests a complete merge. That takes two rounds through the keys, because the first round starts
+ * wherever the cursor is now. */
 void mover_merge_all(struct mover *mover)
 {
     mover->merges.rounds_asked = 2;

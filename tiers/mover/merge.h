@@ -1,5 +1,7 @@
-/* Decides when the warm tier merges its runs (warm/merge.h), and when it gives free pages back (warm/holes.h).
- * Mover thread. */
+/* Decides when the warm tier merges its sorted runs (warm/merge.h), and when it punches holes to
+ * return free pages to the file system (warm/holes.h). A minor merge joins the newest runs. A major
+ * merge joins all runs for a key range, and removes *garbage*: replaced and deleted entries. Mover
+ * thread only. */
 #ifndef TIERS_MOVER_MERGE_H
 #define TIERS_MOVER_MERGE_H
 
@@ -13,48 +15,57 @@ struct warm_span;
 struct warm_usage;
 
 struct mover_merges {
-    uint64_t retry_ms;      /* None before this time */
-    unsigned halvings;      /* Of a step, since the disk has refused larger ones */
-    uint64_t busy_until_ms; /* Flushes move it ahead */
+    uint64_t retry_ms; /* After a failure, the time when merges resume */
+    unsigned halvings; /* How often the step size is halved, because larger steps have failed */
+    uint64_t busy_until_ms; /* Measures the write load: each flush moves this time ahead */
     uint64_t flushed_seen;
-    uint64_t flood_until_ms; /* Large flushes move it ahead */
-    bool has_lists;          /* Many came before the last large flush */
-    bool is_calm;            /* Few writes came at the last step */
-    unsigned steps;          /* So that minor and major merges take turns */
-    bool has_met_damage;     /* No major merge runs any more */
+    /* After a large flush, more garbage and runs are allowed until this time. */
+    uint64_t flood_until_ms;
+    bool has_lists;      /* Many list requests came before the last large flush */
+    bool is_calm;        /* The write load was low at the last step */
+    unsigned steps;      /* Counter by which minor and major merges alternate */
+    bool has_met_damage; /* A merge has met damage, so major merges are disabled */
     bool is_migrating;
     bool is_punching;
     uint64_t holes_hand;
-    uint64_t free_bytes_left; /* What the last punching could not give back */
-    unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX]; /* See mover_merge_follow */
+    /* Bytes of free pages that the last hole punching could not release. */
+    uint64_t free_bytes_left;
+    unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX]; /* The key of the last mover_merge_follow */
     size_t moved_key_len;
-    /* See mover_merge_all. */
+    /* The fields below track a request by mover_merge_all. */
     unsigned rounds_asked;
     bool are_holes_asked;
-    bool is_punching_asked; /* It has begun after those rounds */
+    /* The current hole punching began after the requested merge had ended. */
+    bool is_punching_asked;
     int asked_error;
 };
 
-/* The garbage that no merge is worth. Demotion leaves room for it. */
+/* Returns the bytes of garbage that are too few to be worth a merge. Demotion leaves room for them
+ * in the budget. */
 uint64_t mover_garbage_tolerated(const struct warm_usage *usage);
 
-/* Moves have left garbage up to this user key. At rest, a step of the major merge ends there. */
+/* Notes that demotion or compaction has left garbage up to this user key. While the write load is
+ * low, a step of the major merge ends at this key. */
 void mover_merge_follow(struct mover *mover, const void *key, size_t key_len);
 
-/* One step, if any is due. True: it has done one. */
+/* Does one step of merging or hole punching, if any is due. Returns whether it did. */
 bool mover_merge_step(struct mover *mover);
-/* True: space has run out, and demotion must leave the last free pages to the merges. It frees none itself. */
+/* Whether space has run out, so that demotion must leave the last free pages to the merges.
+ * Demotion alone frees no pages. */
 bool mover_merge_goes_first(const struct mover *mover);
-/* Call it before a flush of this size. If the merges are far behind, they get a share that lets them keep up.
- * So writers slow down before runs and garbage pile up. */
+/* If the merges are far behind, runs merge steps in proportion to `flush_bytes`. Call it before
+ * each flush. So writers slow down before runs and garbage pile up. */
 void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes);
 
-/* One step of a span (warm/merge.h). False: it must wait, or has failed, which is handled. */
+/* Does one step of a major merge of the key range `span` (warm/merge.h). Returns false if the merge
+ * must wait, or has failed; a failure is already handled. */
 bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_done);
 
-/* Asks the next steps to merge everything into the base, and to give all free pages back. */
+/* Requests that the next steps merge all runs into one, and return all free pages to the file
+ * system. */
 void mover_merge_all(struct mover *mover);
-/* TIERS_PENDING, 0, or the failure that has ended it. */
+/* Returns the state of mover_merge_all: TIERS_PENDING while it runs, then 0 or the error that has
+ * ended it. */
 int mover_merge_all_status(const struct mover *mover);
 
 #endif

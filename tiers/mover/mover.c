@@ -1,9 +1,10 @@
-/* The mover's thread, and the order of its work.
+/* The mover thread does the engine's background writes: flushes, merges, demotion, promotion and
+ * compaction. This file has its loop, and decides the order of the work.
  *
- * The happy path: sleep until woken or until something may be due, then do steps while there is
+ * The thread sleeps until it is woken or something may be due. Then it does steps while there is
  * more to do.
  *
- * Failures: after a full disk a flush pauses and is repeated (mover/flush.c). A failed fsync or a
+ * Failures: on a full disk a flush pauses, and is retried (mover/flush.c). A failed fsync or a
  * damaged index stops the engine; waiting callers get TIERS_STOPPED at once.
  */
 #include "mover/private.h"
@@ -20,12 +21,12 @@
 /* The longest sleep. Urgent work wakes the mover. */
 #define SLEEP_MS_MAX 1000
 
-/* Demoted batches before a flush, or a batch of compaction, gets its turn. */
+/* After this many batches of demotion, a flush or a step of compaction gets its turn. */
 #define BATCHES_PER_FLUSH      4
 #define BATCHES_PER_COMPACTION 2
 
-/* Steps of other work before the scrubber gets its turn. It must find damage even under constant
- * load. */
+/* The scrubber gets a turn after this many steps of other work, so that it finds damage even under
+ * constant load. */
 #define STEPS_PER_SCRUB 16
 
 int mover_open(struct tiers *tiers, struct mover **ret_mover)
@@ -97,7 +98,8 @@ bool mover_flush_step(struct mover *mover, bool yields)
     return true;
 }
 
-/* For the policy "auto": the profiler chooses, and the mover switches. */
+/* Switches the hot tier's eviction policy if the profiler has chosen another policy. That happens
+ * only with the setting "auto". */
 static void policy_switch(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -120,7 +122,8 @@ static void policy_switch(struct mover *mover)
     }
 }
 
-/* One step of the work that is neither a flush nor a merge. True: there is more to do at once. */
+/* Does one step of dictionary training, demotion, promotion, compaction, compression or scrubbing,
+ * whichever is due first. Returns true if there is more to do at once. */
 static bool values_step(struct mover *mover)
 {
     if (mover_dictionary_train(mover)) {
@@ -180,7 +183,7 @@ bool mover_step(struct mover *mover)
             (flushed && mover_flush_due(mover)));
 }
 
-/* The longest sleep until something may be due. */
+/* Returns how many milliseconds the mover may sleep before some work may be due. */
 static uint64_t longest_sleep_ms(struct mover *mover)
 {
     uint64_t now_ms = engine_now_ms(mover->tiers);
@@ -188,7 +191,7 @@ static uint64_t longest_sleep_ms(struct mover *mover)
     if (ms > SLEEP_MS_MAX) {
         ms = SLEEP_MS_MAX;
     }
-    /* Work that its limit has stopped continues as soon as the limit allows. */
+    /* Wake up as soon as any work that waits for its rate limit may continue. */
     const uint64_t waits_ms[] = {
         mover_copies_wait_ms(mover, now_ms),
         mover_compact_wait_ms(mover, now_ms),
@@ -237,7 +240,7 @@ static void mover_run(void *argument)
 int mover_start(struct mover *mover)
 {
     assert(!mover->threaded);
-    mover->threaded = true; /* Set first: the thread reads it, too */
+    mover->threaded = true; /* Set this before the thread starts, because the thread reads it */
     if (thread_start(&mover->thread, "tiers mover", mover_run, mover) != 0) {
         mover->threaded = false;
         return TIERS_NO_MEMORY;

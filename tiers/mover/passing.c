@@ -1,7 +1,12 @@
-/* Cold values that pass through memory: see passing.h.
+/* Delays the decision to promote a cold value (see passing.h). After its read, the value enters the
+ * hot tier with a *mark*, but stays cold on disk: it *passes* through memory. Normally it is judged
+ * when it is evicted. While cold reads are rare, and at shutdown, a *review* walks through the hot
+ * tier and judges the marked values early. A *window* is one interval of the controller
+ * (controller.h).
  *
- * A mark is atomic, and needs no lock. If two threads offer the same value, the queue takes it once. If
- * the queue is full, the value keeps its mark, and may be offered again while it is in memory.
+ * A mark is atomic, and needs no lock. If two threads offer the same value for promotion, the queue
+ * takes it once. If the queue is full, the value keeps its mark, and may be offered again while it
+ * is in memory.
  */
 #include "base/number.h"
 #include "cold/record.h"
@@ -12,31 +17,34 @@
  * only a sample of them adds heat. */
 #define POPULAR_HEAT 4
 
-/* A value above this many mean sizes would evict too many others for the chance of a second read. */
+/* A value may not pass if it exceeds the mean size by this factor. It would evict too many others
+ * for the mere chance of a second read. */
 #define MEAN_SIZES_MAX 16
 
-/* Passing values may replace one part in UNJUSTIFIED_SHARE of memory. Beyond that, the first hit on
- * a passing value lets PASSES_PER_HIT more pass, from the next window on. The values of a scan get no
- * hits, so a scan leaves the rest of memory alone, however long it takes. */
+/* Passing values may replace 1/UNJUSTIFIED_SHARE of the hot tier's keys. Beyond that, the first hit
+ * on a passing value lets PASSES_PER_HIT more values pass, from the next window on. The values of a
+ * scan get no hits, so a scan leaves the rest of memory alone, however long it takes. */
 #define UNJUSTIFIED_SHARE 4
 #define PASSES_PER_HIT    16
-/* A second cold read of a value lets passing begin again after a scan. It earns little, since a scan
- * also meets values that others have just read. */
+/* A second cold read of a value lets this many more values pass. That restarts passing after a scan
+ * has used up the limit. The number is small, since a scan also meets values that others have just
+ * read. */
 #define PASSES_PER_MISSED_HIT 2
-/* This many passes in a row without a hit are taken for a scan. */
+/* If this many values pass in a row without a hit, a scan is assumed to be running. */
 #define SCAN_PASSES_MIN 64
 
-/* The review runs after this many calm windows in a row, so a lull between two bursts does not start
- * it. A window without any cold read counts as IDLE_WINDOW_WEIGHT calm ones. */
+/* The review runs after this many windows in a row with few cold reads, so a short pause between
+ * two bursts does not start it. A window without any cold read counts IDLE_WINDOW_WEIGHT times. */
 #define CALM_WINDOWS_MIN   30
 #define IDLE_WINDOW_WEIGHT 10
 /* One step of the review looks at this many buckets at most, which hold about 16,000 keys. */
 #define REVIEW_BUCKETS 4096
-/* The review takes this many records of a bucket. Others wait for its next round. */
+/* The review takes at most this many records from one hash bucket. The others wait for the next
+ * review. */
 #define BUCKET_RECORDS_MAX 32
 
-/* The review of a closing engine promotes up to this part of the warm tier's budget, since nothing is
- * demoted in return. The limit on its batches keeps a stop short. */
+/* At shutdown the review promotes up to 1/FINISH_BUDGET_SHARE of the warm tier's budget, since no
+ * demotion follows to make room. The limit on batches keeps the shutdown short. */
 #define FINISH_BUDGET_SHARE 8
 #define FINISH_BATCHES_MAX  32
 
@@ -52,8 +60,8 @@ static uint32_t stored_bytes_of(const struct tiers_record *record, unsigned mark
     return (uint32_t)((uint64_t)(mark & PASSING_SIZE) * record->value_len / PASSING_SIZE);
 }
 
-/* Whether a value with this mark may be promoted while it is in memory. A demoted one would only be
- * demoted again. */
+/* Whether a value with this mark may be promoted before its eviction. A value that was demoted
+ * while in memory may not, because it would only be demoted again. */
 static bool may_return_early(unsigned mark)
 {
     return mark != 0 && (mark & PASSING_DEMOTED) == 0;
@@ -93,19 +101,21 @@ static void offer(struct mover *mover, const struct tiers_record *record, unsign
     hint_send(mover, HINT_PROMOTED, record);
 }
 
-/* ---- Entering, hits and leaving ---- */
+/* ---- Admission, hits and eviction ---- */
 
 bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
                    const struct tiers_record *record, const struct cold_location *location)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_passing *passing = &mover->passing;
-    /* A memory with room evicts nothing, so the value would not be judged. */
+    /* No value passes while the hot tier has room: nothing is evicted then, so the value would
+     * never be judged. */
     if (tiers->placement_rule != placement_rule_default || atomic_load(&tiers->hot_has_room)) {
         return false;
     }
     const struct tiers_key_use use = placer_cold_use(tiers, key_hash, record, location);
-    /* This second read would have been a hit, had the value passed at the first. */
+    /* A repeated cold read would have been a hit if the value had passed at its first read. So
+     * allow more values to pass. */
     if (use.count > 1 && heat_estimate(tiers->heat, key_hash) > 1) {
         atomic_fetch_add(&passing->earned, PASSES_PER_MISSED_HIT);
     }
@@ -133,7 +143,8 @@ void mover_passing_demoted(struct mover *mover, const void *key, size_t key_len,
     if (tiers->placement_rule != placement_rule_default || !mover->placer.memory_rivals) {
         return;
     }
-    /* A value that a write or one list has brought into memory has no claim to return. */
+    /* Do not mark a value that is in memory only because of a write or a single list request. It
+     * does not deserve a later promotion. */
     const uint64_t key_hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
     const struct tiers_key_use use = tracker_get(heat_tracker(tiers->heat), key_hash);
     if (use_is_unread(use) || use.listed) {
@@ -150,7 +161,8 @@ void mover_passing_demoted(struct mover *mover, const void *key, size_t key_len,
     tiers_record_release(record);
 }
 
-/* Not inlined, so that the code of an ordinary hit stays short under link-time optimization. */
+/* Handles a hit on a passing value. It is never inlined, so that the code of an ordinary hit stays
+ * short under link-time optimization. */
 __attribute__((noinline)) void passing_hit(struct mover *mover, const struct tiers_record *record)
 {
     uint8_t mark = (uint8_t)passing_mark(record);
@@ -171,7 +183,8 @@ __attribute__((noinline)) void passing_hit(struct mover *mover, const struct tie
     }
 }
 
-/* Judges a passing value that has left memory. See hot_evicted. */
+/* Callback for the eviction of a marked record from the hot tier. Offers the value for promotion if
+ * it deserves that. */
 static void on_evicted(void *context, const struct tiers_record *record)
 {
     struct mover *mover = context;
@@ -179,7 +192,8 @@ static void on_evicted(void *context, const struct tiers_record *record)
     if (mark == 0) {
         return;
     }
-    /* A scan must not send a value that is in use back to the hard disk. */
+    /* Promote a value that had a hit and is now evicted by a scan. Otherwise the scan would send
+     * its readers back to the hard disk. */
     const bool is_scan_victim =
         (mark & PASSING_HIT) != 0 && mover->passing.entered_since_hit >= SCAN_PASSES_MIN;
     if (is_scan_victim || (mark & PASSING_DEMOTED) != 0 ||
@@ -251,8 +265,8 @@ static void review_step(struct mover *mover)
     }
 }
 
-/* Whether the window had at most half of the cold reads that the operator accepts. Memory then
- * turns over slowly, and a passing value could wait for its verdict for days. */
+/* Whether the window's share of cold reads was at most half of the configured target. Evictions are
+ * then rare, and without a review a passing value could wait days to be judged. */
 static bool window_is_calm(const struct controller_window *window)
 {
     return 2 * window->reads_cold * 1000 <= window->reads * window->cold_read_permille_max;

@@ -1,18 +1,19 @@
-/* Cold values that pass through memory before placement judges them.
+/* Delays the decision to promote a cold value. Until then the value *passes* through memory.
  *
- * A second read often follows soon after the first, and a third never comes. To promote such a value
- * would waste a write and a place on the SSD, and to refuse it would cost a second seek. So a cold read
- * puts its value into a full memory with a mark, and the value stays cold. The mark ends in one of
- * these ways:
+ * A second read often follows soon after the first, and a third never comes. Promoting such a value
+ * would waste a write and room on the SSD, and not caching it would cost a second seek. So a cold
+ * read puts its value into a full hot tier with a *mark*, and the value stays cold on disk. The
+ * mark ends in one of these ways:
  *
- *   the value is evicted            it is promoted if its rank is high enough, or if it was hit and a scan evicts it
- *   the value proves popular        it is promoted, so that a restart finds it on the SSD
- *   the cold disk has become calm   a review promotes it if it was hit, or its rank is high enough
- *   the engine closes               the same review
- *   its key is written              the flush puts the new value on the SSD
+ * - The value is evicted. It is promoted if its rank is high enough, or if it had a hit and a scan
+ *   evicts it.
+ * - The value proves popular. It is promoted, so that a restart finds it on the SSD.
+ * - Cold reads become rare, or the engine closes. A *review* then walks through the hot tier, and
+ *   promotes the value if it had a hit or its rank is high enough.
+ * - The key is written. The flush puts the new value on the SSD.
  *
- * If memory is about as large as the SSD, demotion prefers values that are in memory too. These get a
- * mark as well, and return to the SSD when they are evicted.
+ * If the hot tier is about as large as the warm tier, demotion prefers values that are in both.
+ * These get a mark as well, and return to the SSD when they are evicted.
  *
  * Only the default placement policy lets values pass. Marks are not stored. A crash loses no data,
  * since a passing value keeps its cold record, but the value's next read costs a seek.
@@ -36,22 +37,27 @@ struct mover;
 struct warm_item;
 
 struct mover_passing {
-    /* Any thread. */
-    _Atomic uint64_t entered;     /* Values that have entered memory with a mark */
+    /* Any thread may use the atomic fields. A window is one interval of the controller
+     * (controller.h). */
+    _Atomic uint64_t entered;     /* Total number of values admitted with a mark */
     _Atomic uint64_t entered_max; /* The limit for `entered` until the window ends */
-    _Atomic uint64_t earned;      /* Further passes that the second reads of this window allow */
-    _Atomic uint64_t entered_since_hit; /* Many: a scan is under way */
-    _Atomic uint64_t offered;           /* Passing values that were offered for promotion */
-    atomic_bool has_marks;              /* A review may find a mark */
+    /* How many more values may pass because of repeated reads in this window. */
+    _Atomic uint64_t earned;
+    /* Values admitted since a passing value last got its first hit. A high number indicates a scan.
+     */
+    _Atomic uint64_t entered_since_hit;
+    _Atomic uint64_t offered; /* Total number of passing values offered for promotion */
+    atomic_bool has_marks;    /* The hot tier may contain marks, so a review is worthwhile */
 
-    /* Mover thread. */
-    uint64_t justified;    /* The part of `entered` that second reads have made up for */
-    uint64_t calm_windows; /* Calm windows in a row. An idle one counts as several */
+    /* Only the mover thread uses the fields below. */
+    uint64_t justified; /* Sum of `earned` over all past windows, but at most `entered` */
+    /* Consecutive windows with few cold reads. A window without any counts several times. */
+    uint64_t calm_windows;
     bool is_reviewing;
     struct hot_walk review;
 };
 
-/* The record's mark; 0: the record is not passing. Any thread. */
+/* Returns the record's mark, or 0 if the record is not passing. Any thread may call it. */
 static inline unsigned passing_mark(const struct tiers_record *record)
 {
     return atomic_load_explicit(&hot_entry_of(record)->passing, memory_order_relaxed);
@@ -65,30 +71,33 @@ static inline bool passing_is_unproven(const struct tiers_record *record)
     return mark != 0 && (mark & PASSING_HIT) == 0;
 }
 
-/* Admits a cold value to memory with a mark, after its read was counted. `ticket` is for hot_admit.
- * False: the value may not pass, and the caller judges it now. Readers. */
+/* Admits a cold value to the hot tier with a mark. A reader calls it after counting the read.
+ * `ticket` is passed on to hot_admit. Returns false if the value may not pass; the caller then
+ * decides on its promotion at once. */
 bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
                    const struct tiers_record *record, const struct cold_location *location);
 
-/* Notes a hit on a passing record, and offers it for promotion if it is popular. Readers. */
+/* Records a hit on a passing record, and offers the value for promotion if it is popular. Called by
+ * readers. */
 void passing_hit(struct mover *mover, const struct tiers_record *record);
 
-/* Marks the record of a user key whose value is being demoted, if it is in use in memory. `item` is
- * the inline item. Mover thread. */
+/* Marks the hot tier's copy of a value that is being demoted, so that its eviction promotes it
+ * again. Does so only if the key is being read, and both tiers are of similar size. `item` is the
+ * key's index entry before the demotion. Mover thread only. */
 void mover_passing_demoted(struct mover *mover, const void *key, size_t key_len,
                            const struct warm_item *item);
 
-/* From the first call to the second, evictions from the hot tier call the mover. No other thread may
- * use the hot tier during either. */
+/* These functions install and remove the hot tier's eviction callback. No other thread may use the
+ * hot tier during either call. */
 void mover_passing_open(struct mover *mover);
 void mover_passing_close(struct mover *mover);
 
-/* Sets how many values may pass in the next window, and continues the review if the cold disk is
- * calm. Mover thread. */
+/* Sets how many values may pass in the next window, and continues the review if cold reads are
+ * rare. Mover thread only. */
 void mover_passing_window_end(struct mover *mover, const struct controller_window *window);
 
-/* Reviews all passing values, and writes the promotions, up to a limit of bytes. For an engine that
- * closes, after the mover's thread has ended. */
+/* Reviews all passing values, and writes the promotions, up to a limit of bytes. Call it at
+ * shutdown, after the mover thread has ended. */
 void mover_passing_finish(struct mover *mover);
 
 #endif

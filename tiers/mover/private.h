@@ -1,6 +1,8 @@
-/* The mover's parts. Only the file of a part writes its struct; others call its functions, or read.
+/* The state of the mover, the thread that does the engine's background writes. Each of its jobs has
+ * a struct here. Only the job's own files write that struct; other files read it, or call the job's
+ * functions.
  *
- * Everything belongs to the mover thread, except where the header of a part says otherwise.
+ * Everything belongs to the mover thread, except where the header of a job says otherwise.
  */
 #ifndef TIERS_MOVER_PRIVATE_H
 #define TIERS_MOVER_PRIVATE_H
@@ -31,14 +33,17 @@
 
 struct mover {
     struct tiers *tiers;
-    struct thread thread; /* Its lock guards requests, offers, tickets and waiting purges */
+    /* The mutex in `thread` is "the mover's mutex". It guards `requests`, `troubles`, the promotion
+     * queue, and the requests for defragmentation and purges. */
+    struct thread thread;
 
-    /* mover.c */
+    /* Scheduling state, which mover.c maintains. */
     bool threaded;
-    unsigned batches_since_flush; /* Demoted since then, so that all work gets its turn */
+    unsigned batches_since_flush; /* Batches demoted since the last flush */
     unsigned batches_since_compaction;
     unsigned steps_since_scrub;
-    uint64_t asleep_until_ms; /* For mover_simulate; 0: not simulated */
+    /* End of the simulated sleep in mover_simulate; 0 outside simulations. */
+    uint64_t asleep_until_ms;
 
     struct mover_deputy deputy;
     struct mover_requests requests;
@@ -62,8 +67,9 @@ struct mover {
     struct mover_scrub_warm scrub_warm;
 };
 
-/* Flushes what is due, or everything if a caller asks. `yields`: urgent demotion may go first. True: it
- * has tried. */
+/* Flushes if a flush is due, and flushes everything if a caller waits in tiers_flush. With
+ * `yields`, skips a due flush if urgent demotion should go first. Returns whether it attempted a
+ * flush. */
 bool mover_flush_step(struct mover *mover, bool yields);
 
 #endif

@@ -1,4 +1,5 @@
-/* Makes batches ahead: see producer.h. */
+/* A helper thread that prepares batches of demotion or compaction, while the mover consumes earlier
+ * batches. See producer.h. */
 #include "mover/producer.h"
 
 void producer_init(struct producer *producer, producer_make make, void *context, unsigned n_made)

@@ -1,11 +1,21 @@
-/* Purges on request: see include/tiers/purge.h, and mover/purge.h for the phases.
+/* A purge erases the replaced and deleted values of some keys from all files of the engine (see
+ * include/tiers/purge.h).
  *
- * The happy path: a pass takes all requests that wait, and gets one step in each step of the mover. The warm
- * tier comes first, so that a cold disk in trouble does not keep it from being cleaned.
+ * One *pass* serves all waiting requests. It gets one step in each step of the mover, and goes
+ * through the phases of mover/purge.h:
  *
- * Failures: without space or memory a step is repeated. Any other failure of the warm tier stops the engine. A
- * pass that had to keep a segment does not count, and is repeated after longer and longer times. No progress is
- * stored: after a restart the program asks again.
+ * - Flush, and remove the old versions that are kept for the history.
+ * - Stop using compression dictionaries that may contain pieces of the values, and recompress what
+ *   needs them.
+ * - Merge the key ranges, which drops their old versions from the runs of the warm tier.
+ * - Zero the unused bytes in used pages, and wipe the free pages.
+ * - Rewrite the affected cold segments (purge_cold.c). The cold tier comes last, so that a failing
+ *   cold disk does not keep the warm tier from being cleaned.
+ * - Store the serial number of the last request as done.
+ *
+ * Failures: without space or memory a step is retried. Any other failure of the warm tier stops the
+ * engine. A pass that could not clean a segment does not count, and is repeated with exponential
+ * backoff. No progress is stored: after a restart the program asks again.
  */
 #include "tiers/purge.h"
 
@@ -22,14 +32,16 @@
 
 #include <stdlib.h>
 
-/* After a failure, and between two passes, so that requests gather. */
+/* The pause after a failed step. It also applies between two passes, so that more requests can
+ * share a pass. */
 #define PAUSE_MS     1000
 #define PAUSE_MS_MAX 3600000
-/* Each range costs a commit. More of them are merged as one. */
+/* Merging a key range costs at least one commit. If a pass has more ranges than this, it merges one
+ * range that spans them all. */
 #define MERGED_RANGES_MAX 16
 #define WIPED_BYTES       (2u << 20)
 
-/* ---- Other threads ---- */
+/* ---- Functions for threads other than the mover ---- */
 
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
                 const void *to, size_t to_len)
@@ -104,7 +116,9 @@ void mover_purge_keys(struct mover *mover, struct key_ranges *ret_keys)
 
 /* ---- The phases ---- */
 
-/* The flush of an older generation uses up mover_flush_soon. */
+/* Waits until all changes before the request are durable. Requests a flush again whenever the
+ * durable index has moved, because a flush of older changes also clears the request of
+ * mover_flush_soon. */
 static int flush_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
@@ -125,7 +139,8 @@ static int kept_step(struct mover *mover)
     return mover_kept_erases(mover, mover->purge.pass.serial) ? PURGE_RESTS : 0;
 }
 
-/* Samples from now on are of versions that the purge leaves alone. */
+/* Discards the samples gathered for training dictionaries; later samples cannot contain the erased
+ * values. Then begins to retire the dictionaries that the purged keys may have trained. */
 static int origins_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -135,7 +150,8 @@ static int origins_step(struct mover *mover)
     return error ? error : warm_dictionaries_judge(tiers->warm);
 }
 
-/* Beside a snapshot that stays, rewriting would make the file larger. */
+/* Rewrites the warm values that need a retiring dictionary. Waits while a long-lived snapshot is
+ * open, because rewriting would then make the file grow. */
 static int sweep_step(struct mover *mover)
 {
     struct warm *warm = mover->tiers->warm;
@@ -149,7 +165,9 @@ static int sweep_step(struct mover *mover)
     return error ? error : PURGE_GOES_ON;
 }
 
-/* Begins the span of the next ranges, and last that of the kept space. TIERS_NOT_FOUND: there are no more. */
+/* Sets purge->span to the next key range to merge. The ranges of the pass come first, and then the
+ * key space of the versions that are kept for the history. Returns TIERS_NOT_FOUND if no range is
+ * left. */
 static int span_next(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
@@ -211,6 +229,7 @@ static int retire_step(struct mover *mover)
     return status != 0 ? status : warm_dictionaries_drop(warm);
 }
 
+/* Zeroes the slack, the unused bytes between and after the rows, in the next pages of the index. */
 static int slack_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
@@ -225,7 +244,8 @@ static int slack_step(struct mover *mover)
     }
     error = warm_scrub_step(purge->wiper, WIPED_BYTES, &piece);
     if (error == TIERS_IO) {
-        mover->tiers->cause = TIERS_FOUND_READ_ERROR; /* Only a check can tell more */
+        /* Report a read error, and not damage: only a check of the file could prove damage. */
+        mover->tiers->cause = TIERS_FOUND_READ_ERROR;
     }
     if ((error == TIERS_CORRUPT && !damage_endure(mover->tiers, error)) || error == TIERS_IO) {
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
@@ -279,7 +299,8 @@ void mover_purge_close(struct mover *mover)
     mover_scan_close(mover, purge->cold.scan);
 }
 
-/* False: none is due. */
+/* Begins a pass for the waiting requests, or repeats an incomplete pass. Returns false if no pass
+ * is due. */
 static bool pass_begin(struct mover *mover, uint64_t now_ms)
 {
     struct mover_purge *purge = &mover->purge;
@@ -326,7 +347,8 @@ static void step_failed(struct mover *mover, int error)
 {
     struct mover_purge *purge = &mover->purge;
     struct warm *warm = mover->tiers->warm;
-    /* Without this, no commit might ever come. */
+    /* LMDB can reuse freed pages only after one more commit. Make an empty commit, since on a full
+     * disk no other commit might ever succeed. */
     if (error == TIERS_NO_SPACE && !warm_is_pinned(warm)) {
         const int releasing = warm_pages_release(warm);
         error = releasing ? releasing : error;
@@ -346,7 +368,8 @@ bool mover_purge_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
     const uint64_t now_ms = engine_now_ms(mover->tiers);
-    if (tiers_index_is_damaged(mover->tiers)) { /* A damaged block may have erased values */
+    if (tiers_index_is_damaged(mover->tiers)) {
+        /* The purge must wait, because a damaged block may still contain erased values. */
         return false;
     }
     if (now_ms < purge->retry_ms || atomic_load(&mover->tiers->stopped) != 0 ||

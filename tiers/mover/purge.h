@@ -1,4 +1,6 @@
-/* Purges on request: see include/tiers/purge.h. Mover thread, except where a comment says otherwise. */
+/* A purge erases the replaced and deleted values of some keys from all files of the engine (see
+ * include/tiers/purge.h). One *pass* serves all waiting requests. Mover thread only, except where a
+ * comment says otherwise. */
 #ifndef TIERS_MOVER_PURGE_H
 #define TIERS_MOVER_PURGE_H
 
@@ -10,54 +12,59 @@
 
 struct mover;
 
-/* A pass goes through the phases in this order, and then back to PURGE_IDLE. Afterwards: */
+/* A pass goes through these phases in order, and then back to PURGE_IDLE. A compression dictionary
+ * contains pieces of the values that have trained it, so it is *tainted* if these may include the
+ * purged keys. */
 enum purge_phase {
     PURGE_IDLE,
-    PURGE_FLUSH,   /* The warm tier knows which versions are dead */
-    PURGE_KEPT,    /* None of them is kept */
-    PURGE_ORIGINS, /* Only dictionaries without pieces of the keys' values have origins */
-    PURGE_SWEEP,   /* No current item needs a retiring dictionary */
-    PURGE_MERGE,   /* No run has a dead version of the keys, or needs such a dictionary */
-    PURGE_RETIRE,  /* The index has no such dictionary */
-    PURGE_SLACK,   /* No used page has dead bytes */
-    PURGE_HOLES,   /* Nor has a free page */
-    PURGE_SEAL,    /* Later segments get none */
-    PURGE_COLD,    /* No segment has any, unless one had to be kept */
-    PURGE_RECORD,  /* The serial is durable */
+    PURGE_FLUSH,   /* Flush, so that the warm tier knows which versions are dead */
+    PURGE_KEPT,    /* Wait for the removal of the erased versions kept for the history */
+    PURGE_ORIGINS, /* Identify the tainted dictionaries, and stop compressing with them */
+    PURGE_SWEEP,   /* Rewrite the current warm values that need a tainted dictionary */
+    PURGE_MERGE,   /* Merge the runs of the index, to drop the dead versions */
+    PURGE_RETIRE,  /* Remove the tainted dictionaries from the index */
+    PURGE_SLACK,   /* Zero the unused bytes inside used pages */
+    PURGE_HOLES,   /* Wipe the free pages */
+    PURGE_SEAL,    /* Seal the active cold segment, so that later segments are clean */
+    PURGE_COLD,    /* Rewrite the cold segments that may contain erased values */
+    PURGE_RECORD,  /* Store the serial number as done, if all segments are clean */
     PURGE_PHASES
 };
 
 /* The requests of one pass. */
 struct purge_requests {
     struct key_ranges keys;
-    uint64_t serial; /* The last one */
-    uint64_t index;  /* Of the log, at that time */
+    uint64_t serial; /* Serial number of the last request */
+    uint64_t index;  /* Log index at which the last request was made */
 };
 
-/* The search through the segments: see purge_cold.c. */
+/* State of the search for erased values in the cold segments: see purge_cold.c. */
 struct purge_cold {
-    uint64_t passed;        /* The last segment that is clean, or had to be kept */
-    uint64_t id_end;        /* Segments from this one on are clean */
-    uint64_t segment;       /* The present one */
-    struct cold_scan *scan; /* Of it; NULL: none */
+    uint64_t passed;        /* Id of the last segment that the pass has finished with */
+    uint64_t id_end;        /* Segments from this id on are newer than the pass, and clean */
+    uint64_t segment;       /* Id of the current segment */
+    struct cold_scan *scan; /* Open scan of the current segment, or NULL */
     bool has_kept;          /* A file could not be cleaned */
 };
 
 struct mover_purge {
-    _Atomic uint64_t done;         /* Any thread reads it */
-    atomic_bool has_failed;        /* The last step, or the last pass. Any thread reads it */
-    struct purge_requests waiting; /* The mover's mutex guards it */
-    struct purge_requests pass;    /* And changes to its keys */
+    _Atomic uint64_t done; /* Serial number of the last finished request. Any thread reads it */
+    /* The last step has failed, or the last pass was incomplete. Any thread reads this flag. */
+    atomic_bool has_failed;
+    struct purge_requests waiting; /* Requests for the next pass, guarded by the mover's mutex */
+    /* Requests of the current pass. Changing their keys needs the mover's mutex. */
+    struct purge_requests pass;
 
     enum purge_phase phase;
     uint64_t begun_ms;
-    uint64_t retry_ms; /* No step before this time */
-    uint64_t
-        pause_ms; /* If the last pass had to keep a file: without a new request, wait this much longer */
-    bool has_warned; /* In this pass */
-    /* Where the present phase is. All 0 at its beginning. */
+    uint64_t retry_ms; /* Earliest time for the next step */
+    /* Backoff before an incomplete pass is repeated, in addition to retry_ms. A new request skips
+     * it. */
+    uint64_t pause_ms;
+    bool has_warned; /* This pass has already logged a failure */
+    /* Progress within the current phase. These four fields are zero when a phase begins. */
     uint64_t hand;
-    uint64_t transaction; /* The last one that snapshots must leave behind */
+    uint64_t transaction; /* The phase waits until all snapshots are newer than this transaction */
     struct warm_span *span;
     struct warm_scrub *wiper;
 
@@ -66,16 +73,20 @@ struct mover_purge {
 
 void mover_purge_open(struct mover *mover);
 void mover_purge_close(struct mover *mover);
-/* Does one step, if a pass is wanted or under way. True: there is more to do at once. */
+/* Does one step, if a purge is requested or under way. Returns true if there is more to do at once.
+ */
 bool mover_purge_step(struct mover *mover);
 
-/* Any thread. Fills an empty set with the keys of all purges that are not done. */
+/* Fills the empty set `ret_keys` with the key ranges of all unfinished purges. Any thread may call
+ * it. */
 void mover_purge_keys(struct mover *mover, struct key_ranges *ret_keys);
 
-/* A phase returns 0 at its end, a failure, or one of these. */
+/* The step function of a phase returns 0 when the phase is complete, a negative error, or one of
+ * these. GOES_ON asks for the next step at once, and RESTS for a later step. */
 enum { PURGE_GOES_ON = 1, PURGE_RESTS };
 
-/* In purge_cold.c: the phases PURGE_SEAL and PURGE_COLD. Their failures are those of the warm tier. */
+/* The step functions of PURGE_SEAL and PURGE_COLD, in purge_cold.c. They return only errors of the
+ * warm tier. A failure of the cold disk sets purge_cold.has_kept instead. */
 int mover_purge_seal(struct mover *mover);
 int mover_purge_cold(struct mover *mover);
 

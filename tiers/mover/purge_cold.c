@@ -1,12 +1,15 @@
-/* The cold tier's part of a purge: see mover/purge.h.
+/* The cold tier's part of a purge: removes the old values of the purged keys from the segment files
+ * (see mover/purge.h).
  *
- * Nothing tells where dead records of a key lie. So this reads each segment, and looks the keys of the purge up.
- * Compaction rewrites a segment that has a dead record of them, a dictionary without its samples' keys, or damage. All
- * other segments stay as they are. Reads count against the limit of compaction.
+ * The index does not know where the dead records of a key lie. So this file scans each segment, and
+ * looks up every record of a purged key. It has compaction rewrite a segment that contains a dead
+ * record of these keys, or damage, or a dictionary that these keys may have trained. All other
+ * segments stay as they are. The reads count against the rate limit of compaction.
  *
- * Failures: a full or suspended disk makes the purge wait. Damaged records do not keep a segment: their keys get
- * markers (warm/item.h). No earlier verdict counts for that: compaction reads the segment again. A segment that is
- * missing, or cannot be read or rewritten, is noted as kept, and the others follow.
+ * Failures: a full or suspended disk makes the purge wait. Damaged records do not prevent the
+ * deletion of a segment: their keys are marked as having lost their value (warm/item.h). Compaction
+ * first reads the segment again, to confirm the damage. A segment that is missing, or cannot be
+ * read or rewritten, is "kept": the purge goes on with the other segments, and is repeated later.
  */
 #include "mover/private.h"
 #include "warm/purge.h"
@@ -43,7 +46,8 @@ int mover_purge_seal(struct mover *mover)
         cold_dictionary_drop(tiers->cold);
         error = 0;
     }
-    /* Compaction needs the rows of all segments. */
+    /* Commit the segment sizes that are still pending, because compaction sees only segments that
+     * the index lists. */
     struct warm_write *write = NULL;
     if (error == 0 && mover->copies.n_pending > 0 &&
         (error = warm_write_begin(tiers->warm, &write)) == 0) {
@@ -71,6 +75,8 @@ static enum verdict verdict_of(int cold_status)
                                             : VERDICT_KEPT;
 }
 
+/* Checks the dictionary of the current segment. If the purged keys may have trained it, the verdict
+ * is VERDICT_REWRITE. Otherwise opens a scan of the segment. */
 static int search_begin(struct mover *mover, enum verdict *ret_verdict)
 {
     struct purge_cold *cold = &mover->purge.cold;
@@ -89,7 +95,9 @@ static int search_begin(struct mover *mover, enum verdict *ret_verdict)
     return 0;
 }
 
-/* 0: a key points to the record. TIERS_NOT_FOUND: it is dead. The snapshot must not wait for the cold disk. */
+/* Checks whether a cold record is live. Returns 0 if so, and TIERS_NOT_FOUND if it is dead. Each
+ * lookup has its own snapshot, so that no snapshot stays open while the scan waits for the cold
+ * disk. */
 static int record_find(struct warm_read *read, const struct cold_item *item)
 {
     int error = warm_read_begin(read);
@@ -100,6 +108,8 @@ static int record_find(struct warm_read *read, const struct cold_item *item)
     return error;
 }
 
+/* Scans about STEP_BYTES of the current segment for a dead record of a purged key. The verdict is
+ * VERDICT_OPEN if the scan has to go on. */
 static int search_continue(struct mover *mover, enum verdict *ret_verdict)
 {
     struct cold_scan *scan = mover->purge.cold.scan;
@@ -128,7 +138,8 @@ static int search_continue(struct mover *mover, enum verdict *ret_verdict)
     return 0;
 }
 
-/* No pointer leads into a segment without a row. */
+/* Asks compaction to rewrite the segment. A segment that the index does not list has no live
+ * records, and is deleted at once. */
 static int rewrite_begin(struct mover *mover, uint64_t id)
 {
     struct warm_segment *segments = NULL;
@@ -171,7 +182,8 @@ static int search_step(struct mover *mover)
     return error ? error : PURGE_GOES_ON;
 }
 
-/* Compaction has its own turn in the steps of the mover, but other work may take that. */
+/* Drives the compaction of the current segment until its file is gone, or has to be kept. Calls
+ * mover_compact_step directly, because other work may take compaction's regular turn. */
 static int rewrite_step(struct mover *mover)
 {
     struct purge_cold *cold = &mover->purge.cold;
@@ -190,7 +202,8 @@ static int rewrite_step(struct mover *mover)
 
 /* ---- All segments ---- */
 
-/* Failed deletes and truncations are otherwise made up for only by the next opening. */
+/* Retries the deletions and truncations of segment files that have failed earlier. Otherwise these
+ * bytes would stay until the next start. */
 static int leftovers_remove(struct mover *mover)
 {
     if (cold_dropped_bytes(mover->tiers->cold) > 0) {

@@ -1,7 +1,7 @@
-/* A limit on bytes per second: see rate.h. */
+/* A token bucket that limits the bytes per second of background work. See rate.h. */
 #include "mover/rate.h"
 
-/* Unused tokens are kept for this long. */
+/* The capacity of the bucket, in seconds at the full rate. */
 #define KEPT_SECONDS 0.25
 
 void rate_init(struct rate *rate, uint64_t bytes_per_second_max, uint64_t now_ms)

@@ -1,8 +1,10 @@
-/* A limit on bytes per second: a token bucket. Pure; the caller gives the time. One thread.
+/* A token bucket that limits bytes per second. It reads no clock; the caller passes the time. It is
+ * not thread-safe.
  *
- * Work asks before it begins, and pays afterwards. So a batch may have any size: a large
- * one leaves a debt, and the next one waits until it is paid. Unused tokens last for a quarter of a
- * second. Over any time, the bytes stay below limit * (time + 0.25 s) + one batch.
+ * Call rate_wait_ms before a batch of work, and rate_pay afterwards. So a batch may have any size:
+ * a large batch leaves a debt, and the next batch waits until that is paid. The bucket holds the
+ * tokens of a quarter of a second. Over any time, the bytes stay below limit * (time + 0.25 s) +
+ * one batch.
  */
 #ifndef TIERS_MOVER_RATE_H
 #define TIERS_MOVER_RATE_H
@@ -16,7 +18,8 @@ struct rate {
 };
 
 void rate_init(struct rate *rate, uint64_t bytes_per_second_max, uint64_t now_ms);
-/* 0: work may begin. Otherwise the milliseconds until it may. */
+/* Refills the bucket, and returns the milliseconds until work may begin, or 0 if it may begin now.
+ */
 uint64_t rate_wait_ms(struct rate *rate, uint64_t now_ms);
 void rate_pay(struct rate *rate, uint64_t bytes);
 

@@ -1,13 +1,18 @@
-/* See mover/repair.h.
+/* The mover's part of repairing damaged values (see include/tiers/repair.h). It has three jobs:
  *
- * A good copy goes to the warm tier, whichever tier had the damaged one. That leaves garbage in a run, or a dead
- * record in a segment, and the usual work removes both.
+ * - Store the good copies that the program has obtained. A copy goes to the warm tier, whichever
+ *   tier had the damaged value. Merges or compaction later remove the damaged bytes.
+ * - Take values off the list of damaged values once their key is overwritten or deleted.
+ * - Search the index for the keys of damaged cold records, since the key in such a record may be
+ *   unreadable. Compaction first saves the segment's intact records (mover/trouble.h). The search
+ *   then lists the keys that still point into the segment. One walk serves all such segments.
  *
- * A damaged cold record may not tell its key. So compaction first saves the segment's intact records
- * (mover/trouble.h). The search then walks the index, and lists the keys that still point into that segment.
- * One walk serves all such segments. No member has a kept version as its value, so that becomes a marker without a purge.
+ * The search may give a value up, and replace its pointer by a *marker*: an item without a value.
+ * It does that to a current value only for a purge. A *kept version*, which is a replaced version
+ * that waits for the history, needs no purge, because no other node has it as a current value.
  *
- * Failures: without space or memory the work rests, and good copies answer reads from memory. */
+ * Failures: without space or memory the work pauses, and good copies answer reads from memory.
+ */
 #include "damage.h"
 #include "mover/private.h"
 #include "warm/item.h"
@@ -17,7 +22,7 @@
 
 #define RETRY_MS        2000
 #define TIDY_MS         250
-#define SEARCH_BYTES    (1u << 20) /* Of one step */
+#define SEARCH_BYTES    (1u << 20) /* Bytes of the index that one step searches */
 #define KEY_SHOWN_BYTES 200
 
 static void repair_failed(struct mover *mover, int error, const char *what)
@@ -31,7 +36,7 @@ static int shown_len(size_t key_len)
     return key_len < KEY_SHOWN_BYTES ? (int)key_len : KEY_SHOWN_BYTES;
 }
 
-/* ---- Good copies ---- */
+/* ---- Storing good copies ---- */
 
 static int copies_compare(const void *a, const void *b)
 {
@@ -40,7 +45,9 @@ static int copies_compare(const void *a, const void *b)
                          tiers_record_key(second), second->key_len);
 }
 
-/* The copies are in key order. Two versions of a key may be among them, but the index has only one. */
+/* Writes the good copies, which must be in key order, in one transaction. Writes only a copy whose
+ * digest matches the index, so at most one version of each key. ret_written[i] says whether copy i
+ * matched. */
 static int copies_write(struct warm *warm, const struct tiers_record **copies, size_t n,
                         bool *ret_written)
 {
@@ -66,6 +73,8 @@ static int copies_write(struct warm *warm, const struct tiers_record **copies, s
     return warm_write_commit(write);
 }
 
+/* Stores the waiting good copies, and takes their values off the list of damaged values. Returns
+ * false if no copy waited, or the write has failed. */
 static bool copies_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -125,6 +134,8 @@ static int replaced_remove(struct tiers *tiers, size_t *ret_n_left)
     return error;
 }
 
+/* Takes overwritten and deleted values off the list of damaged values. Logs the values for which no
+ * good copy was found. */
 static void list_tidy(struct mover *mover, uint64_t now_ms)
 {
     struct tiers *tiers = mover->tiers;
@@ -133,7 +144,8 @@ static void list_tidy(struct mover *mover, uint64_t now_ms)
     struct tiers_position durable;
     repair->tidy_ms = now_ms + TIDY_MS;
     tiers_position_durable(tiers, &durable);
-    /* A reader with an older snapshot may list a value after the flush that has replaced it. */
+    /* Check after each flush, and also when the list has grown. A reader with an older snapshot may
+     * list a value after the flush that has replaced it. */
     if (durable.index != repair->tidied_index ||
         damage_at(tiers->damage, repair->n_tidied, &damaged)) {
         const int error = replaced_remove(tiers, &repair->n_tidied);
@@ -158,14 +170,16 @@ static void list_tidy(struct mover *mover, uint64_t now_ms)
     }
 }
 
-/* ---- The search ---- */
+/* ---- Searching the index for damaged values ---- */
 
 struct search {
     struct warm_read *read;
-    struct warm_write *write; /* NULL until a pointer becomes a marker */
+    struct warm_write *write; /* NULL until the first marker is written */
 };
 
-/* No client can replace a kept version. So one in a file that stays missing would hold up a purge for ever. */
+/* Whether to replace a pointer into a damaged segment by a marker. If the file stays missing
+ * (TROUBLE_GONE), only a kept version is given up, and only for a purge. No client can overwrite
+ * such a version, so it would block the purge for ever. */
 static bool is_given_up(enum trouble_try tried, enum trouble_search wanted, bool is_kept)
 {
     if (tried == TROUBLE_GONE) {
@@ -174,6 +188,8 @@ static bool is_given_up(enum trouble_try tried, enum trouble_search wanted, bool
     return tried == TROUBLE_DAMAGED && (is_kept || wanted == TROUBLE_CONDEMNED);
 }
 
+/* Checks the item at the search's cursor. Lists a damaged current value for repair, and writes a
+ * marker if the value is given up. */
 static int item_search(struct mover *mover, struct search *search, struct warm_item *item)
 {
     const struct mover_repair *repair = &mover->repair;
@@ -202,7 +218,8 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
                  : warm_put(search->write, repair->space, repair->key, repair->key_len, item);
 }
 
-/* TIERS_NOT_FOUND: the hand has passed the last key of its space. */
+/* Checks the next items of the index, about SEARCH_BYTES in all. Stops early if many values wait
+ * for repair. Returns TIERS_NOT_FOUND at the end of the current key space. */
 static int items_search(struct mover *mover, struct search *search)
 {
     struct mover_repair *repair = &mover->repair;

@@ -1,5 +1,6 @@
-/* The mover's part of a repair (tiers/repair.h): it writes good copies, and searches the index for damaged
- * values whose keys nobody knows. Mover thread. */
+/* The mover's part of repairing damaged values (tiers/repair.h). It stores the good copies that the
+ * program has obtained, and searches the index for damaged values that are not listed yet. Mover
+ * thread only. */
 #ifndef TIERS_MOVER_REPAIR_H
 #define TIERS_MOVER_REPAIR_H
 
@@ -8,19 +9,19 @@
 struct mover;
 
 struct mover_repair {
-    uint64_t retry_ms;     /* The SSD is full: no work before this time */
-    uint64_t tidy_ms;      /* The next look for replaced values */
-    uint64_t tidied_index; /* The durable one at the last look */
-    size_t n_tidied;       /* Listed values after that look */
+    uint64_t retry_ms;     /* After a failure, the time when work resumes */
+    uint64_t tidy_ms;      /* When to check next whether damaged values were overwritten */
+    uint64_t tidied_index; /* The durable log index at the last such check */
+    size_t n_tidied;       /* Number of damaged values left after the last such check */
 
     bool searches;
     bool checks_inline;     /* The search also checks the values of the warm tier */
-    enum tiers_space space; /* The hand: the last key that it has seen */
+    enum tiers_space space; /* With `key`, the cursor of the search: the last key visited */
     size_t key_len;
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
 };
 
-/* True: there is more to do at once. */
+/* Does one step of the repair work. Returns true if there is more to do at once. */
 bool mover_repair_step(struct mover *mover);
 
 #endif

@@ -1,7 +1,8 @@
-/* What other threads ask of the mover, and its sleep until they do.
+/* Passes requests from other threads to the mover thread, and lets the mover sleep until a request
+ * arrives.
  *
- * A caller that needs a flush takes a ticket under the mutex, and waits for the answer. All others
- * leave a note, and do not wait.
+ * A caller that needs a flush takes a ticket, a serial number, under the mover's mutex, and waits
+ * until that ticket is answered. All other requests only set a flag, and do not wait.
  */
 #include "mover/private.h"
 
@@ -11,7 +12,7 @@
 
 /* ---- Called from other threads ---- */
 
-/* Needs the mutex. */
+/* Wakes the mover. The caller holds the mover's mutex. */
 static void rouse(struct mover *mover)
 {
     mover->requests.woken = true;
@@ -78,7 +79,8 @@ bool mover_ready_or_notify(struct mover *mover)
 {
     struct mover_requests *requests = &mover->requests;
     thread_lock(&mover->thread);
-    /* Asks again under the mutex that mover_flush_answer holds, so that no notification is lost. */
+    /* Check readiness under the mutex that mover_flush_answer holds, so that no notification is
+     * lost. */
     bool ready = engine_ready(mover->tiers);
     if (!ready && !requests->ready_wanted) {
         requests->ready_wanted = true;
@@ -103,15 +105,17 @@ void mover_report_damage(struct mover *mover, const struct cold_location *locati
     thread_unlock(&mover->thread);
 }
 
-/* ---- The mover's own thread ---- */
+/* ---- Called from the mover thread ---- */
 
-/* Needs the mutex. */
+/* Whether a caller waits for a flush that tiers_flush_limit does not block. The mover's mutex must
+ * be held. */
 static bool flush_is_wanted(const struct mover_requests *requests)
 {
     return requests->flush_done < requests->flush_wanted && !requests->flush_held_back;
 }
 
-/* Needs the mutex. */
+/* Sleeps until a request arrives, the thread must stop, or `ms_max` has passed. The caller holds
+ * the mover's mutex. */
 static void request_sleep(struct mover *mover, uint64_t ms_max)
 {
     struct mover_requests *requests = &mover->requests;
@@ -163,7 +167,8 @@ bool mover_flush_held_back(struct mover *mover)
     struct tiers_position durable;
     tiers_position_durable(mover->tiers, &durable);
     thread_lock(&mover->thread);
-    /* Asks under the mutex, so that a limit that rises meanwhile is not missed. */
+    /* Check the flush limit under the mutex, so that a concurrent tiers_flush_limit is not missed.
+     */
     bool is_short = durable.index < mover->requests.flush_goal;
     mover->requests.flush_held_back = is_short && dirty_held_back(mover->tiers->dirty);
     if (mover->requests.limit_abandoned) {

@@ -1,4 +1,5 @@
-/* What other threads ask of the mover, and its sleep until they do. */
+/* Passes requests from other threads to the mover thread, and lets the mover sleep until a request
+ * arrives. */
 #ifndef TIERS_MOVER_REQUESTS_H
 #define TIERS_MOVER_REQUESTS_H
 
@@ -9,39 +10,47 @@
 
 struct mover;
 
-/* The lock of the mover's thread guards all of it. Callers of mover_flush wait there, too. */
+/* The pending requests. The mutex of the mover's thread guards all fields. Callers of mover_flush
+ * wait on that thread's condition variable. */
 struct mover_requests {
     bool woken;
     bool ready_wanted;
-    bool flush_soon;       /* Until a flush has succeeded */
-    uint64_t flush_wanted; /* mover_flush tickets: last one taken, last one answered */
+    bool flush_soon; /* Set by tiers_flush_soon; cleared by a successful flush */
+    /* Each call of mover_flush takes a numbered ticket. flush_wanted is the last ticket taken, and
+     * flush_done the last ticket answered. */
+    uint64_t flush_wanted;
     uint64_t flush_done;
     uint64_t flush_goal; /* Log index that must be durable for the last ticket */
     bool limit_abandoned;
-    bool flush_held_back; /* The callers wait for a higher tiers_flush_limit */
+    bool flush_held_back; /* tiers_flush_limit blocks the callers of mover_flush */
     int flush_status;
-    uint64_t damaged; /* Damaged reads since the last event, and the place of the first */
+    /* Number of reads that have met damage and are not logged yet. damaged_location belongs to the
+     * first of them. */
+    uint64_t damaged;
     struct cold_location damaged_location;
-    uint64_t tell_ms;     /* The next event comes no earlier */
-    bool has_met_segment; /* A damaged one, since the mover's last step */
+    uint64_t tell_ms;     /* Earliest time for the next log event about damage */
+    bool has_met_segment; /* A damaged cold segment was reported since the mover's last step */
 };
 
-/* These are for the mover thread. mover.h has the functions for other threads. */
+/* The functions below are for the mover thread. mover.h has the functions for other threads. */
 
-/* Sleeps until a request comes, at most `ms_max`; 0: not at all. False: the thread shall end. */
+/* Sleeps until a request arrives, but at most `ms_max` milliseconds, which may be 0. Returns false
+ * if the thread must end. */
 bool mover_requests_await(struct mover *mover, uint64_t ms_max);
-/* Whether a caller waits for a flush, or for the mover's end. */
+/* Whether long work should yield: a caller waits for a flush, or the mover or the engine is
+ * stopping. */
 bool mover_is_called(struct mover *mover);
 
 /* Whether a caller waits for a flush. `ret_ticket` is for mover_flush_answer. */
 bool mover_flush_wanted(struct mover *mover, uint64_t *ret_ticket);
-/* Whether an applier waits, or a caller of tiers_flush_soon has come since the last flush. */
+/* Whether a flush should ignore the flush interval: writes are blocked, or tiers_flush_soon was
+ * called since the last flush. */
 bool mover_flush_urgent(struct mover *mover);
-/* Whether callers must wait on, because a flush has not reached their groups. While tiers_flush_limit
- * is the reason, they do not count as waiting for a flush. */
+/* Whether the callers of mover_flush must keep waiting, because flush_goal is not durable yet. If
+ * tiers_flush_limit is the cause, mover_flush_wanted ignores them until the limit changes. */
 bool mover_flush_held_back(struct mover *mover);
-/* A flush has ended that began after the ticket was read. Answers its callers, and calls on_ready
- * if an applier waits and may go on. */
+/* Gives the result of a flush to the callers up to `ticket`. The flush must have begun after that
+ * ticket was read. Also calls on_ready if blocked writes may go on. */
 void mover_flush_answer(struct mover *mover, uint64_t ticket, int status);
 
 /* Reports the damage that readers have met, at most once a second. */

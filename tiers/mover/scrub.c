@@ -22,8 +22,8 @@ void mover_scrub_open(struct mover *mover)
     uint64_t now_ms = engine_now_ms(mover->tiers);
     rate_init(&scrub->rate, options->scrub_bytes_per_second_max, now_ms);
     scrub->pass_ms = now_ms;
-    /* If each pass began at the first segment, a node that restarts often would never verify the
-     * last one. */
+    /* Begin the first pass at a pseudo-random segment. Otherwise a node that restarts often would
+     * never verify the last segments. */
     uint64_t segments = cold_segments(mover->tiers->cold);
     uint64_t skip = segments == 0 ? 0 : now_ms * 0x9e3779b97f4a7c15u % segments;
     while (skip-- > 0) {
@@ -37,7 +37,8 @@ void mover_scrub_close(struct mover *mover)
     mover_scan_close(mover, mover->scrub.scan);
 }
 
-/* Moves to the next segment. False: the pass is complete. */
+/* Moves to the next segment of the pass, wrapping around once. Returns false if the pass is
+ * complete. */
 static bool segment_next(struct mover *mover)
 {
     struct mover_scrub *scrub = &mover->scrub;
@@ -92,7 +93,7 @@ static void segment_scrub_end(struct mover *mover, int status)
     mover->scrub.scan = NULL;
 }
 
-/* Continues in the open segment. */
+/* Verifies about STEP_BYTES of the open segment. Closes the segment at its end, or on an error. */
 static void segment_scrub(struct mover *mover)
 {
     struct mover_scrub *scrub = &mover->scrub;

@@ -1,4 +1,6 @@
-/* Scrubbing: the cold segments, and the turns of both scrubbers. Mover thread. */
+/* Scrubbing verifies the stored data in the background, in repeated passes. This module scrubs the
+ * cold segments, and alternates with the scrubber of the warm tier (scrub_warm.h). Mover thread
+ * only. */
 #ifndef TIERS_MOVER_SCRUB_H
 #define TIERS_MOVER_SCRUB_H
 
@@ -11,25 +13,25 @@ struct cold_scan;
 struct mover;
 
 struct mover_scrub {
-    struct rate rate;       /* Limit for both scrubbers */
-    bool warm_turn;         /* The last step was the warm tier's */
-    struct cold_scan *scan; /* NULL: between two segments */
-    uint64_t segment;       /* The current one, or the last */
-    uint64_t first;         /* The pass began behind this segment */
-    bool wrapped;           /* The pass has continued at the first segment */
-    uint64_t pass_ms;       /* Start of the current or next pass */
+    struct rate rate;       /* Rate limit that both scrubbers share */
+    bool warm_turn;         /* The warm scrubber had priority in the last step */
+    struct cold_scan *scan; /* Open scan of `segment`; NULL between two segments */
+    uint64_t segment;       /* Id of the current or last scrubbed segment */
+    uint64_t first;         /* The pass began after this segment id, and ends with it */
+    bool wrapped;           /* The pass has wrapped around to the lowest id */
+    uint64_t pass_ms;       /* Start time of the current or next pass */
 };
 
 void mover_scrub_open(struct mover *mover);
 void mover_scrub_close(struct mover *mover);
-/* Verifies one more step if it is due. True if it did. */
+/* Does one step of either scrubber, if a step is due. Returns whether it did. */
 bool mover_scrub_step(struct mover *mover);
-/* Milliseconds until the limit on bandwidth allows the next step. */
+/* Returns the milliseconds until the rate limit allows the next step. */
 uint64_t mover_scrub_wait_ms(struct mover *mover, uint64_t now_ms);
 
-/* For both scrubbers: counts bytes against the limit. */
+/* Charges bytes that either scrubber has read to the shared rate limit. */
 void mover_scrub_pay(struct mover *mover, uint64_t bytes);
-/* For both scrubbers: when the pass after the one of `pass_ms` begins. */
+/* Returns the start time of a scrubber's next pass, given the start `pass_ms` of its last pass. */
 uint64_t mover_scrub_next_ms(const struct mover *mover, uint64_t pass_ms);
 
 #endif

@@ -1,11 +1,18 @@
-/* Scrubbing the warm tier's file (warm/scrub.h), a few pages per step. Mover thread.
+/* Schedules the scrubber that verifies the warm tier's file (warm/scrub.h), a few pages per step.
+ * Runs on the mover thread.
  *
- * The happy path: a pass begins an interval after the start of the last. The first one begins at once if the file was
- * too large for a check at opening, or if the program repairs values: that check reads no values.
+ * A pass begins scrub_interval_ms after the start of the previous pass. The first pass begins at
+ * once if the file was too large to be checked at opening. It also does so if the program repairs
+ * values, because the check at opening reads no values.
  *
- * Failures: damage in the structure may hide keys, and writes may spread it. So the engine stops,
- * and names the page. It may endure a damaged block or item. A damaged value is listed for repair. The pass pauses while many wait for that.
- * A read that fails is repeated for some seconds. If it still fails, the engine stops, but calls nothing damaged.
+ * Failures:
+ *
+ * - Damage in the file's structure may hide keys, and writes may spread it. So the engine stops,
+ *   and names the page.
+ * - With tiers_options.repairs, the engine tolerates a damaged block or item.
+ * - A damaged value is listed for repair. The pass pauses while many values wait for repair.
+ * - A failed read is retried for some seconds. If it still fails, the engine stops, and reports a
+ *   read error instead of damage.
  */
 #include "base/number.h"
 #include "damage.h"
@@ -14,7 +21,8 @@
 
 /* Bytes read in one step, page by page. */
 #define STEP_BYTES (256u << 10)
-/* Between early passes. It grows, because readers meet the same damage again and again. */
+/* The pause between the extra passes that reports of damage trigger. It doubles each time, because
+ * readers report the same damage again and again. */
 #define HURRY_PAUSE_MS      1000
 #define HURRY_PAUSE_MS_MAX  600000
 #define READ_RETRIES        5
@@ -101,7 +109,8 @@ bool mover_scrub_warm_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_scrub_warm *scrub = &mover->scrub_warm;
-    /* Only the scrubber can tell whether damage that others have met can be endured, and which keys it hides. */
+    /* Start a pass early if other code has reported damage in the index. Only the scrubber can tell
+     * whether the engine can tolerate that damage, and which keys it makes unreadable. */
     if (scrub->pass == NULL && tiers->options.repairs && engine_now_ms(tiers) >= scrub->hurry_ms &&
         scrub->findings_seen != damage_index_findings(tiers->damage)) {
         scrub->findings_seen = damage_index_findings(tiers->damage);

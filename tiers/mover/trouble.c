@@ -1,14 +1,16 @@
-/* See mover/trouble.h.
+/* The table of damaged cold segments, with the schedule on which compaction retries them (see
+ * mover/trouble.h).
  *
- * The next try comes after a minute, then each time after twice as long, up to an hour. A loose cable may be
- * fixed; a dead sector will not. If the table is full, a new segment replaces the one with the earliest next try.
+ * The first retry comes after a minute, and the pause then doubles up to an hour. Retries help with
+ * faults such as a loose cable, but not with a dead sector. If the table is full, a new segment
+ * replaces the entry with the earliest retry.
  */
 #include "mover/private.h"
 
 #define WAIT_MS_MIN 60000
 #define WAIT_MS_MAX 3600000
 
-/* Needs the lock. NULL: it is not there. */
+/* Returns the segment's entry, or NULL. The caller holds the mover's mutex. */
 static struct mover_trouble *trouble_find(struct mover_troubles *troubles, uint64_t segment)
 {
     for (size_t i = 0; i < troubles->n; i++) {
@@ -19,7 +21,7 @@ static struct mover_trouble *trouble_find(struct mover_troubles *troubles, uint6
     return NULL;
 }
 
-/* A copy. Zeros: it is not there. */
+/* Returns a copy of the segment's entry, or all zeros if the segment is not listed. */
 static struct mover_trouble trouble_get(struct mover *mover, uint64_t segment)
 {
     thread_lock(&mover->thread);
@@ -29,7 +31,8 @@ static struct mover_trouble trouble_get(struct mover *mover, uint64_t segment)
     return trouble;
 }
 
-/* Needs the lock. */
+/* Adds an entry for the segment, and evicts another entry if the table is full. The caller holds
+ * the mover's mutex. */
 static struct mover_trouble *trouble_add(struct mover_troubles *troubles, uint64_t segment)
 {
     struct mover_trouble *place = &troubles->segments[0];
@@ -51,7 +54,8 @@ static bool is_kept(const struct mover_trouble *trouble)
     return trouble->tried >= TROUBLE_UNREAD;
 }
 
-/* Needs the lock. */
+/* Requests a search of the index for the keys that point into the segment, if compaction has left
+ * unreadable records there. The caller holds the mover's mutex. */
 static void search_want(struct mover_trouble *trouble, enum trouble_search search)
 {
     if (is_kept(trouble) && search > trouble->wanted) {

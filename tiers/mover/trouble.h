@@ -1,11 +1,13 @@
-/* Damaged cold segments, and what is done about them. Mover thread, unless a comment says otherwise.
+/* The table of damaged cold segments. Mover thread only, unless a comment says otherwise.
  *
- * Whoever meets damage notes the segment. Compaction then saves its intact records. If live records are left, the
- * segment is *kept*, and a search lists their keys for repair (mover/repair.h). It goes when the last one has been
- * repaired or replaced. Until then compaction tries it again from time to time.
+ * Code that meets damage adds the segment to the table. Compaction then saves its intact records.
+ * If live records are left, the segment is *kept*, and a *search* of the index lists their keys for
+ * repair (mover/repair.h). The segment is deleted once all these keys are repaired or overwritten.
+ * Until then compaction retries it from time to time.
  *
- * Only a purge gives current values up, and only those that it has just found damaged. A file that is missing or
- * short may come back, and read errors may pass. */
+ * Only a purge gives current values up, and only values that it has just confirmed as damaged. A
+ * file that is missing or short may come back, and read errors may be temporary.
+ */
 #ifndef TIERS_MOVER_TROUBLE_H
 #define TIERS_MOVER_TROUBLE_H
 
@@ -19,62 +21,70 @@
 
 struct mover;
 
-/* What compaction has done with a segment that stays. */
+/* The result of compaction's last attempt on a segment that it could not delete. */
 enum trouble_try {
     TROUBLE_UNTRIED,
-    TROUBLE_POSTPONED, /* It has failed for a reason outside the segment */
-    TROUBLE_UNREAD,    /* It could not read to the end. Intact records may be left */
-    TROUBLE_READ_ERRORS, /* The disk has read only some blocks. If that lasts, the others count as damaged */
-    TROUBLE_MISSING, /* The file or its end is not there */
-    TROUBLE_GONE,    /* That has lasted */
+    TROUBLE_POSTPONED, /* The attempt failed for a reason outside the segment */
+    TROUBLE_UNREAD,    /* The scan did not reach the end, so intact records may be left */
+    /* Some blocks gave read errors. If that persists, the state becomes TROUBLE_DAMAGED. */
+    TROUBLE_READ_ERRORS,
+    TROUBLE_MISSING, /* The file is missing or too short */
+    TROUBLE_GONE,    /* The file has stayed missing or too short over several attempts */
     TROUBLE_DAMAGED, /* Only damaged records are left */
 };
 
-/* What the search under way does with the keys that point into a segment. */
+/* Tells a search what to do with the keys that point into a segment. */
 enum trouble_search {
     TROUBLE_NOT_SEARCHED,
-    TROUBLE_SEARCHED,  /* It lists them */
-    TROUBLE_CONDEMNED, /* It also turns their pointers into markers, so that the segment can go */
+    TROUBLE_SEARCHED,  /* List the keys for repair */
+    TROUBLE_CONDEMNED, /* Also mark their values as lost, so that the segment can be deleted */
 };
 
-/* The lock of the mover's thread guards all of it. */
+/* The table of damaged segments. The mover's mutex guards all fields. */
 struct mover_troubles {
     struct mover_trouble {
         uint64_t segment;
         uint64_t retry_ms;
-        uint64_t wait_ms; /* Before the last try; 0: there was none */
+        uint64_t wait_ms; /* Current pause between attempts; 0 before the first attempt */
         enum trouble_try tried;
         struct read_failures failures, absences;
-        enum trouble_search wanted, searched; /* By the next search, and by the one under way */
+        /* Action for the next search, and for the running search. */
+        enum trouble_search wanted, searched;
     } segments[MOVER_TROUBLES_MAX];
     size_t n;
 };
 
-/* With TROUBLE_UNTRIED, any thread. */
+/* Adds the segment to the table if needed. Unless `tried` is TROUBLE_UNTRIED, also records the
+ * result of an attempt and schedules a retry. With TROUBLE_UNTRIED, any thread may call it. */
 void mover_trouble_note(struct mover *mover, uint64_t segment, enum trouble_try tried);
-bool mover_trouble_is_noted(struct mover *mover, uint64_t segment); /* Any thread */
+/* Whether the segment is in the table. Any thread may call it. */
+bool mover_trouble_is_noted(struct mover *mover, uint64_t segment);
 enum trouble_try mover_trouble_tried(struct mover *mover, uint64_t segment);
-/* Makes the next try due, and forgets what the last one has found. */
+/* Makes compaction retry the segment at once, and discards the diagnosis of the last attempt. */
 void mover_trouble_doubt(struct mover *mover, uint64_t segment);
 void mover_trouble_forget(struct mover *mover, uint64_t segment);
 /* Whether it is too early to try the segment again. */
 bool mover_trouble_waits(struct mover *mover, uint64_t segment, uint64_t now_ms);
-/* A segment to try now; 0: none. */
+/* Returns the id of a segment that is due for an attempt, or 0. */
 uint64_t mover_trouble_due(struct mover *mover, uint64_t now_ms);
-/* Gives up the damaged records of a segment, or the kept versions of one that is gone and has nothing else.
- * False: the last try has not found TROUBLE_DAMAGED, so the segment may stay. */
+/* Asks the next search to give up the segment's damaged records, for a purge. If the file is gone,
+ * only replaced versions that wait for the history are given up, and only if it held no current
+ * value. Returns true if the state is TROUBLE_DAMAGED; otherwise the segment may have to stay. */
 bool mover_trouble_condemn(struct mover *mover, uint64_t segment);
-/* The search has met a record that keeps the segment. So it gives up no further one for a purge. */
+/* Stops the running search from giving up further records of the segment for a purge. Call it when
+ * the search meets a record that must stay, since the segment then cannot be deleted anyway. */
 void mover_trouble_spare(struct mover *mover, uint64_t segment);
 
-/* Whether a segment wants a search. With `all`, each kept one does. */
+/* Begins a search for the segments that have requested one, or with `all` for every kept segment.
+ * Returns false if there is no such segment. */
 bool mover_troubles_search_begin(struct mover *mover, bool all);
 enum trouble_search mover_trouble_searched(struct mover *mover, uint64_t segment);
 void mover_troubles_search_end(struct mover *mover);
 
-/* Any thread. */
+/* Returns the number of segments in the table. Any thread may call it. */
 size_t mover_troubles_count(struct mover *mover);
-/* Any thread. The kept segments, in no order. TIERS_BUSY: compaction has yet to try a damaged one. */
+/* Lists the ids of the kept segments, in no particular order. Returns TIERS_BUSY if compaction has
+ * not yet tried some damaged segment, and otherwise 0. Any thread may call it. */
 int mover_troubles_kept(struct mover *mover, uint64_t ret_segments[MOVER_TROUBLES_MAX],
                         size_t *ret_n);
 

@@ -1,4 +1,17 @@
-/* Hit density: see density.h. Rates are accesses for each key and tick. */
+/* Estimates the hit density: how many reads a value will answer for its bytes and its time on the
+ * SSD (see density.h).
+ *
+ * Keys are grouped into *states* by their access history: the *level* of their read count, their
+ * *age* since the last access, and the *kind* of that access. A *rate* is the number of accesses
+ * per key and tick. A *turnover*, the time in which all warm values could be replaced, has
+ * TICKS_PER_TURNOVER ticks.
+ *
+ * - density_learn adds the observed keys and accesses of each state to decaying sums.
+ * - density_ranks estimates each state's read rate, mixed with a prior guess where observations are
+ *   few. It follows a key through its later ages to find the best mean rate, and takes the
+ *   logarithm as the rank.
+ * - density_of adjusts that rank for the size of a value.
+ */
 #include "placement/density.h"
 
 #include <math.h>
@@ -6,23 +19,28 @@
 
 #define KINDS ((size_t)2 * DENSITY_GAPS)
 
-/* The sums halve in so many ticks. First reads come in bursts, and there are many to learn from. */
+/* Half-lives of the sums, in ticks. The state of unused keys forgets faster, because first reads
+ * come in bursts, and there are many to learn from. */
 #define HALF_LIFE_TICKS        96
 #define UNUSED_HALF_LIFE_TICKS 6
 
-/* A guessed rate weighs as much as this many reads. */
+/* A prior guess of a rate has the weight of this many observed reads. */
 #define GUESS_READS 4
-/* An assumed rate may be a hundred times too low, and would then outweigh hundreds of reads. So this many halve its weight. */
+/* This many observed reads halve the weight of the guess in rates_guess. The guess may be a hundred
+ * times too low, and with a fixed weight it would then outweigh hundreds of reads. */
 #define GUESS_HALF_READS 8
 
-/* A value stays about this long in any case, until demotion comes by. */
+/* A value stays warm for about this many ticks in any case, until demotion's scan reaches its key.
+ */
 #define STAY_TICKS_MIN 2
 
-/* The rank of one read in a turnover, and the ranks that each doubling adds. */
+/* The scale of ranks: one expected read per turnover gives RANK_OF_ONE_READ, and each doubling of
+ * the rate adds RANKS_PER_DOUBLING. */
 #define RANK_OF_ONE_READ   10
 #define RANKS_PER_DOUBLING 2
 
-/* Added to each size, so that tiny values do not rank without limit. */
+/* These bytes are added to the size of each value, so that the rank of a tiny value stays bounded.
+ */
 #define ITEM_BYTES 32.0F
 
 void density_learn(struct density *density, const struct density_census *census, double ticks)
@@ -53,13 +71,15 @@ uint8_t density_of(float state_rank, struct tiers_key_use use)
         rank += RANKS_PER_DOUBLING * log2f(((float)use.mean_bytes + ITEM_BYTES) /
                                            ((float)use.stored_bytes + ITEM_BYTES));
     }
-    /* However large a value in use is, it may take room that nothing else needs. */
+    /* Size alone never pushes a repeatedly read value below the rank for promotion. So even a large
+     * value may take room that nothing else needs. */
     const float least = use.count > 1 && state_rank >= DENSITY_RETURNS ? DENSITY_RETURNS : 0;
-    /* The highest rank is left to values that are in memory. */
+    /* Stay below TIERS_RANK_MAX, which is reserved for values that are also in the hot tier. */
     return (uint8_t)(rank < least ? least : rank < TIERS_RANK_MAX ? rank : TIERS_RANK_MAX - 1);
 }
 
-/* The rate of reads before anything is known. A key that was read once gets too little for a promotion. */
+/* Returns the read rate to assume before anything was observed. For a key that was read only once,
+ * this rate is too low for a promotion. */
 static double rate_assumed(size_t level, size_t age)
 {
     static const double repeats[DENSITY_LEVELS] = {0.1, 0.25, 1, 2, 3, 5, 8, 14};
@@ -71,7 +91,9 @@ static size_t state_of(size_t kind, size_t level, size_t age)
     return (kind * DENSITY_LEVELS + level) * DENSITY_AGES + age;
 }
 
-/* A state with few reads borrows from the others of its count, and those from the next lower count. */
+/* Computes a prior read rate for each level and age, for states with few observations. It pools the
+ * states of that level and age whose last access was a read. If these have few reads too, it leans
+ * on the next lower level, or on rate_assumed. */
 static void rates_guess(const struct density *density, double ret_rates[][DENSITY_AGES])
 {
     for (size_t level = 0; level < DENSITY_LEVELS; level++) {
@@ -89,19 +111,21 @@ static void rates_guess(const struct density *density, double ret_rates[][DENSIT
     }
 }
 
-/* What becomes of a key in one age. Each access ends its stay in the state. */
+/* The expected course of a key while it has one particular age. Any access moves the key to another
+ * state. */
 struct stay {
-    double rate;  /* Of reads */
-    double ticks; /* Expected */
-    double left;  /* The chance that it reaches the next age */
+    double rate;  /* Reads per tick */
+    double ticks; /* Expected time that the key spends at this age */
+    double left;  /* Probability of reaching the next age without an access */
 };
 
-/* The rate over the best time for which to keep a value of this age. */
+/* Returns the highest mean read rate that a value of this age can reach, over all choices of how
+ * long to keep it warm. */
 static double rate_best(const struct stay stays[DENSITY_AGES], size_t age)
 {
     double reads = 0, ticks = 0, best = 0, left = 1;
     for (size_t i = age; i < DENSITY_AGES; i++) {
-        /* Half of its present age has passed. */
+        /* On average, the key is already halfway through its current age. */
         const double passes = i == age ? sqrt(stays[i].left) : stays[i].left;
         const double stay = left * stays[i].ticks / (i == age ? 1 + passes : 1);
         reads += stay * stays[i].rate;
@@ -123,7 +147,7 @@ static void ages_rank(const struct density_sums sums[DENSITY_AGES],
         const double key_ticks = sums[age].key_ticks + GUESS_READS / guesses[age];
         const double rate = (sums[age].reads + GUESS_READS) / key_ticks;
         const double accesses = rate + sums[age].writes / key_ticks;
-        /* The last age has no end. */
+        /* How many ticks this age lasts. The last age never ends, so assume one turnover for it. */
         const unsigned ticks = age == DENSITY_AGES - 1                ? TICKS_PER_TURNOVER
                                : age + RECENCY_SLOW >= TIERS_RANK_MAX ? TICKS_PER_SLOW_STEP
                                                                       : 1;
@@ -145,13 +169,15 @@ void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES
             ages_rank(&density->of[first], guesses[level], &ret_ranks[first]);
         }
     }
-    /* Keys that were only written borrow nothing from those that were read. */
+    /* Recompute the ranks of the keys that were only written. Their prior must not depend on the
+     * keys that were read. */
     for (size_t age = 0; age < DENSITY_AGES; age++) {
         guesses[0][age] = rate_assumed(0, age);
     }
     const size_t unread = state_of(KINDS - 1, 0, 0);
     ages_rank(&density->of[unread], guesses[0], &ret_ranks[unread]);
     const struct density_sums *unused = &density->of[DENSITY_UNUSED];
-    /* If first reads go on at their pace, a key waits for half the time in which all are read. */
+    /* Double the rate of the unused keys. If first reads go on at their pace, as in a scan, a key
+     * waits on average for half the time in which all keys are read. */
     ret_ranks[DENSITY_UNUSED] = rank_of(2 * unused->reads / (unused->key_ticks + 1));
 }

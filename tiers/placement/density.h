@@ -1,34 +1,40 @@
-/* Hit density: the reads that a value is expected to answer, for the bytes and the time that it takes on the SSD
- * (after LHD, Beckmann et al. 2018). Pure; one thread.
+/* Hit density: the reads that a value is expected to answer, for the bytes and the time that it
+ * takes on the SSD (after LHD, Beckmann et al. 2018). These functions only compute, and take no
+ * locks.
  *
- * Keys with a like history are in the same state. For each state, the engine counts its keys and their
- * accesses, whichever tier has the values. So the rates do not depend on the placement that they lead to.
- * If keys are popular for a short time, the density falls with age, as in LRU. In a loop it rises with
- * age. Under steady popularity it follows the count. In a scan, unread keys have the highest.
+ * Keys with a similar access history (struct tiers_key_use) are in the same *state*. For each
+ * state, the engine counts its keys and their accesses, whichever tier has the values. So the
+ * measured rates do not depend on the placement that they lead to.
+ *
+ * The density adapts to the load. If keys are popular for a short time, it falls with age, as in
+ * LRU. In a loop it rises with age. Under steady popularity it follows the read count. In a scan,
+ * unread keys have the highest density.
  */
 #ifndef TIERS_PLACEMENT_DENSITY_H
 #define TIERS_PLACEMENT_DENSITY_H
 
 #include "tiers/placement.h"
 
-/* A turnover is the time in which all values of the SSD could have been replaced. */
+/* Time is measured in ticks. A turnover is the time in which all values of the SSD could have been
+ * replaced. */
 #define TICKS_PER_TURNOVER 12
 
-/* From this recency down, a step takes several ticks. So the history covers a few turnovers. */
+/* A key's recency falls by one in each tick. From RECENCY_SLOW down, it falls only once in
+ * TICKS_PER_SLOW_STEP ticks. So its 16 values cover several turnovers. */
 #define RECENCY_SLOW        5
 #define TICKS_PER_SLOW_STEP 6
 
-/* The lowest density with which a cold value can return. */
+/* The lowest density with which a cold value can be promoted. */
 #define DENSITY_RETURNS 2
 
-#define DENSITY_LEVELS 8 /* Of the count */
+#define DENSITY_LEVELS 8 /* Number of classes into which read counts are grouped */
 #define DENSITY_GAPS   4
 #define DENSITY_AGES   (TIERS_RANK_MAX + 1)
-/* The state of the keys without a history follows all others. */
+/* The state of keys without any access history. It has the highest number. */
 #define DENSITY_UNUSED (2u * DENSITY_GAPS * DENSITY_LEVELS * DENSITY_AGES)
 #define DENSITY_STATES (DENSITY_UNUSED + 1)
 
-/* No read of the key is remembered. */
+/* Whether the key's access history contains no read. */
 static inline bool use_is_unread(struct tiers_key_use use)
 {
     return use.count == 0 &&
@@ -46,27 +52,29 @@ static inline unsigned density_state(struct tiers_key_use use)
                      use.recency;
 }
 
-/* The keys in each state now, and the accesses that have met each state since the last census. */
+/* The current number of keys in each state, and the accesses since the last census. An access
+ * counts for the state that its key had before. */
 struct density_census {
     uint32_t keys[DENSITY_STATES];
     uint64_t reads[DENSITY_STATES];
     uint64_t writes[DENSITY_STATES];
 };
 
-/* Sums in which older events count less. All zero: the beginning. */
+/* Exponentially decaying sums of the censuses, for each state. Initialize it with zeros. */
 struct density {
     struct density_sums {
         double key_ticks, reads, writes;
     } of[DENSITY_STATES];
 };
 
-/* Adds a census that covers so many ticks. */
+/* Decays the sums, and adds a census that covers the last `ticks` ticks. */
 void density_learn(struct density *density, const struct density_census *census, double ticks);
 
 /* Computes the rank of each state for a value of the mean size, neither rounded nor limited. */
 void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES]);
 
-/* tiers_key_use.density, from the rank of the key's state and the other fields. Any thread. */
+/* Computes tiers_key_use.density: the rank of the key's state, adjusted for the value's size and
+ * clamped. Any thread may call it. */
 uint8_t density_of(float state_rank, struct tiers_key_use use);
 
 #endif

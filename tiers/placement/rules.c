@@ -1,21 +1,23 @@
-/* The placement policies: see rules.h. */
+/* The built-in placement policies. Each ranks a value by its key's access history, and the lowest
+ * ranks are demoted first. See include/tiers/placement.h. */
 #include "placement/rules.h"
 
 #include "tiers/tiers.h"
 
 #include <string.h>
 
-/* Values of this rank never replace each other. */
+/* The highest rank of the policies that count reads. Promotion needs a higher rank than demotion
+ * takes, so values of this rank never replace each other. */
 #define RANK_SETTLED (USE_MAX - 2)
 
-/* As TinyLFU: for steady popularity, and for loops. */
+/* Ranks by the read count, like TinyLFU. Suits steady popularity, and loops. */
 static unsigned frequency_rank(const struct tiers_key_use *use)
 {
     return use->count < RANK_SETTLED ? use->count : RANK_SETTLED;
 }
 
-/* For jobs that read each key once: a value that they have read leaves before one that they have yet to
- * read, and that before a newly written one. Otherwise as frequency. */
+/* Ranks for jobs that read each key once. Values that were read once are demoted first, then unused
+ * values, then newly written values. Values with more reads rank by their count. */
 static unsigned scan_rank(const struct tiers_key_use *use)
 {
     if (use->count <= 1) {
@@ -24,20 +26,21 @@ static unsigned scan_rank(const struct tiers_key_use *use)
     return use->count < RANK_SETTLED ? use->count + 1u : RANK_SETTLED;
 }
 
-/* As LRFU: a value that was read once leaves soon, and each doubling of its reads buys time. */
+/* Ranks by recency plus a bonus for the read count, like LRFU. A value that was read once is
+ * demoted soon, and each doubling of its reads lets it stay longer. */
 static unsigned balanced_rank(const struct tiers_key_use *use)
 {
     static const uint8_t bonus[USE_MAX + 1] = {0, 1, 3, 4, 5, 5, 6, 6, 7, 7, 7, 7, 8, 8, 8, 8};
     return use->recency / 2u + bonus[use->count < USE_MAX ? use->count : USE_MAX];
 }
 
-/* As LRU: for keys that are popular for a short time. */
+/* Ranks by the time of the last access, like LRU. Suits keys that are popular for a short time. */
 static unsigned recency_rank(const struct tiers_key_use *use)
 {
     return use->recency;
 }
 
-/* As LHD: for any load. See density.h. */
+/* Ranks by the expected reads per byte, like LHD (see density.h). Suits any load. */
 static unsigned density_rank(const struct tiers_key_use *use)
 {
     return use->density;

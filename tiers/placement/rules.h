@@ -1,4 +1,5 @@
-/* Placement policies: which values deserve a place in the warm tier. Pure. */
+/* Helpers for the placement policies (include/tiers/placement.h), which rank values to decide which
+ * of them stay in the warm tier. The functions have no side effects. */
 #ifndef TIERS_PLACEMENT_RULES_H
 #define TIERS_PLACEMENT_RULES_H
 
@@ -12,7 +13,8 @@ static inline unsigned placement_rank(const struct tiers_rule *rule, struct tier
 
 extern const struct tiers_rule *const placement_rule_default;
 
-/* The rank that a cold value needs to return, if demotion takes the ranks up to `cut`. */
+/* Returns the rank that a cold value needs for promotion, if demotion takes the ranks up to `cut`.
+ * `eager` and `exact` are the flags of struct tiers_rule. */
 static inline unsigned placement_rank_needed(bool eager, bool exact, unsigned cut)
 {
     if (eager) {
@@ -21,12 +23,13 @@ static inline unsigned placement_rank_needed(bool eager, bool exact, unsigned cu
     if (exact) {
         return cut > 0 ? cut + 1 : 2;
     }
-    /* The counts of equally popular values differ by chance, and higher ones differ more. Such values must not replace each other. */
+    /* Require a margin that grows with the cut. The read counts of equally popular values differ by
+     * chance, and higher counts differ more. Such values must not replace each other. */
     return cut + 2 + cut / 3;
 }
 
-/* The cut after the ranks have aged. Those of keys that are still used come back soon, so it falls
- * slowly. */
+/* Returns demotion's threshold `cut` after the ranks have aged. It falls by only one, because keys
+ * that are still in use soon regain their ranks. */
 static inline unsigned placement_cut_aged(unsigned cut)
 {
     return cut - (cut > 0);
