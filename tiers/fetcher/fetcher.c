@@ -297,8 +297,14 @@ static uint64_t fetch_step(struct fetcher *fetcher)
     }
     const bool kept = (fetcher->kept_turn || fetcher->hinted.n == 0) && kept_may_come(fetcher);
     const bool listed = kept || fetcher->hinted.n > 0;
-    if (atomic_load(&disk->suspended) ||
-        (listed ? reader_of(fetcher) == NULL : !piece_fetch(fetcher))) {
+    if (atomic_load(&disk->suspended)) {
+        return FETCHER_IDLE_MS;
+    }
+    if (listed) {
+        if (reader_of(fetcher) == NULL) {
+            return FETCHER_IDLE_MS;
+        }
+    } else if (!piece_fetch(fetcher)) {
         return FETCHER_IDLE_MS;
     }
     const bool shared = now_ms < fetcher->shared_until_ms;
@@ -432,9 +438,10 @@ int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret
     }
     fetcher->warm_dir = strdup(warm_dir);
     struct fill *fill = fill_new(tiers);
-    int error = fetcher->warm_dir == NULL || fill == NULL
-                    ? TIERS_NO_MEMORY
-                    : warm_read_open(tiers->warm, &fetcher->read);
+    int error = TIERS_NO_MEMORY;
+    if (fetcher->warm_dir != NULL && fill != NULL) {
+        error = warm_read_open(tiers->warm, &fetcher->read);
+    }
     if (error) {
         fill_free(fill);
         free(fetcher->warm_dir);
@@ -451,9 +458,10 @@ int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret
 
 int fetcher_start(struct fetcher *fetcher)
 {
-    return thread_start(&fetcher->thread, "tiers fetcher", fetcher_run, fetcher) == 0
-               ? 0
-               : TIERS_NO_MEMORY;
+    if (thread_start(&fetcher->thread, "tiers fetcher", fetcher_run, fetcher) != 0) {
+        return TIERS_NO_MEMORY;
+    }
+    return 0;
 }
 
 void fetcher_stop(struct fetcher *fetcher)

@@ -238,18 +238,25 @@ static int piece_lift(struct fill *fill, struct warm_read *read, struct position
         return status;
     }
     status = warm_read_begin(read);
-    if (status == 0) {
-        while (status == 0) {
-            struct cold_item item;
-            at->offset = cold_piece_offset(piece);
-            status = cold_piece_next(piece, &item);
-            status = status ? status : item_lift(fill, read, &item, room);
-        }
-        warm_read_end(read);
-        /* Skip a value that is too large even for an empty step, so that it does not block the
-         * later values. */
-        at->offset = room->is_too_small ? cold_piece_offset(piece) : at->offset;
+    if (status != 0) {
+        goto done;
     }
+    while (status == 0) {
+        struct cold_item item;
+        at->offset = cold_piece_offset(piece);
+        status = cold_piece_next(piece, &item);
+        if (status != 0) {
+            break;
+        }
+        status = item_lift(fill, read, &item, room);
+    }
+    warm_read_end(read);
+    /* Skip a value that is too large even for an empty step, so that it does not block the later
+     * values. */
+    if (room->is_too_small) {
+        at->offset = cold_piece_offset(piece);
+    }
+done:
     cold_piece_close(piece);
     lifts_hand_over(&fill->lifts);
     return status == TIERS_NOT_FOUND ? 0 : status;

@@ -270,7 +270,9 @@ uint64_t hints_gather_step(struct tiers *tiers)
         gathering_stop(hints);
         return FETCHER_IDLE_MS;
     }
-    hints->walking = hints->walking || round_begin(tiers, now_ms);
+    if (!hints->walking) {
+        hints->walking = round_begin(tiers, now_ms);
+    }
     if (hints->walking && now_ms - hints->walked_ms >= STEP_MS) {
         round_continue(tiers, now_ms);
     }

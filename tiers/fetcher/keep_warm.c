@@ -209,8 +209,10 @@ static int item_next(struct warm_read *read, struct tiers_key prefix, const stru
                      struct tiers_key *ret_key, struct warm_item *ret_item)
 {
     struct tiers_key key = prefix;
-    int error = after != NULL ? TIERS_NOT_FOUND
-                              : warm_get(read, TIERS_SPACE_USER, key.bytes, key.len, ret_item);
+    int error = TIERS_NOT_FOUND;
+    if (after == NULL) {
+        error = warm_get(read, TIERS_SPACE_USER, key.bytes, key.len, ret_item);
+    }
     if (error == TIERS_NOT_FOUND) {
         after = after != NULL ? after : &prefix;
         error = warm_next(read, TIERS_SPACE_USER, after->bytes, after->len, &key.bytes, &key.len,

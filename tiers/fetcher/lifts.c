@@ -92,7 +92,10 @@ static int records_write(struct tiers *tiers, const struct tiers_record *const *
         const bool is_repeated =
             written != NULL && record_key_equals(records[i], written->space,
                                                  tiers_record_key(written), written->key_len);
-        error = is_repeated ? 0 : record_is_cold(write, records[i]);
+        if (is_repeated) {
+            continue;
+        }
+        error = record_is_cold(write, records[i]);
         if (error > 0) {
             written = records[i];
             error = warm_put_record(write, written);

@@ -70,12 +70,22 @@ static bool heat_file_intact(int fd, struct heat *heat)
 {
     unsigned char sum[8];
     XXH3_state_t *hash = XXH3_createState();
-    bool ok =
-        hash != NULL && XXH3_64bits_reset(hash) == XXH_OK && header_fits(fd, heat, hash) &&
-        words_read(fd, heat, hash, false) &&
-        file_read(fd, sum, sizeof(sum), HEAT_FILE_HEADER_BYTES + (uint64_t)heat_words(heat) * 8) ==
-            (ssize_t)sizeof(sum) &&
-        little_endian_get(sum, 8) == XXH3_64bits_digest(hash);
+    bool ok = false;
+    if (hash == NULL || XXH3_64bits_reset(hash) != XXH_OK) {
+        goto done;
+    }
+    if (!header_fits(fd, heat, hash)) {
+        goto done;
+    }
+    if (!words_read(fd, heat, hash, false)) {
+        goto done;
+    }
+    const uint64_t sum_offset = HEAT_FILE_HEADER_BYTES + (uint64_t)heat_words(heat) * 8;
+    if (file_read(fd, sum, sizeof(sum), sum_offset) != (ssize_t)sizeof(sum)) {
+        goto done;
+    }
+    ok = little_endian_get(sum, 8) == XXH3_64bits_digest(hash);
+done:
     XXH3_freeState(hash);
     return ok;
 }
@@ -142,13 +152,22 @@ static bool heat_file_write(int fd, const struct heat *heat)
     header[VERSION_AT] = HEAT_FILE_VERSION;
     little_endian_put(header + 8, heat_words(heat), 8);
     XXH3_state_t *hash = XXH3_createState();
-    bool ok = hash != NULL && XXH3_64bits_reset(hash) == XXH_OK &&
-              XXH3_64bits_update(hash, header, sizeof(header)) == XXH_OK &&
-              file_write(fd, header, sizeof(header), 0) == 0 && words_write(fd, heat, hash);
-    if (ok) {
-        little_endian_put(sum, XXH3_64bits_digest(hash), 8);
-        ok = file_write(fd, sum, sizeof(sum), sizeof(header) + (uint64_t)heat_words(heat) * 8) == 0;
+    bool ok = false;
+    if (hash == NULL || XXH3_64bits_reset(hash) != XXH_OK) {
+        goto done;
     }
+    if (XXH3_64bits_update(hash, header, sizeof(header)) != XXH_OK) {
+        goto done;
+    }
+    if (file_write(fd, header, sizeof(header), 0) != 0) {
+        goto done;
+    }
+    if (!words_write(fd, heat, hash)) {
+        goto done;
+    }
+    little_endian_put(sum, XXH3_64bits_digest(hash), 8);
+    ok = file_write(fd, sum, sizeof(sum), sizeof(header) + (uint64_t)heat_words(heat) * 8) == 0;
+done:
     XXH3_freeState(hash);
     return ok;
 }
@@ -182,8 +201,10 @@ uint64_t heat_file_save(const char *directory, const struct heat *heat, heat_fil
     if (fd < 0) {
         return 0;
     }
-    uint64_t bytes =
-        heat_file_write(fd, heat) ? hashes_write(fd, hashes_offset(heat), next, context) : 0;
+    uint64_t bytes = 0;
+    if (heat_file_write(fd, heat)) {
+        bytes = hashes_write(fd, hashes_offset(heat), next, context);
+    }
     if (close(fd) != 0 || bytes == 0 || file_rename(AT_FDCWD, new_path, path) != 0) {
         (void)file_unlink(AT_FDCWD, new_path);
         return 0;

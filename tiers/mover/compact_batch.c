@@ -68,12 +68,18 @@ void compact_batch_close(struct compact_batch *batch)
 static int item_live(const struct compact_batch *batch, const struct cold_item *item)
 {
     const int error = copies_owner_find(batch->read, item);
+    if (error == 0) {
+        return 1;
+    }
+    if (error == TIERS_NOT_FOUND) {
+        return 0;
+    }
     /* If the engine tolerates damage in the index, only postpone the compaction. The segment is
      * intact, and must stay while it is unknown which records are live. */
-    return error == 0                                  ? 1
-           : error == TIERS_NOT_FOUND                  ? 0
-           : damage_endure(batch->mover->tiers, error) ? TIERS_BUSY
-                                                       : error;
+    if (damage_endure(batch->mover->tiers, error)) {
+        return TIERS_BUSY;
+    }
+    return error;
 }
 
 static int item_append(struct compact_batch *batch, const struct cold_item *item)
@@ -116,8 +122,16 @@ static void damage_text_keep(struct compact_batch *batch)
 static int record_next(struct compact_batch *batch, struct cold_scan *scan, bool verify,
                        struct cold_item *ret_item)
 {
-    int status = verify ? cold_scan_next(scan, ret_item) : cold_scan_peek(scan, ret_item);
-    int live = status == 0 ? item_live(batch, ret_item) : 0;
+    int status;
+    if (verify) {
+        status = cold_scan_next(scan, ret_item);
+    } else {
+        status = cold_scan_peek(scan, ret_item);
+    }
+    int live = 0;
+    if (status == 0) {
+        live = item_live(batch, ret_item);
+    }
     if (live > 0 && !verify) {
         status = cold_scan_read(scan, ret_item);
     }
@@ -163,7 +177,10 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
                              !tail_has(tail, &item.location, live > 0))) {
             continue;
         }
-        int error = live > 0 ? item_append(batch, &item) : 0;
+        if (live == 0) {
+            continue;
+        }
+        int error = item_append(batch, &item);
         if (error == TIERS_BUSY && batch->n > 0) {
             cold_scan_return(scan);
             return 0;
@@ -192,14 +209,22 @@ static int part_fill(struct compact_batch *batch, struct cold_gather *gather)
         const int status = cold_gather_get(gather, &item);
         batch->scan_status = status == TIERS_STALE ? 0 : status;
         batch->failed_segment = item.location.segment;
-        const int live = status == 0 ? item_live(batch, &item) : 0;
-        if (live < 0 || status == TIERS_NOT_FOUND) {
+        if (status == TIERS_NOT_FOUND) {
+            return 0;
+        }
+        int live = 0;
+        if (status == 0) {
+            live = item_live(batch, &item);
+        }
+        if (live < 0) {
             return live;
         }
-        const int error = live > 0 ? item_append(batch, &item) : 0;
-        if (error) {
-            batch->copies.step = COPIES_APPEND;
-            return error == TIERS_BUSY && batch->n > 0 ? 0 : error;
+        if (live > 0) {
+            const int error = item_append(batch, &item);
+            if (error) {
+                batch->copies.step = COPIES_APPEND;
+                return error == TIERS_BUSY && batch->n > 0 ? 0 : error;
+            }
         }
         bytes += item.key_len + item.value_len;
     }
@@ -267,10 +292,10 @@ void compact_batch_gather(struct compact_batch *batch, struct cold_gather *gathe
     mover_cold_enter(batch->mover);
     if (batch_begin(batch)) {
         int status = part_fill(batch, gather);
-        while (status == TIERS_PENDING) {
-            status = part_may_follow(batch->mover) ? part_fill(batch, gather) : 0;
+        while (status == TIERS_PENDING && part_may_follow(batch->mover)) {
+            status = part_fill(batch, gather);
         }
-        batch->copies.error = status;
+        batch->copies.error = status == TIERS_PENDING ? 0 : status;
         warm_read_end(batch->read);
     }
     batch_end(batch);
@@ -328,8 +353,9 @@ static int pointers_move(const struct compact_batch *batch)
     /* A record that no current key points to may belong to a version that is kept for the history.
      * That includes keys that were overwritten after the scan had found the record. */
     for (size_t i = 0; i < batch->n && error == 0 && warm_kept_changed(write)->n_cold > 0; i++) {
-        error =
-            batch->moved[i].is_pointed ? 0 : moved_point(write, WARM_SPACE_KEPT, &batch->moved[i]);
+        if (!batch->moved[i].is_pointed) {
+            error = moved_point(write, WARM_SPACE_KEPT, &batch->moved[i]);
+        }
     }
     mover_merge_follow(mover, batch->moved[batch->n - 1].key, batch->moved[batch->n - 1].key_len);
     return mover_copies_commit(mover, write, error);

@@ -171,9 +171,17 @@ size_t mover_compact_next(struct mover *mover, const struct warm_segment *segmen
     /* On a full disk, the segment requested by mover_compact_want comes last, because the other
      * candidates free more space. */
     const size_t wanted = wanted_choose(segments, n, &choice);
-    chosen = chosen < n || mover->compaction.cramped.until_ms != 0 ? chosen : wanted;
-    chosen = chosen < n ? chosen : damaged_choose(mover, segments, n, choice.now_ms);
-    chosen = chosen < n ? chosen : mover_compact_choose(segments, n, segment_excluded, &choice);
+    if (chosen < n) {
+        return chosen;
+    }
+    if (wanted < n && mover->compaction.cramped.until_ms == 0) {
+        return wanted;
+    }
+    chosen = damaged_choose(mover, segments, n, choice.now_ms);
+    if (chosen < n) {
+        return chosen;
+    }
+    chosen = mover_compact_choose(segments, n, segment_excluded, &choice);
     if (chosen < n) {
         return chosen;
     }

@@ -16,23 +16,27 @@ static int row_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
         return error;
     }
     error = warm_segment_get(write, id, &segment);
-    if (error == 0 && segment.live_bytes > 0) {
-        warm_write_abort(write);
-        *ret_dropped = false;
-        return 0;
-    }
-    if (error == 0) {
-        error = warm_segment_delete(write, id);
-    }
     if (error) {
-        warm_write_abort(write);
-        return error;
+        goto roll_back;
+    }
+    if (segment.live_bytes > 0) {
+        *ret_dropped = false;
+        goto roll_back;
+    }
+    error = warm_segment_delete(write, id);
+    if (error) {
+        goto roll_back;
     }
     error = warm_write_commit(write);
-    if (error == 0) {
-        mover_copies_forget(mover, id);
-        *ret_dropped = true;
+    if (error) {
+        return error;
     }
+    mover_copies_forget(mover, id);
+    *ret_dropped = true;
+    return 0;
+
+roll_back:
+    warm_write_abort(write);
     return error;
 }
 
@@ -81,7 +85,10 @@ int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset)
     struct tiers *tiers = mover->tiers;
     pthread_mutex_lock(&tiers->export_mutex);
     bool exported = atomic_load(&tiers->exports) != 0;
-    int error = exported ? 0 : row_shorten(mover, id, offset);
+    int error = 0;
+    if (!exported) {
+        error = row_shorten(mover, id, offset);
+    }
     pthread_mutex_unlock(&tiers->export_mutex);
     if (error == 0 && !exported) {
         mover_cold_enter(mover);

@@ -265,7 +265,11 @@ static void write_step(struct mover *mover, struct compact_pass *pass)
     struct compact_batch *batch = pass->batch;
     compact_batch_gather(batch, pass->gather);
     int error = compact_batch_take(batch);
-    error = error ? error : compact_batch_point(batch);
+    if (error) {
+        mover_order_fail(mover, error);
+        return;
+    }
+    error = compact_batch_point(batch);
     if (error) {
         mover_order_fail(mover, error);
     } else if (batch->scan_status == TIERS_NOT_FOUND && pass->is_at_end) {
@@ -371,10 +375,12 @@ bool mover_order_step(struct mover *mover)
         mover_order_end(mover);
         return true;
     }
-    const int error = order->pass == NULL ? pass_begin(mover) : 0;
-    if (error) {
-        mover_order_fail(mover, error);
-        return true;
+    if (order->pass == NULL) {
+        const int error = pass_begin(mover);
+        if (error) {
+            mover_order_fail(mover, error);
+            return true;
+        }
     }
     steps[order->pass->stage](mover, order->pass);
     const uint64_t now_ms = engine_now_ms(tiers);

@@ -29,8 +29,12 @@ bool mover_dictionary_train(struct mover *mover)
     if (!for_warm && !cold_dictionary_due(tiers->cold)) {
         return false;
     }
-    int error = for_warm ? warm_dictionary_train(tiers->warm, &saved_percent)
-                         : cold_dictionary_train(tiers->cold, &saved_percent);
+    int error;
+    if (for_warm) {
+        error = warm_dictionary_train(tiers->warm, &saved_percent);
+    } else {
+        error = cold_dictionary_train(tiers->cold, &saved_percent);
+    }
     if (error) {
         return true;
     }

@@ -172,9 +172,14 @@ int copies_owner_find(struct warm_read *read, const struct cold_item *record)
     for (size_t i = 0; i < 1u + warm_read_has_kept(read); i++) {
         struct warm_item item;
         const int error = warm_get(read, spaces[i], record->key, record->key_len, &item);
-        if (error == 0 ? item.cold && copies_same_place(&item.location, &record->location)
-                       : error != TIERS_NOT_FOUND) {
+        if (error == TIERS_NOT_FOUND) {
+            continue;
+        }
+        if (error) {
             return error;
+        }
+        if (item.cold && copies_same_place(&item.location, &record->location)) {
+            return 0;
         }
     }
     return TIERS_NOT_FOUND;

@@ -108,16 +108,31 @@ static int cold_step(struct mover *mover)
     const int status = mover->defragment.phase == DEFRAGMENT_ORDER
                            ? mover_order_status(mover)
                            : mover_compact_thorough_status(mover);
-    return status != TIERS_PENDING ? status : more ? PHASE_GOES_ON : PHASE_RESTS;
+    if (status != TIERS_PENDING) {
+        return status;
+    }
+    return more ? PHASE_GOES_ON : PHASE_RESTS;
 }
 
 /* Reports the progress of the WARM phase. The mover's ordinary merge steps do the work. */
 static int warm_step(struct mover *mover)
 {
     const int status = mover_merge_all_status(mover);
-    return status != TIERS_PENDING              ? status
-           : warm_is_pinned(mover->tiers->warm) ? PHASE_IS_HELD_UP
-                                                : PHASE_RESTS;
+    if (status != TIERS_PENDING) {
+        return status;
+    }
+    return warm_is_pinned(mover->tiers->warm) ? PHASE_IS_HELD_UP : PHASE_RESTS;
+}
+
+static int phase_step(struct mover *mover)
+{
+    if (mover->defragment.phase == DEFRAGMENT_FLUSH) {
+        return flush_step(mover);
+    }
+    if (mover->defragment.phase == DEFRAGMENT_WARM) {
+        return warm_step(mover);
+    }
+    return cold_step(mover);
 }
 
 /* ---- Rounds ---- */
@@ -190,9 +205,7 @@ bool mover_defragment_step(struct mover *mover)
     if (!round_continue(mover)) {
         return false;
     }
-    int status = defragment->phase == DEFRAGMENT_FLUSH  ? flush_step(mover)
-                 : defragment->phase == DEFRAGMENT_WARM ? warm_step(mover)
-                                                        : cold_step(mover);
+    int status = phase_step(mover);
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     if (status != PHASE_IS_HELD_UP) {
         defragment->free_ms = now_ms;

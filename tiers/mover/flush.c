@@ -94,23 +94,31 @@ static int generation_write(struct tiers *tiers, struct dirty_generation *genera
 {
     struct warm_write *write = NULL;
     dirty_sort(generation);
-    int error = map_has_room(tiers) ? warm_write_begin(tiers->warm, &write) : TIERS_NO_SPACE;
+    if (!map_has_room(tiers)) {
+        return TIERS_NO_SPACE;
+    }
+    int error = warm_write_begin(tiers->warm, &write);
     if (error) {
         return error;
     }
     warm_write_cause_set(write, WARM_CAUSE_FLUSH);
     error = records_flush(write, generation, !residency_assumed(&tiers->residency), flushed);
-    if (error == 0) {
-        error = mover_kept_flush(tiers, write, generation->position.index, &flushed->kept_lost);
-    }
-    if (error == 0) {
-        error = warm_set_position(write, &generation->position);
-    }
     if (error) {
-        warm_write_abort(write);
-        return error;
+        goto roll_back;
+    }
+    error = mover_kept_flush(tiers, write, generation->position.index, &flushed->kept_lost);
+    if (error) {
+        goto roll_back;
+    }
+    error = warm_set_position(write, &generation->position);
+    if (error) {
+        goto roll_back;
     }
     return warm_write_commit(write);
+
+roll_back:
+    warm_write_abort(write);
+    return error;
 }
 
 /* Marks the records clean, in small batches that fit into the processor's cache. */
@@ -200,9 +208,10 @@ int mover_flush_run(struct mover *mover, bool force)
     for (struct dirty_generation *generation; (generation = dirty_oldest(tiers->dirty)) != NULL;) {
         struct flushed flushed = {0};
         mover_merge_catch_up(mover, generation->bytes);
-        const int error = atomic_load(&tiers->stopped) == 0
-                              ? generation_write(tiers, generation, &flushed)
-                              : TIERS_STOPPED;
+        int error = TIERS_STOPPED;
+        if (atomic_load(&tiers->stopped) == 0) {
+            error = generation_write(tiers, generation, &flushed);
+        }
         if (error) {
             flush_failed(mover, error);
             return atomic_load(&tiers->stopped) != 0 ? TIERS_STOPPED : error;

@@ -42,11 +42,11 @@ static uint64_t bytes_allowed(struct tiers *tiers)
 {
     const uint64_t least_bytes = atomic_load(&tiers->kept_free_bytes) / 4 * 5;
     const uint64_t free_bytes = warm_disk_free_bytes(tiers->warm);
-    return atomic_load(&tiers->no_space) ||
-                   (free_bytes < least_bytes &&
-                    free_bytes + warm_free_bytes(tiers->warm) < least_bytes)
-               ? 0
-               : atomic_load(&tiers->kept->bytes_max);
+    if (atomic_load(&tiers->no_space) ||
+        (free_bytes < least_bytes && free_bytes + warm_free_bytes(tiers->warm) < least_bytes)) {
+        return 0;
+    }
+    return atomic_load(&tiers->kept->bytes_max);
 }
 
 /* ---- Storing versions during a flush ---- */
@@ -115,25 +115,31 @@ static int pending_keep(struct keeping *keeping, const struct kept_pending *pend
     const void *key = tiers_record_key(pending->by);
     const size_t key_len = pending->by->key_len;
     struct warm_item item;
-    int error = has_room(keeping, pending)
-                    ? warm_get(keeping->before, TIERS_SPACE_USER, key, key_len, &item)
-                    : TIERS_NOT_FOUND;
+    int error = TIERS_NOT_FOUND;
+    if (has_room(keeping, pending)) {
+        error = warm_get(keeping->before, TIERS_SPACE_USER, key, key_len, &item);
+    }
     if (error == TIERS_NOT_FOUND || (error == 0 && item.meta.mod_revision != pending->revision) ||
         warm_overwrites(keeping->warm, TIERS_SPACE_USER, error)) {
         warm_kept_lose(keeping->write, until_of(pending));
         keeping->n_lost++;
         return 0;
     }
-    if (error == 0 && !item.cold && item.dictionary != 0) {
-        if ((error = warm_value(keeping->before, &item, &item.value)) == 0) {
+    if (error) {
+        return error;
+    }
+    if (!item.cold && item.dictionary != 0) {
+        error = warm_value(keeping->before, &item, &item.value);
+        if (error == 0) {
             item.frame = NULL;
         } else if (error == TIERS_CORRUPT) {
             warm_item_lose(&item);
-            error = 0;
+        } else {
+            return error;
         }
     }
     item.until = until_of(pending);
-    return error ? error : warm_put(keeping->write, WARM_SPACE_KEPT, key, key_len, &item);
+    return warm_put(keeping->write, WARM_SPACE_KEPT, key, key_len, &item);
 }
 
 /* Requests the index pages for up to FETCH_DISTANCE keys, so that the SSD reads them in parallel.
@@ -182,7 +188,9 @@ int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t ind
     pthread_mutex_unlock(&tiers->kept->mutex);
     warm_kept_lose(write, missed_until);
     int error = pendings_list(tiers->kept, index, &list, &n);
-    error = error || n == 0 ? error : pendings_keep(tiers, &keeping, list, n);
+    if (error == 0 && n > 0) {
+        error = pendings_keep(tiers, &keeping, list, n);
+    }
     free(list);
     *ret_n_lost = keeping.n_lost;
     return error;
@@ -205,10 +213,14 @@ void mover_kept_flushed(struct tiers *tiers, uint64_t index, uint64_t n_lost)
 
 static int write_end(struct warm_write *write, int error)
 {
-    if (write != NULL && error) {
-        warm_write_abort(write);
+    if (write == NULL) {
+        return error;
     }
-    return write != NULL && error == 0 ? warm_write_commit(write) : error;
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    return warm_write_commit(write);
 }
 
 /* Deletes the kept versions that `names` identify by key and revision, in one transaction. Compares
@@ -222,15 +234,18 @@ static int names_remove(struct warm *warm, const struct tiers_record **names, si
     for (size_t i = 0; i < n && error == 0; i++) {
         const void *key = tiers_record_key(names[i]);
         struct warm_item item;
-        error =
-            removed != NULL && record_key_equals(removed, TIERS_SPACE_USER, key, names[i]->key_len)
-                ? TIERS_NOT_FOUND
-                : warm_write_get(write, WARM_SPACE_KEPT, key, names[i]->key_len, &item);
+        if (removed != NULL &&
+            record_key_equals(removed, TIERS_SPACE_USER, key, names[i]->key_len)) {
+            continue;
+        }
+        error = warm_write_get(write, WARM_SPACE_KEPT, key, names[i]->key_len, &item);
         if (error == 0 && item.meta.mod_revision == tiers_record_meta(names[i])->mod_revision) {
             error = warm_delete(write, WARM_SPACE_KEPT, key, names[i]->key_len);
             removed = names[i];
         }
-        error = error == TIERS_NOT_FOUND ? 0 : error;
+        if (error == TIERS_NOT_FOUND) {
+            error = 0;
+        }
     }
     return write_end(write, error);
 }
@@ -246,7 +261,10 @@ static int released_remove(struct mover *mover)
     kept->released = NULL;
     kept->n_released = kept->released_capacity = 0;
     pthread_mutex_unlock(&kept->mutex);
-    const int error = n > 0 ? names_remove(mover->tiers->warm, names, n) : 0;
+    int error = 0;
+    if (n > 0) {
+        error = names_remove(mover->tiers->warm, names, n);
+    }
     for (size_t i = 0; i < n; i++) {
         tiers_record_release(names[i]);
     }
@@ -266,15 +284,19 @@ static int range_next(struct mover_kept *state, struct warm_read *read,
     const void *key = begins ? range->bounds : state->hand;
     size_t key_len =
         begins ? number_least(range->from_len, TIERS_LONG_KEY_BYTES_MAX) : state->hand_len;
-    int error = begins && key_len == range->from_len && key_len > 0
-                    ? warm_get(read, WARM_SPACE_KEPT, key, key_len, ret_item)
-                    : TIERS_NOT_FOUND;
+    int error = TIERS_NOT_FOUND;
+    if (begins && key_len == range->from_len && key_len > 0) {
+        error = warm_get(read, WARM_SPACE_KEPT, key, key_len, ret_item);
+    }
     if (error == TIERS_NOT_FOUND) {
         error = warm_next(read, WARM_SPACE_KEPT, key, key_len, &key, &key_len, ret_item);
     }
-    if (error || (range->to_len > 0 &&
-                  key_compare(key, key_len, range->bounds + range->from_len, range->to_len) >= 0)) {
-        return error ? error : TIERS_NOT_FOUND;
+    if (error) {
+        return error;
+    }
+    if (range->to_len > 0 &&
+        key_compare(key, key_len, range->bounds + range->from_len, range->to_len) >= 0) {
+        return TIERS_NOT_FOUND;
     }
     memcpy(state->hand, key, key_len);
     state->hand_len = key_len;
@@ -298,12 +320,22 @@ static int range_remove(struct mover *mover, const struct kept_erasure *range, b
     error = warm_read_begin(read);
     for (size_t i = 0; i < STEP_KEYS && error == 0; i++) {
         struct warm_item item;
-        if ((error = range_next(state, read, range, &item)) == 0 && item.until <= range->revision &&
-            (write != NULL || (error = warm_write_begin(warm, &write)) == 0)) {
-            warm_kept_lose(write, is_loss ? item.until : 0);
-            error = warm_delete(write, WARM_SPACE_KEPT, state->hand, state->hand_len);
-            n_removed++;
+        error = range_next(state, read, range, &item);
+        if (error) {
+            break;
         }
+        if (item.until > range->revision) {
+            continue;
+        }
+        if (write == NULL) {
+            error = warm_write_begin(warm, &write);
+            if (error) {
+                break;
+            }
+        }
+        warm_kept_lose(write, is_loss ? item.until : 0);
+        error = warm_delete(write, WARM_SPACE_KEPT, state->hand, state->hand_len);
+        n_removed++;
     }
     warm_read_close(read);
     const int ended = write_end(write, error == TIERS_NOT_FOUND ? 0 : error);
@@ -336,11 +368,13 @@ static int ranges_step(struct mover *mover)
     const uint64_t erased_all = kept->erased_all;
     pthread_mutex_unlock(&kept->mutex);
     if (state->hand_len == 0) {
-        state->gives_up_until =
-            warm_kept_totals(mover->tiers->warm).n > 0 && bytes_allowed(mover->tiers) == 0
-                ? UINT64_MAX
-            : erased_all > state->erased_all && erased_all <= durable.revision ? erased_all
-                                                                               : 0;
+        if (warm_kept_totals(mover->tiers->warm).n > 0 && bytes_allowed(mover->tiers) == 0) {
+            state->gives_up_until = UINT64_MAX;
+        } else if (erased_all > state->erased_all && erased_all <= durable.revision) {
+            state->gives_up_until = erased_all;
+        } else {
+            state->gives_up_until = 0;
+        }
     }
     if (state->gives_up_until != 0) {
         const int status =
@@ -367,7 +401,9 @@ bool mover_kept_step(struct mover *mover)
         return false;
     }
     int error = released_remove(mover);
-    error = error ? error : ranges_step(mover);
+    if (error == 0) {
+        error = ranges_step(mover);
+    }
     if (error != 0 && error != TIERS_NOT_FOUND) {
         mover->kept.retry_ms = now_ms + RETRY_MS;
         mover_index_failed(mover, error, "kept versions could not be removed");

@@ -283,8 +283,10 @@ static void migration_tell(struct mover *mover, const struct warm_usage *usage)
 static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     struct warm *warm = mover->tiers->warm;
-    const uint64_t flood_garbage =
-        calm || mover->merges.has_lists ? 0 : flood_garbage_max(mover, usage);
+    uint64_t flood_garbage = 0;
+    if (!calm && !mover->merges.has_lists) {
+        flood_garbage = flood_garbage_max(mover, usage);
+    }
     const size_t runs_busy = flood_garbage > 0 ? RUNS_FLOOD : RUNS_BUSY;
     const size_t runs_max = calm && !mover_promote_is_busy(mover) ? RUNS_CALM : runs_busy;
     if (warm_filters_due(warm)) {
@@ -297,17 +299,21 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
     const bool is_litter_due = warm_litter_due(warm);
     if ((is_litter_due || is_major_due) && !majors_wait(mover) &&
         !(is_minor_due && usage->runs > runs_busy + 1 && mover->merges.steps++ % 2 == 0)) {
-        return is_litter_due ? step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)))
-                             : major_step(mover, usage);
+        if (is_litter_due) {
+            return step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)));
+        }
+        return major_step(mover, usage);
     }
     if (is_minor_due) {
         return minor_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
     }
     /* Write second copies only if there is enough free space, because a failure would pause the
      * merges too. */
-    return warm_twins_due(warm) && !atomic_load(&mover->tiers->no_space) &&
-           warm_disk_free_bytes(warm) > TWINS_FREE_BYTES_MIN &&
-           step_end(mover, warm_twins_step(warm, step_bytes(mover, usage)));
+    if (!warm_twins_due(warm) || atomic_load(&mover->tiers->no_space) ||
+        warm_disk_free_bytes(warm) <= TWINS_FREE_BYTES_MIN) {
+        return false;
+    }
+    return step_end(mover, warm_twins_step(warm, step_bytes(mover, usage)));
 }
 
 static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, bool calm)
@@ -359,10 +365,17 @@ bool mover_merge_step(struct mover *mover)
      * or was requested. */
     const bool punches = mover->merges.is_punching ||
                          (mover->merges.are_holes_asked && mover->merges.rounds_asked == 0);
-    const bool merged =
-        engine_now_ms(mover->tiers) >= mover->merges.retry_ms && runs_step(mover, &usage, calm);
-    return atomic_load(&mover->tiers->stopped) == 0 &&
-           (((punches || !merged) && holes_step(mover, &usage, calm)) || merged);
+    bool merged = false;
+    if (engine_now_ms(mover->tiers) >= mover->merges.retry_ms) {
+        merged = runs_step(mover, &usage, calm);
+    }
+    if (atomic_load(&mover->tiers->stopped) != 0) {
+        return false;
+    }
+    if (merged && !punches) {
+        return true;
+    }
+    return holes_step(mover, &usage, calm) || merged;
 }
 
 void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
@@ -396,8 +409,10 @@ bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_
     struct warm *warm = mover->tiers->warm;
     struct warm_usage usage;
     warm_usage(warm, &usage);
-    return engine_now_ms(mover->tiers) >= mover->merges.retry_ms && !majors_wait(mover) &&
-           step_end(mover, warm_span_step(warm, span, step_bytes(mover, &usage), ret_is_done));
+    if (engine_now_ms(mover->tiers) < mover->merges.retry_ms || majors_wait(mover)) {
+        return false;
+    }
+    return step_end(mover, warm_span_step(warm, span, step_bytes(mover, &usage), ret_is_done));
 }
 
 /* Requests a complete merge. That takes two rounds through the keys, because the first round starts

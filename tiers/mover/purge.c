@@ -147,7 +147,10 @@ static int origins_step(struct mover *mover)
     cold_samples_forget(tiers->cold);
     warm_samples_forget(tiers->warm);
     const int error = warm_origins_forget(tiers->warm, &mover->purge.pass.keys);
-    return error ? error : warm_dictionaries_judge(tiers->warm);
+    if (error) {
+        return error;
+    }
+    return warm_dictionaries_judge(tiers->warm);
 }
 
 /* Rewrites the warm values that need a retiring dictionary. Waits while a long-lived snapshot is
@@ -181,24 +184,31 @@ static int span_next(struct mover *mover)
         }
         purge->span = warm_span_new_kept();
     } else {
-        behind = is_all ? 1 : keys->n > MERGED_RANGES_MAX ? keys->n : purge->hand + 1;
-        if (!is_all) {
+        if (is_all) {
+            behind = 1;
+        } else {
+            behind = keys->n > MERGED_RANGES_MAX ? keys->n : purge->hand + 1;
             range = (struct key_range){keys->items[purge->hand].from, keys->items[behind - 1].to};
         }
         purge->span = warm_span_new(&range);
     }
-    purge->hand = purge->span != NULL ? behind : purge->hand;
-    return purge->span != NULL ? 0 : TIERS_NO_MEMORY;
+    if (purge->span == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    purge->hand = behind;
+    return 0;
 }
 
 static int merge_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
-    const int error = purge->span == NULL ? span_next(mover) : 0;
-    bool is_done = false;
-    if (error) {
-        return error == TIERS_NOT_FOUND ? 0 : error;
+    if (purge->span == NULL) {
+        const int error = span_next(mover);
+        if (error) {
+            return error == TIERS_NOT_FOUND ? 0 : error;
+        }
     }
+    bool is_done = false;
     if (!mover_merge_span(mover, purge->span, &is_done)) {
         return PURGE_RESTS;
     }
@@ -214,7 +224,9 @@ static int snapshots_await(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
     struct warm *warm = mover->tiers->warm;
-    purge->transaction = purge->transaction != 0 ? purge->transaction : warm_transaction(warm);
+    if (purge->transaction == 0) {
+        purge->transaction = warm_transaction(warm);
+    }
     const int error = warm_transaction_leave(warm, purge->transaction);
     return error == TIERS_PENDING ? PURGE_RESTS : error;
 }
@@ -226,7 +238,10 @@ static int retire_step(struct mover *mover)
         return 0;
     }
     const int status = snapshots_await(mover);
-    return status != 0 ? status : warm_dictionaries_drop(warm);
+    if (status != 0) {
+        return status;
+    }
+    return warm_dictionaries_drop(warm);
 }
 
 /* Zeroes the slack, the unused bytes between and after the rows, in the next pages of the index. */
@@ -235,14 +250,16 @@ static int slack_step(struct mover *mover)
     struct mover_purge *purge = &mover->purge;
     struct warm *warm = mover->tiers->warm;
     struct warm_scrub_piece piece;
-    int error = purge->wiper == NULL ? warm_slack_begin(warm) : 0;
-    if (error) {
-        return error;
+    if (purge->wiper == NULL) {
+        const int error = warm_slack_begin(warm);
+        if (error) {
+            return error;
+        }
+        if (warm_scrub_open_wiper(warm, &purge->wiper) != 0) {
+            return TIERS_BUSY;
+        }
     }
-    if (purge->wiper == NULL && warm_scrub_open_wiper(warm, &purge->wiper) != 0) {
-        return TIERS_BUSY;
-    }
-    error = warm_scrub_step(purge->wiper, WIPED_BYTES, &piece);
+    const int error = warm_scrub_step(purge->wiper, WIPED_BYTES, &piece);
     if (error == TIERS_IO) {
         /* Report a read error, and not damage: only a check of the file could prove damage. */
         mover->tiers->cause = TIERS_FOUND_READ_ERROR;
@@ -271,7 +288,10 @@ static int holes_step(struct mover *mover)
 static int record_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
-    return purge->cold.has_kept ? 0 : warm_purged_put(mover->tiers->warm, purge->pass.serial);
+    if (purge->cold.has_kept) {
+        return 0;
+    }
+    return warm_purged_put(mover->tiers->warm, purge->pass.serial);
 }
 
 static int (*const steps[PURGE_PHASES])(struct mover *mover) = {

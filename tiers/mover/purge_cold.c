@@ -41,25 +41,32 @@ int mover_purge_seal(struct mover *mover)
         return PURGE_RESTS;
     }
     const struct cold_dictionary *dictionary = cold_dictionary_current(tiers->cold);
-    int error = dictionary != NULL ? warm_origins_find(tiers->warm, dictionary->checksum) : 0;
-    if (error == TIERS_NOT_FOUND) {
-        cold_dictionary_drop(tiers->cold);
-        error = 0;
+    if (dictionary != NULL) {
+        const int error = warm_origins_find(tiers->warm, dictionary->checksum);
+        if (error == TIERS_NOT_FOUND) {
+            cold_dictionary_drop(tiers->cold);
+        } else if (error) {
+            return error;
+        }
     }
     /* Commit the segment sizes that are still pending, because compaction sees only segments that
      * the index lists. */
-    struct warm_write *write = NULL;
-    if (error == 0 && mover->copies.n_pending > 0 &&
-        (error = warm_write_begin(tiers->warm, &write)) == 0) {
+    if (mover->copies.n_pending > 0) {
+        struct warm_write *write = NULL;
+        int error = warm_write_begin(tiers->warm, &write);
+        if (error) {
+            return error;
+        }
         error = mover_copies_commit(mover, write, 0);
+        if (error) {
+            return error;
+        }
     }
-    if (error == 0) {
-        mover_cold_enter(mover);
-        cold_abandon(tiers->cold);
-        mover_cold_leave(mover);
-        mover->purge.cold = (struct purge_cold){.id_end = cold_segment_next_id(tiers->cold)};
-    }
-    return error;
+    mover_cold_enter(mover);
+    cold_abandon(tiers->cold);
+    mover_cold_leave(mover);
+    mover->purge.cold = (struct purge_cold){.id_end = cold_segment_next_id(tiers->cold)};
+    return 0;
 }
 
 /* ---- One segment ---- */
@@ -68,11 +75,18 @@ enum verdict { VERDICT_OPEN, VERDICT_CLEAN, VERDICT_REWRITE, VERDICT_KEPT, VERDI
 
 static enum verdict verdict_of(int cold_status)
 {
-    return cold_status == 0                 ? VERDICT_OPEN
-           : cold_status == TIERS_NOT_FOUND ? VERDICT_CLEAN
-           : cold_status == TIERS_CORRUPT   ? VERDICT_REWRITE
-           : cold_status == TIERS_STALE     ? VERDICT_CHANGED
-                                            : VERDICT_KEPT;
+    switch (cold_status) {
+    case 0:
+        return VERDICT_OPEN;
+    case TIERS_NOT_FOUND:
+        return VERDICT_CLEAN;
+    case TIERS_CORRUPT:
+        return VERDICT_REWRITE;
+    case TIERS_STALE:
+        return VERDICT_CHANGED;
+    default:
+        return VERDICT_KEPT;
+    }
 }
 
 /* Checks the dictionary of the current segment. If the purged keys may have trained it, the verdict
@@ -84,14 +98,17 @@ static int search_begin(struct mover *mover, enum verdict *ret_verdict)
     mover_cold_enter(mover);
     const int status = cold_segment_dictionary(mover->tiers->cold, cold->segment, &checksum);
     mover_cold_leave(mover);
-    const int error = status == 0 ? warm_origins_find(mover->tiers->warm, checksum) : 0;
-    if (error) {
-        *ret_verdict = VERDICT_REWRITE;
-        return error == TIERS_NOT_FOUND ? 0 : error;
+    if (status == 0) {
+        const int error = warm_origins_find(mover->tiers->warm, checksum);
+        if (error) {
+            *ret_verdict = VERDICT_REWRITE;
+            return error == TIERS_NOT_FOUND ? 0 : error;
+        }
+    } else if (status != TIERS_NOT_FOUND) {
+        *ret_verdict = verdict_of(status);
+        return 0;
     }
-    *ret_verdict = verdict_of(status == 0 || status == TIERS_NOT_FOUND
-                                  ? mover_scan_open(mover, cold->segment, &cold->scan)
-                                  : status);
+    *ret_verdict = verdict_of(mover_scan_open(mover, cold->segment, &cold->scan));
     return 0;
 }
 
@@ -130,11 +147,15 @@ static int search_continue(struct mover *mover, enum verdict *ret_verdict)
     mover_cold_leave(mover);
     warm_read_close(read);
     rate_pay(&mover->compaction.rate, cold_scan_bytes_read(scan) - before);
-    if (error && error != TIERS_NOT_FOUND) {
+    if (error == TIERS_NOT_FOUND) {
+        *ret_verdict = VERDICT_REWRITE;
+        return 0;
+    }
+    if (error) {
         cold_scan_return(scan);
         return error;
     }
-    *ret_verdict = error ? VERDICT_REWRITE : verdict_of(status);
+    *ret_verdict = verdict_of(status);
     return 0;
 }
 
@@ -163,21 +184,33 @@ static int rewrite_begin(struct mover *mover, uint64_t id)
     return 0;
 }
 
+/* Does one step of checking the current segment. Once there is a verdict, moves past the segment or
+ * has it rewritten. */
 static int search_step(struct mover *mover)
 {
     struct purge_cold *cold = &mover->purge.cold;
     enum verdict verdict = VERDICT_OPEN;
-    int error =
-        cold->scan == NULL ? search_begin(mover, &verdict) : search_continue(mover, &verdict);
-    if (error == 0 && verdict != VERDICT_OPEN) {
-        mover_scan_close(mover, cold->scan);
-        cold->scan = NULL;
-        cold->passed =
-            verdict == VERDICT_CLEAN || verdict == VERDICT_KEPT ? cold->segment : cold->passed;
-        if (verdict == VERDICT_KEPT) {
-            file_keep(mover);
-        }
-        error = verdict == VERDICT_REWRITE ? rewrite_begin(mover, cold->segment) : 0;
+    int error;
+    if (cold->scan == NULL) {
+        error = search_begin(mover, &verdict);
+    } else {
+        error = search_continue(mover, &verdict);
+    }
+    if (error) {
+        return error;
+    }
+    if (verdict == VERDICT_OPEN) {
+        return PURGE_GOES_ON;
+    }
+    mover_scan_close(mover, cold->scan);
+    cold->scan = NULL;
+    if (verdict == VERDICT_CLEAN || verdict == VERDICT_KEPT) {
+        cold->passed = cold->segment;
+    }
+    if (verdict == VERDICT_KEPT) {
+        file_keep(mover);
+    } else if (verdict == VERDICT_REWRITE) {
+        error = rewrite_begin(mover, cold->segment);
     }
     return error ? error : PURGE_GOES_ON;
 }
@@ -230,6 +263,8 @@ int mover_purge_cold(struct mover *mover)
     if (cold->scan == NULL) {
         cold->segment = cold_segment_after(mover->tiers->cold, cold->passed);
     }
-    return cold->segment != 0 && cold->segment < cold->id_end ? search_step(mover)
-                                                              : leftovers_remove(mover);
+    if (cold->segment != 0 && cold->segment < cold->id_end) {
+        return search_step(mover);
+    }
+    return leftovers_remove(mover);
 }

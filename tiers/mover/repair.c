@@ -61,10 +61,14 @@ static int copies_write(struct warm *warm, const struct tiers_record **copies, s
         error = warm_write_get(write, copies[i]->space, tiers_record_key(copies[i]),
                                copies[i]->key_len, &item);
         ret_written[i] = error == 0 && item.digest == tiers_record_digest(copies[i]);
-        error = error == TIERS_NOT_FOUND ? 0 : error;
+        if (error == TIERS_NOT_FOUND) {
+            error = 0;
+        }
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = ret_written[i] ? warm_put_record(write, copies[i]) : 0;
+        if (ret_written[i]) {
+            error = warm_put_record(write, copies[i]);
+        }
     }
     if (error) {
         warm_write_abort(write);
@@ -193,14 +197,17 @@ static bool is_given_up(enum trouble_try tried, enum trouble_search wanted, bool
 static int item_search(struct mover *mover, struct search *search, struct warm_item *item)
 {
     const struct mover_repair *repair = &mover->repair;
-    const enum trouble_search wanted =
-        item->cold ? mover_trouble_searched(mover, item->location.segment) : TROUBLE_NOT_SEARCHED;
+    enum trouble_search wanted = TROUBLE_NOT_SEARCHED;
+    if (item->cold) {
+        wanted = mover_trouble_searched(mover, item->location.segment);
+    }
     const void *value = NULL;
     const bool is_kept = repair->space == WARM_SPACE_KEPT;
-    int error = !item->cold && repair->checks_inline && !is_kept
-                    ? warm_value_checked(search->read, repair->space, repair->key, repair->key_len,
-                                         item, &value)
-                    : 0;
+    int error = 0;
+    if (!item->cold && repair->checks_inline && !is_kept) {
+        error = warm_value_checked(search->read, repair->space, repair->key, repair->key_len, item,
+                                   &value);
+    }
     if (!is_kept && (error == TIERS_CORRUPT || wanted != TROUBLE_NOT_SEARCHED)) {
         damage_note(mover->tiers, repair->space, repair->key, repair->key_len, item);
         error = 0;
@@ -213,9 +220,13 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
         return error;
     }
     warm_item_lose(item);
-    error = search->write == NULL ? warm_write_begin(mover->tiers->warm, &search->write) : 0;
-    return error ? error
-                 : warm_put(search->write, repair->space, repair->key, repair->key_len, item);
+    if (search->write == NULL) {
+        error = warm_write_begin(mover->tiers->warm, &search->write);
+        if (error) {
+            return error;
+        }
+    }
+    return warm_put(search->write, repair->space, repair->key, repair->key_len, item);
 }
 
 /* Checks the next items of the index, about SEARCH_BYTES in all. Stops early if many values wait
@@ -249,8 +260,12 @@ static bool search_step(struct mover *mover)
         warm_read_close(search.read);
     }
     const bool is_at_end = error == TIERS_NOT_FOUND;
-    error = is_at_end ? 0 : error;
-    error = search.write != NULL ? mover_copies_commit(mover, search.write, error) : error;
+    if (is_at_end) {
+        error = 0;
+    }
+    if (search.write != NULL) {
+        error = mover_copies_commit(mover, search.write, error);
+    }
     if (error || is_at_end) {
         repair->key_len = 0;
     }

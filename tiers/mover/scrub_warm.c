@@ -122,7 +122,10 @@ bool mover_scrub_warm_step(struct mover *mover)
         damage_pending(tiers->damage) >= DAMAGE_PENDING_MANY) {
         return false;
     }
-    int error = scrub->pass == NULL ? warm_scrub_open(tiers->warm, &scrub->pass) : 0;
+    int error = 0;
+    if (scrub->pass == NULL) {
+        error = warm_scrub_open(tiers->warm, &scrub->pass);
+    }
     if (error == TIERS_NO_MEMORY) {
         return false;
     }

@@ -68,7 +68,9 @@ void mover_trouble_note(struct mover *mover, uint64_t segment, enum trouble_try 
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     thread_lock(&mover->thread);
     struct mover_trouble *trouble = trouble_find(&mover->troubles, segment);
-    trouble = trouble != NULL ? trouble : trouble_add(&mover->troubles, segment);
+    if (trouble == NULL) {
+        trouble = trouble_add(&mover->troubles, segment);
+    }
     if (tried != TROUBLE_UNTRIED) {
         const uint64_t wait_ms = trouble->wait_ms == 0 ? WAIT_MS_MIN : 2 * trouble->wait_ms;
         trouble->wait_ms = wait_ms < WAIT_MS_MAX ? wait_ms : WAIT_MS_MAX;
