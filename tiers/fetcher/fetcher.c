@@ -260,7 +260,7 @@ static bool values_fit(const struct fetcher *fetcher)
             disk_has_room(fetcher, 0, kept_bytes));
 }
 
-static bool kept_may_come(struct fetcher *fetcher)
+static bool keep_warm_batch_is_due(struct fetcher *fetcher)
 {
     return fetcher->kept.n > 0 && keep_warm_takes(fetcher->tiers->keep_warm, values_fit(fetcher));
 }
@@ -295,7 +295,8 @@ static uint64_t fetch_step(struct fetcher *fetcher)
     if (now_ms < fetcher->fetch_ms) {
         return fetcher->fetch_ms - now_ms;
     }
-    const bool kept = (fetcher->kept_turn || fetcher->hinted.n == 0) && kept_may_come(fetcher);
+    const bool kept =
+        (fetcher->kept_turn || fetcher->hinted.n == 0) && keep_warm_batch_is_due(fetcher);
     const bool listed = kept || fetcher->hinted.n > 0;
     if (atomic_load(&disk->suspended)) {
         return FETCHER_IDLE_MS;
@@ -359,7 +360,7 @@ static size_t in_memory_next(void *context, uint64_t *ret_hashes, size_t n_max)
 
 /* Saves the heat file if reads, writes or hints have changed the heat since the last save. Skips
  * the save if the store is very small, or the SSD is short of space. */
-static void heat_keep(struct fetcher *fetcher)
+static void save_heat_if_changed(struct fetcher *fetcher)
 {
     struct tiers *tiers = fetcher->tiers;
     struct tiers_stats stats = {0};
@@ -384,7 +385,7 @@ static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
-static void lists_fit(struct fetcher *fetcher)
+static void set_list_limits(struct fetcher *fetcher)
 {
     uint64_t list_bytes = fetcher->tiers->budgets.hot_bytes / LIST_SHARE;
     list_bytes = list_bytes < LIST_BYTES_MAX ? list_bytes : LIST_BYTES_MAX;
@@ -398,7 +399,7 @@ uint64_t fetcher_step(struct fetcher *fetcher)
     if (atomic_load(&tiers->stopped) != 0) {
         return FETCHER_IDLE_MS;
     }
-    lists_fit(fetcher);
+    set_list_limits(fetcher);
     uint64_t wait_ms = hints_use(fetcher) ? 0 : FETCHER_IDLE_MS;
     wait_ms = sooner(wait_ms, hints_gather_step(tiers));
     wait_ms = sooner(wait_ms, keep_warm_walk_step(tiers, fetcher->read, &fetcher->kept));
@@ -409,7 +410,7 @@ uint64_t fetcher_step(struct fetcher *fetcher)
     if (unsaved_ms >= HEAT_SAVE_MS_MIN &&
         unsaved_ms >= heat_words(tiers->heat) * sizeof(uint64_t) / HEAT_BYTES_PER_MS &&
         unsaved_ms >= fetcher->heat_saved_bytes / HEAT_BYTES_PER_MS) {
-        heat_keep(fetcher);
+        save_heat_if_changed(fetcher);
     }
     if (now_ms - fetcher->reader_used_ms >= READER_KEPT_MS) {
         reader_drop(fetcher);
@@ -450,7 +451,7 @@ int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret
     }
     fetcher->tiers = tiers;
     tiers->fill = fill;
-    lists_fit(fetcher);
+    set_list_limits(fetcher);
     fetcher->heat_saved_ms = engine_now_ms(tiers);
     *ret_fetcher = fetcher;
     return 0;
@@ -469,7 +470,7 @@ void fetcher_stop(struct fetcher *fetcher)
     thread_stop(&fetcher->thread);
     reader_drop(fetcher);
     if (atomic_load(&fetcher->tiers->stopped) == 0) {
-        heat_keep(fetcher);
+        save_heat_if_changed(fetcher);
     }
 }
 

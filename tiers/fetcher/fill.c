@@ -93,7 +93,7 @@ static uint64_t warm_room_bytes(const struct fill *fill, unsigned share)
 
 /* Adjusts the pause in filling. A new budget resets the pause. A demotion starts a pause, which
  * doubles if filling ran shortly before. */
-static void changes_follow(struct fill *fill, uint64_t now_ms)
+static void update_pause(struct fill *fill, uint64_t now_ms)
 {
     const uint64_t budget = mover_warm_budget(fill->tiers->mover);
     const uint64_t demoted = atomic_load(&fill->tiers->counters.demoted_keys);
@@ -166,7 +166,7 @@ static bool evacuation_is_due(struct fill *fill)
 bool fill_is_due(struct fill *fill)
 {
     const uint64_t now_ms = engine_now_ms(fill->tiers);
-    changes_follow(fill, now_ms);
+    update_pause(fill, now_ms);
     if (!lifts_are_done(&fill->lifts)) {
         return false;
     }
@@ -200,8 +200,8 @@ static uint64_t item_cost_bytes(const struct cold_item *item)
 
 /* Queues a cold record for promotion if the index still points to it. Returns TIERS_BUSY if the
  * record is live, but `room` or the queue is exhausted. */
-static int item_lift(struct fill *fill, struct warm_read *read, const struct cold_item *item,
-                     struct room *room)
+static int queue_item(struct fill *fill, struct warm_read *read, const struct cold_item *item,
+                      struct room *room)
 {
     struct warm_item now;
     int error = warm_get(read, item->space, item->key, item->key_len, &now);
@@ -229,8 +229,8 @@ static int item_lift(struct fill *fill, struct warm_read *read, const struct col
 /* Reads one piece of a segment, queues its live records for promotion, and advances `at` past the
  * processed records. After 0 or TIERS_BUSY the caller may continue with this segment. Any other
  * result ends the segment. */
-static int piece_lift(struct fill *fill, struct warm_read *read, struct position *at,
-                      struct room *room)
+static int queue_piece(struct fill *fill, struct warm_read *read, struct position *at,
+                       struct room *room)
 {
     struct cold_piece *piece = NULL;
     int status = cold_piece_read(fill->tiers->cold, at->segment, at->offset, &piece);
@@ -248,7 +248,7 @@ static int piece_lift(struct fill *fill, struct warm_read *read, struct position
         if (status != 0) {
             break;
         }
-        status = item_lift(fill, read, &item, room);
+        status = queue_item(fill, read, &item, room);
     }
     warm_read_end(read);
     /* Skip a value that is too large even for an empty step, so that it does not block the later
@@ -272,7 +272,7 @@ void fill_step(struct fill *fill, struct warm_read *read)
         fill->filled_ms = engine_now_ms(fill->tiers);
     }
     atomic_store(&fill->segment, at->segment);
-    const int status = piece_lift(fill, read, at, &room);
+    const int status = queue_piece(fill, read, at, &room);
     if (status == TIERS_CORRUPT) {
         mover_report_damage(fill->tiers->mover,
                             &(struct cold_location){.segment = at->segment, .offset = at->offset});

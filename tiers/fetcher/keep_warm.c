@@ -320,7 +320,7 @@ static uint64_t changes_count(const struct tiers *tiers)
 
 /* Switches the walk to the prefixes that keep_warm_replace has set. If they have changed, drops the
  * results so far and returns true. */
-static bool walk_follow(struct keep_warm *keep, struct fetch_list *cold)
+static bool adopt_new_prefixes(struct keep_warm *keep, struct fetch_list *cold)
 {
     pthread_mutex_lock(&keep->mutex);
     struct prefixes *former = keep->walked;
@@ -355,7 +355,7 @@ static bool walk_is_due(struct tiers *tiers, const struct fetch_list *cold)
 uint64_t keep_warm_walk_step(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold)
 {
     struct keep_warm *keep = tiers->keep_warm;
-    if (walk_follow(keep, cold) || (!keep->walking && walk_is_due(tiers, cold))) {
+    if (adopt_new_prefixes(keep, cold) || (!keep->walking && walk_is_due(tiers, cold))) {
         keep->walking = true;
         keep->at = 0;
         keep->spent_ms = 0;

@@ -171,13 +171,13 @@ void mover_compact_thorough_end(struct mover *mover)
     mover->compaction.thorough.id_end = 0;
 }
 
-static enum trouble_try try_of(int error)
+static enum trouble_try classify_error(int error)
 {
     return error == TIERS_CORRUPT || error == TIERS_IO ? TROUBLE_UNREAD : TROUBLE_POSTPONED;
 }
 
 /* Classifies why a scan that has reached the end of its segment has left live records behind. */
-static enum trouble_try try_of_scan(const struct cold_scan *scan)
+static enum trouble_try classify_scan(const struct cold_scan *scan)
 {
     const enum cold_sight sight = cold_scan_sight(scan);
     if (sight == COLD_SAW_READ_ERRORS) {
@@ -229,7 +229,8 @@ static bool compaction_begin(struct mover *mover, const struct warm_segment *seg
     if (compaction != NULL) {
         compaction_free(mover, compaction);
     }
-    segment_failed(mover, id, error, error == TIERS_CORRUPT ? TROUBLE_MISSING : try_of(error));
+    segment_failed(mover, id, error,
+                   error == TIERS_CORRUPT ? TROUBLE_MISSING : classify_error(error));
     return false;
 }
 
@@ -245,7 +246,7 @@ static void compaction_repeat(struct mover *mover)
     int error = mover_scan_open(mover, id, &compaction->scan);
     if (error) {
         mover_compact_abandon(mover);
-        segment_failed(mover, id, error, try_of(error));
+        segment_failed(mover, id, error, classify_error(error));
     }
 }
 
@@ -256,7 +257,7 @@ static void compaction_end(struct mover *mover)
     struct compaction *compaction = mover->compaction.current;
     uint64_t id = compaction->segment;
     unsigned damages = compaction->damages;
-    const enum trouble_try tried = try_of_scan(compaction->scan);
+    const enum trouble_try tried = classify_scan(compaction->scan);
     bool dropped = false;
     /* Close the scan first: a deleted file keeps its space while it is open. */
     mover_scan_close(mover, compaction->scan);
@@ -309,7 +310,7 @@ static void tail_end(struct mover *mover)
 
 /* Charges a prepared batch to the rate limits, and reports any damage that it has met. If preparing
  * the batch has failed, pauses compaction and returns false. */
-static bool records_take(struct mover *mover, const struct compact_batch *batch)
+static bool account_for_batch(struct mover *mover, const struct compact_batch *batch)
 {
     damage_report(mover, batch->damages, batch->damage);
     if (compact_batch_take(batch) != 0) {
@@ -387,7 +388,7 @@ static const struct compact_batch *records_move(struct mover *mover)
     producer_init(&producer, records_prepare, compaction, 1);
     do {
         current = compaction->batches[n % BATCHES_AT_ONCE];
-        bool prepared = records_take(mover, current);
+        bool prepared = account_for_batch(mover, current);
         if (more && prepared && current->scan_status == 0) {
             while (n_wanted <= n + BATCHES_AHEAD && may_follow(mover, n_wanted)) {
                 n_wanted++;
@@ -400,7 +401,7 @@ static const struct compact_batch *records_move(struct mover *mover)
     /* If batch `n` has failed, the batches prepared after it are only accounted for. The index
      * never points to their copies. */
     for (unsigned i = n + 1; !finished && i < n_prepared; i++) {
-        (void)records_take(mover, compaction->batches[i % BATCHES_AT_ONCE]);
+        (void)account_for_batch(mover, compaction->batches[i % BATCHES_AT_ONCE]);
     }
     return finished ? current : NULL;
 }
@@ -430,14 +431,14 @@ static void compaction_step(struct mover *mover)
         compaction_repeat(mover);
     } else if (status) {
         mover_compact_abandon(mover);
-        segment_failed(mover, id, status, try_of(status));
+        segment_failed(mover, id, status, classify_error(status));
     }
 }
 
 /* Whether to skip this attempt because the last attempt found no disk space. True shortly after
  * that attempt, and as long as a retry would only read the same segment in vain. */
-static bool is_cramped(const struct mover *mover, const struct warm_segment *segment,
-                       uint64_t room_bytes)
+static bool must_wait_for_space(const struct mover *mover, const struct warm_segment *segment,
+                                uint64_t room_bytes)
 {
     const struct compact_cramped *cramped = &mover->compaction.cramped;
     if (cramped->until_ms == 0 || room_bytes == segment->live_bytes) {
@@ -455,7 +456,7 @@ static bool segment_rewrite(struct mover *mover, const struct warm_segment *segm
     mover_cold_enter(mover);
     const uint64_t room_bytes = cold_room_claim(mover->tiers->cold, segment->live_bytes);
     mover_cold_leave(mover);
-    const bool waits = is_cramped(mover, segment, room_bytes);
+    const bool waits = must_wait_for_space(mover, segment, room_bytes);
     if (!waits && compaction_begin(mover, segment, room_bytes)) {
         mover->compaction.cramped.until_ms = 0;
         compaction_step(mover);

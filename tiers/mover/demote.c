@@ -173,7 +173,7 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
 
 /* Accounts for a prepared batch. If preparing it has failed, reports the error and returns false.
  */
-static bool values_take(struct mover *mover, const struct demote_batch *batch)
+static bool account_for_batch(struct mover *mover, const struct demote_batch *batch)
 {
     static const struct copies_texts texts = {
         .look_up = "values could not be looked up to be demoted",
@@ -285,7 +285,7 @@ static void next_allow(struct run *run, const struct demote_batch *current, unsi
 static void run_end(const struct run *run, unsigned n, unsigned n_prepared, bool finished)
 {
     for (unsigned i = n + 1; i < n_prepared; i++) {
-        (void)values_take(run->mover, batch_at(run, i));
+        (void)account_for_batch(run->mover, batch_at(run, i));
     }
     if (!finished) {
         demote_hand_return(batch_at(run, n));
@@ -315,7 +315,7 @@ static unsigned values_move(struct mover *mover,
         if (several) {
             next_allow(&run, current, n);
         }
-        finished = values_take(mover, current) && values_point(mover, current);
+        finished = account_for_batch(mover, current) && values_point(mover, current);
         atomic_store(&run.n_pointed, ++n);
     } while (finished && mover_producer_await(mover, &run.producer, n));
     unsigned n_prepared = mover_producer_stop(mover, &run.producer);

@@ -109,7 +109,8 @@ static bool batch_has_room(const struct demote_batch *batch)
            !batch_is_full(batch->n, batch->bytes, batch->room, &batch->mover->hand.decision);
 }
 
-static uint64_t room_of(const struct warm *warm, const struct demote_candidate *candidate)
+static uint64_t bytes_freed_by_demotion(const struct warm *warm,
+                                        const struct demote_candidate *candidate)
 {
     struct warm_item pointer = candidate->item;
     pointer.cold = true;
@@ -118,8 +119,8 @@ static uint64_t room_of(const struct warm *warm, const struct demote_candidate *
     return before > after ? before - after : 0;
 }
 
-static bool candidate_is_cold(const struct controller_decision *decision,
-                              const struct demote_candidate *candidate)
+static bool should_demote(const struct controller_decision *decision,
+                          const struct demote_candidate *candidate)
 {
     return !candidate->item.cold && !candidate->kept &&
            candidate->rank <= decision->demote_heat_max &&
@@ -129,7 +130,7 @@ static bool candidate_is_cold(const struct controller_decision *decision,
 static uint64_t room_freed(const struct controller_decision *decision,
                            const struct demote_candidate *candidate)
 {
-    return candidate_is_cold(decision, candidate) ? candidate->room : 0;
+    return should_demote(decision, candidate) ? candidate->room : 0;
 }
 
 /* Adds up to RANKED_AT_ONCE further items to the batch, and ranks them. Returns TIERS_NOT_FOUND at
@@ -160,7 +161,7 @@ static int candidates_take(struct demote_batch *batch)
             uint64_t hash = record_key_hash(TIERS_SPACE_USER, candidate->key, candidate->key_len);
             tracker_prefetch(heat_tracker(batch->mover->tiers->heat), hash);
             hashes[batch->n - from] = hash;
-            candidate->room = room_of(batch->mover->tiers->warm, candidate);
+            candidate->room = bytes_freed_by_demotion(batch->mover->tiers->warm, candidate);
             batch->bytes += candidate->item.value_len;
         }
         batch->n++;
@@ -174,7 +175,7 @@ static int candidates_take(struct demote_batch *batch)
 
 /* Asks the controller which ranks to demote, and how large a batch may be. Stores the answer in
  * mover->hand.decision. */
-static void hand_decide(const struct demote_batch *batch)
+static void update_decision(const struct demote_batch *batch)
 {
     struct mover *mover = batch->mover;
     struct warm_usage usage;
@@ -224,7 +225,7 @@ static void collect_begin(struct demote_batch *batch, uint64_t leaving_bytes)
 {
     batch->hand_before = batch->mover->hand;
     batch_reset(batch, leaving_bytes);
-    hand_decide(batch);
+    update_decision(batch);
     controller_histogram_fade(&batch->mover->hand.histogram, mover_warm_budget(batch->mover));
     batch->copies.step = COPIES_LOOK_UP;
     batch->copies.error = warm_read_begin(batch->read);
@@ -280,11 +281,11 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
         struct demote_candidate *candidate = &batch->candidates[i];
         const struct warm_item *item = &candidate->item;
         if (i + VALUES_AHEAD < batch->n &&
-            candidate_is_cold(&batch->decision, &batch->candidates[i + VALUES_AHEAD])) {
+            should_demote(&batch->decision, &batch->candidates[i + VALUES_AHEAD])) {
             const struct warm_item *soon = &batch->candidates[i + VALUES_AHEAD].item;
             prefetch_bytes(warm_stored_bytes(soon), warm_stored_len(soon));
         }
-        if (!candidate_is_cold(&batch->decision, candidate)) {
+        if (!should_demote(&batch->decision, candidate)) {
             batch->can_leave +=
                 !item->cold && !candidate->kept && warm_stored_len(item) >= WARM_MOVABLE_BYTES_MIN;
             continue;
@@ -399,7 +400,7 @@ void demote_batch_prepare(struct demote_batch *batch, struct demote_batch *ahead
     if (batch->copies.error == 0) {
         /* Decide again, now that the histogram includes the ranks of this batch. That matters most
          * for the very first batch. */
-        hand_decide(batch);
+        update_decision(batch);
         batch->decision = batch->mover->hand.decision;
         batch_cut(batch);
         append_and_collect(batch, batch->last ? NULL : ahead);

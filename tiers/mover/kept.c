@@ -225,7 +225,7 @@ static int write_end(struct warm_write *write, int error)
 
 /* Deletes the kept versions that `names` identify by key and revision, in one transaction. Compares
  * the revision, because a later version of the key may have replaced the released version. */
-static int names_remove(struct warm *warm, const struct tiers_record **names, size_t n)
+static int delete_versions(struct warm *warm, const struct tiers_record **names, size_t n)
 {
     struct warm_write *write = NULL;
     const struct tiers_record *removed = NULL;
@@ -263,7 +263,7 @@ static int released_remove(struct mover *mover)
     pthread_mutex_unlock(&kept->mutex);
     int error = 0;
     if (n > 0) {
-        error = names_remove(mover->tiers->warm, names, n);
+        error = delete_versions(mover->tiers->warm, names, n);
     }
     for (size_t i = 0; i < n; i++) {
         tiers_record_release(names[i]);

@@ -23,7 +23,7 @@ static bool disk_is_suspended(const struct mover *mover)
     return atomic_load(&cold_health_of(mover->tiers->cold)->suspended);
 }
 
-static void file_keep(struct mover *mover)
+static void mark_pass_incomplete(struct mover *mover)
 {
     if (!mover->purge.cold.has_kept) {
         engine_event(
@@ -208,7 +208,7 @@ static int search_step(struct mover *mover)
         cold->passed = cold->segment;
     }
     if (verdict == VERDICT_KEPT) {
-        file_keep(mover);
+        mark_pass_incomplete(mover);
     } else if (verdict == VERDICT_REWRITE) {
         error = rewrite_begin(mover, cold->segment);
     }
@@ -226,7 +226,7 @@ static int rewrite_step(struct mover *mover)
         return mover_compact_step(mover) ? PURGE_GOES_ON : PURGE_RESTS;
     }
     if (!is_gone) {
-        file_keep(mover);
+        mark_pass_incomplete(mover);
     }
     cold->passed = cold->segment;
     mover_compact_want(mover, 0);
@@ -246,7 +246,7 @@ static int leftovers_remove(struct mover *mover)
     const int status = cold_tidy(mover->tiers->cold);
     mover_cold_leave(mover);
     if (status != 0) {
-        file_keep(mover);
+        mark_pass_incomplete(mover);
     }
     return 0;
 }

@@ -13,7 +13,7 @@
 /* ---- Called from other threads ---- */
 
 /* Wakes the mover. The caller holds the mover's mutex. */
-static void rouse(struct mover *mover)
+static void wake_locked(struct mover *mover)
 {
     mover->requests.woken = true;
     thread_notify(&mover->thread);
@@ -22,7 +22,7 @@ static void rouse(struct mover *mover)
 void mover_wake(struct mover *mover)
 {
     thread_lock(&mover->thread);
-    rouse(mover);
+    wake_locked(mover);
     thread_unlock(&mover->thread);
 }
 
@@ -52,7 +52,7 @@ void mover_flush_soon(struct mover *mover)
 {
     thread_lock(&mover->thread);
     mover->requests.flush_soon = true;
-    rouse(mover);
+    wake_locked(mover);
     thread_unlock(&mover->thread);
 }
 
@@ -62,7 +62,7 @@ void tiers_flush_limit(struct tiers *tiers, uint64_t index)
     dirty_limit(tiers->dirty, index);
     thread_lock(&mover->thread);
     mover->requests.flush_held_back = false;
-    rouse(mover);
+    wake_locked(mover);
     thread_unlock(&mover->thread);
 }
 
@@ -101,7 +101,7 @@ void mover_report_damage(struct mover *mover, const struct cold_location *locati
     if (requests->damaged++ == 0) {
         requests->damaged_location = *location;
     }
-    rouse(mover);
+    wake_locked(mover);
     thread_unlock(&mover->thread);
 }
 
