@@ -1,4 +1,5 @@
-/* See warm/append.h. */
+/* Appends entries to a run, writes its blocks, and keeps the sum over all rows up to date. See
+ * warm/append.h. */
 #include "warm/append.h"
 
 #include "base/bytes.h"

@@ -1,5 +1,6 @@
-/* Changes the rows of the trees with items, and keeps their sum true (warm/runs.h). Part of the write
- * transaction, with its errors. */
+/* Adds and deletes rows in the LMDB trees that hold items. Each change also updates the sum over
+ * all rows (warm_totals.sum in warm/runs.h), which reveals a lost row. These functions run inside
+ * the write transaction, and return the errors of warm_write_error. */
 #ifndef TIERS_WARM_APPEND_H
 #define TIERS_WARM_APPEND_H
 
@@ -8,28 +9,34 @@
 #include "warm/table.h"
 #include "warm/warm.h"
 
-/* Adds entries to a run, in key order. The run has no other entries between them. */
+/* Adds entries to a run, in key order. The run must have no other key between the first and the
+ * last key that is added. */
 struct warm_appender {
     struct warm_run *run;
     struct warm_builder builder;
 };
 
 void warm_appender_begin(struct warm_appender *appender, struct warm_run *run);
-/* The item must fit into a block. */
+/* Adds an entry to the current block, and first writes that block if it is full. The item must fit
+ * into a block. */
 int warm_append(struct warm_write *write, struct warm_appender *appender,
                 const struct warm_entry *entry);
-/* Writes the last block. Further entries may follow. */
+/* Writes the current block, unless it is empty. The caller may append further entries afterwards.
+ */
 int warm_append_end(struct warm_write *write, struct warm_appender *appender);
 
-/* Makes a row in the tree "values" for the entry, whose item has only a size so far. *ret_item is the place
- * for the item. The entry then refers to the row by `room`. */
+/* Reserves a row in the tree "values" for an item that does not go into a block. On entry,
+ * `entry->item` has only a size. The caller encodes the item at *ret_item. Afterwards `entry->item`
+ * is the key of the new row, which is stored in `room`. */
 int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsigned char room[8],
                       void **ret_item);
 
-/* Deletes a row, which has added `part` to the sum. */
+/* Deletes a row, and subtracts `part`, its share, from the sum. Returns TIERS_CORRUPT if the row is
+ * missing. */
 int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                     uint64_t part);
-/* A row that exists now adds this much more to the sum. */
+/* Adds `part` to the sum for the row `key`. If the scrubber has already passed that row, the commit
+ * corrects the scrubber's sum too. */
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part);
 
 #endif

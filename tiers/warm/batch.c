@@ -1,8 +1,16 @@
-/* See warm/batch.h. Each key has a lane, which searches the newest run that may have it. In each step, all lanes read
- * what they have prefetched in the step before.
+/* Looks up several keys at once, so that their CPU cache misses overlap. See warm/batch.h.
  *
- * LMDB's search cannot pause, so this reads its pages. Only a block that passes its check under the name of that run gives
- * a result. In any other case the lane gives up, and the ordinary look-up deals with the gap or the damage. */
+ * Each key has a *lane*: the state of its search in the newest run that may contain the key.
+ *
+ * 1. The Bloom filters select the run of each lane.
+ * 2. All lanes descend the tree "blocks" together. In each step, a lane reads the memory that it
+ *    has prefetched in the step before.
+ * 3. Each lane searches the block that it has reached.
+ *
+ * LMDB's own search cannot pause, so this file reads LMDB's pages directly. A lane has a result
+ * only if its block belongs to that run and passes its checksum. Otherwise the lane gives up, and
+ * the ordinary look-up handles the key, and any damage.
+ */
 #include "warm/batch.h"
 
 #include "base/key.h"
@@ -12,12 +20,13 @@
 #include "warm/lookup.h"
 #include "warm/private.h"
 
-/* About the offsets of a page's nodes, or the directory of a block. */
+/* Bytes to prefetch at the start of a page. They roughly cover the offsets of its nodes, or the
+ * directory of a block. */
 #define HEAD_BYTES 256
 
 struct lane {
-    const unsigned char *page; /* NULL: it has given up */
-    size_t low, high, n;       /* Of the binary search among the page's nodes */
+    const unsigned char *page; /* The current page. NULL: the lane has given up */
+    size_t low, high, n;       /* Bounds of the binary search, and the page's number of nodes */
     MDB_val block_name;
     size_t block_bytes;
     struct warm_found found;
@@ -30,6 +39,8 @@ struct warm_batch {
     struct lane lanes[TIERS_PREFETCH_MAX];
 };
 
+/* Moves the lane to a page, and prefetches its start. Does nothing if the page lies beyond the
+ * file, or if it must be in memory and is not. */
 static void page_enter(const struct lookup *lookup, struct lane *lane, uint64_t page)
 {
     if (page < lookup->map_pages &&
@@ -50,7 +61,9 @@ static void middle_prefetch(const struct lane *lane)
     }
 }
 
-/* Moves `low` to the first node above the name, or in a leaf to the first one that is not below it. */
+/* Runs the binary searches of all lanes in their current pages, interleaved. In a branch, `low`
+ * ends at the first node above the lane's name. In a leaf, it ends at the first node that is not
+ * below the name. */
 static void pages_search(struct warm_batch *batch, bool is_branch)
 {
     for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
@@ -73,7 +86,7 @@ static void pages_search(struct warm_batch *batch, bool is_branch)
                 lane->high = lane->n = 0;
                 continue;
             }
-            /* A mask, since the processor could not predict a branch. */
+            /* Update the bounds through a mask, because the CPU could not predict a branch here. */
             const size_t passes =
                 -(size_t)(key_compare(node + NODE_HEADER_BYTES, number_get(node, 6, 2),
                                       lane->name.bytes, lane->name.len) < is_branch);
@@ -111,6 +124,8 @@ static unsigned newest_of(uint64_t selected)
     return 63 - (unsigned)__builtin_clzll(selected);
 }
 
+/* Searches the block that the lane has reached. Notes the entry, or deselects the run if the block
+ * proves that the run lacks the key. */
 static void block_search(struct lane *lane)
 {
     const MDB_val block = warm_val(lane->page + PAGE_HEADER_BYTES, lane->block_bytes);
@@ -127,6 +142,8 @@ static void block_search(struct lane *lane)
     }
 }
 
+/* Selects the runs that may contain each key, and puts each lane on the root page. A lane with a
+ * long key gives up at once. */
 static void lanes_begin(struct warm_batch *batch, const struct warm_runs *runs, uint64_t root,
                         const struct tiers_key *keys)
 {
@@ -187,7 +204,8 @@ void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
 
 const struct warm_found *warm_batch_find(struct warm_batch *batch, const MDB_val *key)
 {
-    struct lane *lane = batch->last_found; /* Keys mostly come in their order */
+    /* Callers mostly ask in the order of the batch, so start at the last hit. */
+    struct lane *lane = batch->last_found;
     do {
         if (lane->name.len == 1 + key->mv_size &&
             memcmp(lane->name.bytes + 1, key->mv_data, key->mv_size) == 0) {

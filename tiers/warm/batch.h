@@ -1,5 +1,5 @@
-/* Looks several user keys up in step, so that their cache misses overlap. The snapshot's later look-ups of these keys
- * take the results. One thread. */
+/* Looks up several user keys at once, so that their CPU cache misses overlap. Later look-ups of
+ * these keys in the same snapshot use the results. A batch belongs to one thread. */
 #ifndef TIERS_WARM_BATCH_H
 #define TIERS_WARM_BATCH_H
 
@@ -9,16 +9,18 @@
 struct warm_batch;
 
 struct warm_found {
-    struct warm_entry entry; /* Its key is empty if the search must go on */
-    uint64_t selected;       /* In these runs: see warm_runs_select */
+    struct warm_entry entry; /* The entry found. An empty key means that the search must go on */
+    uint64_t selected;       /* The runs that are left to search, as bits: see warm_runs_select */
     bool is_resident;        /* The item lies on a page that the batch has read */
 };
 
-/* Replaces the snapshot's batch. `n` is from 1 to TIERS_PREFETCH_MAX. Keys are copied. With `residency` it
- * reads only pages that are in memory. With NULL it may wait for the disk. */
+/* Looks up the keys, and replaces the snapshot's previous batch with the results. `n` is from 1 to
+ * TIERS_PREFETCH_MAX. The keys are copied. With `residency`, only pages that are in memory are
+ * read. With NULL, the call may wait for the disk. */
 void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
                     const struct tiers_key *keys, size_t n);
-/* For a key with its space. NULL: the batch lacks it. */
+/* Returns the result for `key`, which begins with the byte of its space. Returns NULL if the key is
+ * not in the batch. */
 const struct warm_found *warm_batch_find(struct warm_batch *batch, const MDB_val *key);
 
 #endif

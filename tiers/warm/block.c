@@ -1,4 +1,4 @@
-/* See warm/block.h. */
+/* Reads, searches and builds the blocks of a run. warm/block.h describes the format. */
 #include "warm/block.h"
 
 #include "base/bytes.h"
@@ -12,8 +12,9 @@ enum { ITEM_CHECKS_AT = 8, DIRECTORY_BYTES_AT = 12, HEADER_BYTES = 14 };
 enum { IS_ELSEWHERE = 1, IS_FIRST = 2, FLAG_BITS = 2 };
 
 #define VARINTS_BYTES_MAX 6
-#define ITEM_LEN_SPLIT    8191 /* From here on a length takes a second varint */
-/* A wide block ends when the empty rest of its last page is at most this part of it. */
+#define ITEM_LEN_SPLIT    8191 /* An item of this length or more needs a second varint */
+/* A wide block ends when the unused rest of its last page is at most its size divided by this
+ * number. */
 #define WIDE_REST_DIVISOR 6
 
 _Static_assert(HEADER_BYTES + VARINTS_BYTES_MAX + WARM_NAME_BYTES_MAX + WARM_BLOCK_ITEM_BYTES_MAX <=
@@ -49,7 +50,8 @@ int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block 
     return 0;
 }
 
-/* Beyond the end it returns more than any length. */
+/* Reads a varint, and advances *at. If the varint would cross `end`, returns UINT32_MAX, which
+ * fails every later bounds check. */
 static inline size_t length_get(const unsigned char **at, const unsigned char *end)
 {
     if (*at < end && **at < 0x80) {
@@ -62,7 +64,8 @@ static inline size_t length_get(const unsigned char **at, const unsigned char *e
     return ((*at)[-2] & 0x7fu) | (size_t)(*at)[-1] << 7;
 }
 
-/* An entry as the directory has it. */
+/* One entry as the block's directory stores it: the key is `shared` bytes of the previous key,
+ * followed by `rest`. */
 struct line {
     size_t shared;
     const unsigned char *rest;
@@ -72,6 +75,8 @@ struct line {
     unsigned flags;
 };
 
+/* Decodes the next entry of the directory, and advances the block. Returns false if a length is out
+ * of bounds. */
 __attribute__((always_inline)) static inline bool line_get(struct warm_block *block,
                                                            struct line *line)
 {
@@ -113,6 +118,8 @@ static inline struct warm_entry entry_of(const struct line *line, MDB_val key)
                                .is_first = (line->flags & IS_FIRST) != 0};
 }
 
+/* Completes the entry's key in `name`, which must already hold the shared prefix, and fills
+ * *ret_entry. */
 static inline int entry_take(const struct line *line, struct warm_name *name,
                              struct warm_entry *ret_entry)
 {
@@ -131,7 +138,8 @@ int warm_block_next(struct warm_block *block, struct warm_name *name, struct war
     return line_get(block, &line) ? entry_take(&line, name, ret_entry) : TIERS_CORRUPT;
 }
 
-/* Tries the ids of all runs, from that of `name` on. */
+/* Finds the run id with which the block passes its checksum, and leaves that id in `name`. Tries
+ * all ids, starting with the one in `name`. */
 static bool run_find(struct warm_name *name, const MDB_val *data)
 {
     const MDB_val tried = warm_val(name->bytes, name->len);
@@ -191,9 +199,12 @@ bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const
            warm_val_compare(key, &last) < 0;
 }
 
-/* Goes to the first entry that is not below the key, and puts no key together. The entry before is below the key, and
- * has `matched` bytes of it. An entry that shares more with that one is below the key, too; one that shares less is above it.
- * So the entry that it finds shares bytes only with the key. */
+/* Advances to the first entry that is not below `key`, without assembling any key.
+ *
+ * The previous entry is always below `key`, and shares `matched` bytes with it. An entry that
+ * shares more than `matched` bytes with the previous entry is below `key` too. An entry that shares
+ * fewer is above `key`. So the shared prefix of the entry found is also a prefix of `key`.
+ */
 __attribute__((always_inline)) static inline int line_find(struct warm_block *block,
                                                            const MDB_val *key, size_t matched,
                                                            struct line *line, bool *ret_is_equal)
@@ -225,7 +236,7 @@ __attribute__((always_inline)) static inline int line_find(struct warm_block *bl
 int warm_block_find(const struct warm_block *block, const MDB_val *key,
                     struct warm_entry *ret_entry)
 {
-    struct warm_block rest = *block; /* In registers */
+    struct warm_block rest = *block; /* A local copy can stay in registers */
     struct line line;
     bool is_equal;
     const int error = line_find(&rest, key, 0, &line, &is_equal);
@@ -270,7 +281,7 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
                                          : warm_block_next(block, name, ret_entry);
 }
 
-/* ---- Making ---- */
+/* ---- Building ---- */
 
 void warm_builder_begin(struct warm_builder *builder, uint8_t run)
 {
@@ -297,7 +308,9 @@ size_t warm_builder_size(const struct warm_builder *builder)
     return HEADER_BYTES + builder->directory_bytes + builder->item_bytes;
 }
 
-/* A long name lies before its block (warm/long_keys.h). Both share a page while that leaves most of it. */
+/* Returns the largest size of a block of one page. A long name is stored before its block, in the
+ * same row (warm/long_keys.h). If the name takes at most a quarter of the page, the block leaves
+ * room for it. */
 static size_t size_max(size_t name_len)
 {
     return warm_key_is_long(name_len) && name_len <= WARM_BLOCK_BYTES_MAX / 4
@@ -305,7 +318,8 @@ static size_t size_max(size_t name_len)
                : WARM_BLOCK_BYTES_MAX;
 }
 
-/* Whether the block takes so many more bytes, of which `line_bytes` are for its directory. */
+/* Whether the block has room for `bytes` more bytes, of which `line_bytes` go into its directory.
+ */
 static bool has_room(const struct warm_builder *builder, size_t name_len, size_t line_bytes,
                      size_t bytes, bool is_large)
 {

@@ -1,4 +1,5 @@
-/* See warm/census.h. Runs on the thread that has the write transaction. */
+/* Updates, loads and stores the sums of value sizes and the progress of the sweep. See
+ * warm/census.h. Runs on the thread that has the write transaction. */
 #include "warm/census.h"
 
 #include "base/bytes.h"
@@ -34,6 +35,8 @@ void warm_census_follow(struct warm_census *census, enum tiers_space space, cons
     }
 }
 
+/* Decodes the row "sums". Returns false if the row is damaged, or was not written by `transaction`.
+ */
 static bool census_decode(const MDB_val *row, uint64_t transaction, struct warm_census *ret_census)
 {
     const unsigned char *in = row->mv_data;

@@ -1,8 +1,14 @@
-/* A walk through LMDB's pages: see warm/check.h.
+/* Checks the structure of LMDB's file, without LMDB. See warm/check.h. Runs on one thread, when the
+ * index is opened.
+ *
+ * 1. Read both meta pages, choose the newer one, and check the length of the file.
+ * 2. If the file is small enough to check whole, walk the tree of free pages.
+ * 3. Walk the main tree, and the trees that it names, depth first. A bitmap reveals pages that are
+ *    used twice.
+ * 4. Compare the pages and rows of each tree with its stored counts.
  *
  * Each level of a tree has its own buffer, so that a parent stays in memory while the walk visits
- * its children. The walk ends at the first damage, with one sentence about it. One thread, at
- * opening.
+ * its children. The walk ends at the first damage, and describes it in the error text.
  */
 #include "warm/check.h"
 
@@ -21,13 +27,13 @@ enum content { CONTENT_FREE, CONTENT_MAIN, CONTENT_ROWS };
 
 struct walk {
     struct warm_pages pages;
-    unsigned char *used;   /* One bit for each page */
-    unsigned char *levels; /* One page per level, and one for overflow pages */
-    bool whole;            /* False: without the users' items and the free pages */
-    bool is_lenient;       /* It does not look at the overflow pages of rows */
+    unsigned char *used;   /* One bit for each page, set once a use of the page is seen */
+    unsigned char *levels; /* Buffers: one page per tree level, and one for overflow pages */
+    bool whole;            /* False: the walk skips the users' items and the free pages */
+    bool is_lenient;       /* The walk does not read the overflow pages of rows */
 };
 
-/* The current tree, and the counts so far. */
+/* The state of the walk through one tree. */
 struct tour {
     enum content content;
     struct tree expected;
@@ -36,7 +42,7 @@ struct tour {
     size_t last_len;
     bool may_equal; /* `last` is a branch's key: the next key may equal it */
     bool started;
-    bool is_cut; /* It has left out pages of long keys */
+    bool is_cut; /* The walk has skipped pages of long keys, so its counts are incomplete */
 };
 
 /* ---- Pages ---- */
@@ -58,7 +64,8 @@ static int page_use(struct walk *walk, uint64_t page, uint64_t n)
     return 0;
 }
 
-/* Keys must ascend, and a branch's key must lie between its neighbours. */
+/* Whether `key` is in order after the previous key; if so, remembers it. Keys must ascend. Only the
+ * key after a `separator`, the key of a branch node, may equal its predecessor. */
 static bool key_in_order(struct tour *tour, const MDB_val *key, bool separator)
 {
     int order = 1;
@@ -84,7 +91,8 @@ static bool key_in_order(struct tour *tour, const MDB_val *key, bool separator)
 
 static int tree_walk(struct walk *walk, const struct tree *tree, enum content content);
 
-/* A list of free pages: their number, then the page numbers. */
+/* Checks a list of free pages, and marks them in the bitmap. The list is a count, followed by the
+ * page numbers. */
 static int free_list_check(struct walk *walk, uint64_t number, const MDB_val *data)
 {
     if (data->mv_size < 8 || number_get(data->mv_data, 0, 8) > data->mv_size / 8 - 1) {
@@ -105,6 +113,8 @@ static bool is_named(const MDB_val *key, const char *name)
     return key->mv_size == strlen(name) && memcmp(key->mv_data, name, key->mv_size) == 0;
 }
 
+/* Checks a tree that the main tree names. Unless the whole file is checked, the trees with users'
+ * items are not walked. */
 static int named_tree_walk(struct walk *walk, uint64_t number, const MDB_val *name,
                            const MDB_val *data)
 {
@@ -188,6 +198,7 @@ static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number
     return error;
 }
 
+/* Checks the order, the kind and the content of the `n` nodes of a leaf page, and counts them. */
 static int leaf_check(struct walk *walk, struct tour *tour, uint64_t number,
                       const unsigned char *page, size_t n)
 {
@@ -213,7 +224,8 @@ static int leaf_check(struct walk *walk, struct tour *tour, uint64_t number,
 
 /* ---- Trees ---- */
 
-/* NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
+/* Checks a branch or leaf page, and all pages below it. The root has level 1.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
 static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsigned level)
 {
     unsigned char *page = walk->levels + (size_t)level * walk->pages.meta.page_bytes;
@@ -244,7 +256,8 @@ static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsi
     return error;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): the main tree holds trees, those hold none */
+/* Checks all pages of a tree, and compares their numbers with the tree's stored counts.
+ * NOLINTNEXTLINE(misc-no-recursion): the main tree holds trees, those hold none */
 static int tree_walk(struct walk *walk, const struct tree *tree, enum content content)
 {
     struct tour *tour = calloc(1, sizeof(*tour));
@@ -255,7 +268,8 @@ static int tree_walk(struct walk *walk, const struct tree *tree, enum content co
     unsigned char *own = NULL;
     int error = 0;
     if (content != CONTENT_FREE && content != CONTENT_MAIN) {
-        /* The buffers still hold the pages of the main tree. */
+        /* A named tree needs its own buffers, because the current ones still hold the pages of the
+         * main tree. */
         own = malloc((size_t)(WARM_PAGES_DEPTH_MAX + 1) * walk->pages.meta.page_bytes);
         walk->levels = own;
         error = own == NULL ? TIERS_NO_MEMORY : 0;
@@ -285,6 +299,8 @@ static int tree_walk(struct walk *walk, const struct tree *tree, enum content co
 
 /* ---- The file ---- */
 
+/* Reads both meta pages, and chooses the current one. Returns 0 with *ret_known false if the file
+ * is no LMDB file of the known version. */
 static int metas_read(struct walk *walk, bool *ret_known)
 {
     *ret_known = false;
@@ -293,7 +309,9 @@ static int metas_read(struct walk *walk, bool *ret_known)
     ssize_t n = file_read(walk->pages.fd, page, sizeof(page), 0);
     struct meta metas[2];
     if (n >= 0 && (n < (ssize_t)sizeof(page) || !meta_get(page, &metas[0]))) {
-        for (uint64_t at = PAGE_MIN; at <= PAGE_MAX; at *= 2) { /* The size of a page is unknown */
+        for (uint64_t at = PAGE_MIN; at <= PAGE_MAX; at *= 2) {
+            /* Page 0 is no meta page, so the page size is unknown. Look for page 1 at each possible
+             * size. */
             n = file_read(walk->pages.fd, page, sizeof(page), at);
             if (n == (ssize_t)sizeof(page) && meta_get(page, &metas[1])) {
                 return warm_pages_damaged(&walk->pages, 0, "is no meta page");

@@ -1,7 +1,8 @@
-/* See warm/codec.h. A frame is what a cold record would store, so that demotion can copy it.
+/* Compresses and decompresses warm values with zstd. See warm/codec.h. A cold record would store
+ * the same zstd frame, so demotion can copy the frame.
  *
- * zstd gets too little room for a frame that would not pay. Decoding trusts no byte of a frame; the
- * caller checks the value against its digest.
+ * The output buffer is limited so that zstd fails if the frame would save too little. Decoding
+ * trusts no byte of a frame; the caller checks the value against its digest.
  */
 #include "warm/codec.h"
 
@@ -15,7 +16,8 @@
 #define SAVED_SHARE     8
 #define BUFFER_KEPT_MAX (64u << 10)
 
-/* A dictionary cannot gain much on a shorter frame. */
+/* A value is sampled only if its frame has at least this size. A dictionary cannot gain much on a
+ * shorter frame. */
 #define SAMPLED_FRAME_MIN  64
 #define WAIT_BYTES         ((uint64_t)8 << 20)
 #define WAIT_DOUBLINGS_MAX 11
@@ -47,6 +49,8 @@ void warm_encoder_free(struct warm_encoder *encoder)
     free(encoder->frame.bytes);
 }
 
+/* Offers a value as a sample for the next dictionary. Ignores it during the pause after a training,
+ * or if no dictionary can be added. */
 static void sample_add(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                        const MDB_val *key, const void *value, size_t value_len)
 {

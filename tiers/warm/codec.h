@@ -1,8 +1,10 @@
-/* Compresses and decompresses the values of warm items. No I/O. An encoder or a decoder belongs to one
- * thread at a time. Zeroed, it is ready; it takes memory at its first use.
+/* Compresses and decompresses the values of warm items. Does no I/O. An encoder or a decoder
+ * belongs to one thread at a time. A zeroed struct is ready for use, and allocates its memory at
+ * the first use.
  *
- * The encoder also gathers samples for the next dictionary. The first one comes from the first
- * megabyte of values. Later samples wait for 16 MiB of values, and twice as long after each training.
+ * The encoder also gathers samples for the next dictionary. The first dictionary is trained on the
+ * first megabyte of values. Sampling then pauses for 16 MiB of values, and the pause doubles with
+ * each training.
  */
 #ifndef TIERS_WARM_CODEC_H
 #define TIERS_WARM_CODEC_H
@@ -10,14 +12,16 @@
 #include "warm/dictionaries.h"
 #include "warm/warm.h"
 
-/* With a dictionary, level 3 saves 3 % more of 1 KiB of JSON, and takes a third longer. */
+/* The zstd level. With a dictionary, level 3 would save 3 % more on 1 KiB of JSON, but take a third
+ * longer. */
 #define WARM_COMPRESSION_LEVEL 1
 
-/* A frame takes about 10 bytes. A value of less than 512 bytes gains only with a dictionary. */
+/* The shortest values that are compressed with a dictionary, and without one. A frame has about 10
+ * bytes of overhead. A value of less than 512 bytes gains only with a dictionary. */
 #define WARM_COMPRESSED_VALUE_MIN 64
 #define WARM_COMPRESSED_ALONE_MIN 512
 
-/* Grows on demand. */
+/* A buffer that grows on demand. */
 struct warm_buffer {
     unsigned char *bytes;
     size_t size;
@@ -29,26 +33,28 @@ void warm_buffer_trim(struct warm_buffer *buffer);
 struct warm_encoder {
     struct ZSTD_CCtx_s *context;
     struct warm_buffer frame;
-    struct cold_samples *samples; /* NULL: none are being gathered */
-    uint64_t passed_bytes;        /* Of values, since the opening or the last training */
+    struct cold_samples *samples; /* NULL: no samples are being gathered */
+    /* Bytes of values offered as samples since the opening or the last training. */
+    uint64_t passed_bytes;
     unsigned trainings_in_vain;
 };
 
 void warm_encoder_free(struct warm_encoder *encoder);
 
-/* Gives an inline item a frame of `value`, its plain value, if that saves an eighth of what the item
- * stores now. The frame is valid until the next call. False: the item is unchanged, also if memory is
- * short. */
+/* Compresses `value`, the plain value of an inline item, and sets the item's frame. The frame is
+ * valid until the next call. Returns false, with the item unchanged, if this would not save an
+ * eighth of the bytes that the item stores now, or if memory is short. */
 bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                  const MDB_val *key, const void *value, struct warm_item *item);
 
 /* Whether warm_encoder_train has enough samples. */
 bool warm_encoder_ready(const struct warm_encoder *encoder);
-/* As cold_samples_train, against the newest dictionary of the set. */
+/* Trains a dictionary on the samples, compares it with the newest dictionary of the set, and frees
+ * the samples. The results are those of cold_samples_train. */
 int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                        struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent);
 
-/* Takes about 100 KiB. */
+/* The state for decompression. It allocates about 100 KiB. */
 struct warm_decoder {
     struct ZSTD_DCtx_s *context;
     struct warm_buffer value;
@@ -56,9 +62,12 @@ struct warm_decoder {
 
 void warm_decoder_free(struct warm_decoder *decoder);
 
-/* See warm_value_copy and warm_value. */
+/* Decompresses the item's frame into `ret_bytes`, which has room for value_len bytes. Returns 0,
+ * TIERS_NO_MEMORY or TIERS_CORRUPT. */
 int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries *set,
                    const struct warm_item *item, void *ret_bytes);
+/* Gives the plain value of any inline item, valid until the next call. Fails like warm_decode_to.
+ */
 int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,
                 const struct warm_item *item, const void **ret_value);
 

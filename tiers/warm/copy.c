@@ -1,8 +1,12 @@
-/* Copying the rows of the warm tier: see warm/copy.h.
+/* Reads all rows of a warm index from a snapshot, and fills a new index with such rows. See
+ * warm/copy.h.
  *
- * A copy keeps one snapshot from open to close. Filling puts the items straight into the base, since they
- * come in key order. It uses transactions of bounded size, and syncs once at the end, unless the
- * fill may have to resume.
+ * A copy holds one snapshot from open to close. It leaves out kept versions, and subtracts their
+ * cold records from the counts of each segment.
+ *
+ * A fill puts the items straight into the base run, because they arrive in key order. It uses
+ * transactions of bounded size. It syncs once at the end, or at each commit if it may have to
+ * resume. A row that is malformed or out of order fails with TIERS_CORRUPT.
  */
 #include "warm/copy.h"
 
@@ -18,19 +22,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A transaction leaves its last block partly empty, and its list of pages takes memory. */
+/* A fill commits after this many bytes. Smaller transactions would leave more blocks partly empty.
+ * Larger ones would need more memory for their list of pages. */
 #define TRANSACTION_BYTES_MAX (64u << 20)
 
 struct warm_copy {
     struct warm_read *read;
-    struct warm_finger finger; /* Demotion appends cold records in key order */
-    MDB_cursor *cursor;        /* Of a table without items; else NULL */
+    /* Speeds up look-ups in key order, the order in which demotion appends cold records. */
+    struct warm_finger finger;
+    MDB_cursor *cursor; /* In the current table. NULL if that table has items */
     enum warm_copy_table table;
-    const void *key; /* The last one of the table; NULL: none yet */
+    const void *key; /* The key that was read last from the table. NULL: none yet */
     size_t key_len;
     struct tiers_position position;
     uint64_t format;
-    /* What kept versions add to the rows of segments, by id. A copy has none of them */
+    /* The cold records of kept versions in each segment, sorted by segment id. They are subtracted
+     * from the segment's row, because a copy has no kept versions. */
     struct kept_share {
         uint64_t id, bytes, records;
     } * shares;
@@ -120,7 +127,7 @@ enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
                                                                     : WARM_COPY_WIDE);
 }
 
-/* The place of the first share whose id is not lower. */
+/* Returns the index of the first share whose segment id is at least `id`. */
 static size_t share_find(const struct warm_copy *copy, uint64_t id)
 {
     size_t low = 0;
@@ -151,6 +158,8 @@ static int share_add(struct warm_copy *copy, const struct cold_location *place)
     return 0;
 }
 
+/* Walks all kept versions, and adds up their cold records for each segment. A snapshot that skips
+ * damage accepts an incomplete count. */
 static int shares_count(struct warm_copy *copy)
 {
     const void *key = NULL;
@@ -167,6 +176,7 @@ static int shares_count(struct warm_copy *copy)
     return copy->has_shares ? 0 : error;
 }
 
+/* Decodes the row of a segment, after subtracting the records of kept versions from its counts. */
 static int segment_take(struct warm_copy *copy, struct warm_copy_row *row)
 {
     const MDB_val key = warm_val(row->key, row->key_len), data = warm_val(row->bytes, row->len);
@@ -252,11 +262,12 @@ struct warm_read *warm_copy_read(struct warm_copy *copy)
 struct warm_fill {
     struct warm *warm;
     struct warm_write *write; /* NULL between transactions */
-    struct warm_name last;    /* Of the transaction before */
-    size_t bytes;             /* Of rows in the transaction */
+    struct warm_name last;    /* The last key of the previous transaction */
+    size_t bytes;             /* Bytes of rows in the current transaction */
     uint64_t segment_last;
-    uint64_t n_ahead;       /* Keys to come that an earlier fill has committed */
-    struct warm_read *read; /* NULL: none */
+    /* Number of coming keys to skip, because an earlier fill has committed them. */
+    uint64_t n_ahead;
+    struct warm_read *read; /* The snapshot of warm_fill_read, or NULL */
     struct warm_finger finger;
 };
 
@@ -335,7 +346,8 @@ int warm_fill_commit(struct warm_fill *fill)
     return fill->write != NULL ? fill_commit(fill) : 0;
 }
 
-/* An index with keys and segments opens only with these rows. */
+/* Writes placeholder rows for the next segment id and the position. Without these rows, an index
+ * with keys and segments cannot be opened again. */
 static int stand_ins_put(struct warm_write *write)
 {
     unsigned char next[WARM_NEXT_SEGMENT_ROW_BYTES];
@@ -366,7 +378,7 @@ int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
     return error ? error : warm_dictionaries_load(dictionaries, &row);
 }
 
-/* The items have counted its live records. */
+/* Adds a segment with its size. Its live records were already counted when the items were put. */
 static int segment_fill(struct warm_fill *fill, const struct warm_segment *segment)
 {
     if (segment->id <= fill->segment_last) {

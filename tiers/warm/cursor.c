@@ -1,4 +1,6 @@
-/* See warm/cursor.h. A move holds no lock and no memory, and changes only its cursor. So it is safe to jump out of it. */
+/* Turns a failed assertion inside mdb_cursor_get into an error, by a longjmp. See warm/cursor.h.
+ * The jump is safe because that function takes no lock, allocates no memory, and changes only its
+ * cursor. */
 #include "warm/cursor.h"
 
 #include <setjmp.h>
@@ -6,7 +8,8 @@
 
 static _Thread_local sigjmp_buf *way_out;
 
-/* If it returns, LMDB aborts. */
+/* LMDB's callback for a failed assertion. Jumps back to warm_cursor_get if that is running.
+ * Otherwise it returns, and LMDB aborts. */
 static void on_assertion(MDB_env *env, const char *text)
 {
     (void)env, (void)text;
@@ -25,7 +28,8 @@ int warm_cursor_get(MDB_cursor *cursor, MDB_val *key, MDB_val *data, MDB_cursor_
     sigjmp_buf here;
     if (sigsetjmp(here, 0) != 0) {
         way_out = NULL;
-        /* The next search would begin at the damaged page, and trust it. */
+        /* Reset the cursor. Otherwise the next search would begin at the damaged page, and trust
+         * it. */
         (void)mdb_cursor_get(cursor, &(MDB_val){0}, NULL, MDB_FIRST);
         return MDB_CORRUPTED;
     }

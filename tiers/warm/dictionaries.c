@@ -1,4 +1,5 @@
-/* See warm/dictionaries.h. Fails only for lack of memory, or if the row is damaged. */
+/* Holds the zstd dictionaries of a warm index in memory, and loads and stores their row. See
+ * warm/dictionaries.h. Loading fails only for lack of memory, or if the row is damaged. */
 #include "warm/dictionaries.h"
 
 #include "base/array.h"

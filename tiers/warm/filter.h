@@ -1,7 +1,8 @@
-/* A Bloom filter of the keys of a run, in memory. All bits of a key lie in one word. With two bytes for
- * each key it lets about one in 200 others pass.
+/* A Bloom filter of the keys of a run, in memory. All bits of a key lie in one word. With two bytes
+ * for each key, about one test in 200 is a false positive.
  *
- * Keys are only added, so one filter serves all snapshots of its run. One thread adds; any may ask.
+ * Keys are only added, so one filter serves all snapshots of its run. One thread adds keys; any
+ * thread may test them.
  */
 #ifndef TIERS_WARM_FILTER_H
 #define TIERS_WARM_FILTER_H
@@ -17,13 +18,15 @@
 
 struct warm_filter {
     atomic_uint references;
-    struct warm_hand
-        since; /* The run has lost the keys that the major merge has passed from here on */
+    /* The position of the major merge when the filter was made. Keys that the merge has passed
+     * since then have left the run, although the filter still has them. */
+    struct warm_hand since;
     size_t n_words;
     _Atomic uint64_t words[];
 };
 
-/* NULL: out of memory. */
+/* Allocates an empty filter for this number of keys, with one reference. Returns NULL if memory is
+ * short. */
 static inline struct warm_filter *warm_filter_new(uint64_t keys)
 {
     const size_t n_words = keys / WARM_FILTER_KEYS_PER_WORD + 1;
@@ -42,7 +45,7 @@ static inline void warm_filter_release(struct warm_filter *filter)
     }
 }
 
-/* Of a key with its space. */
+/* Hashes a key, which begins with the byte of its space. */
 static inline uint64_t warm_filter_hash(const MDB_val *key)
 {
     return XXH3_64bits(key->mv_data, key->mv_size);

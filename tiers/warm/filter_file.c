@@ -1,4 +1,5 @@
-/* See warm/filter_file.h. */
+/* Saves the Bloom filters of runs in files, and loads them when the index is opened. See
+ * warm/filter_file.h. */
 #include "warm/filter_file.h"
 
 #include "base/file.h"
@@ -46,7 +47,7 @@ int warm_filter_files_name(const struct warm_view *view)
     return mdb_put(view->txn, view->warm->meta, &key, &row, 0);
 }
 
-/* Whether the run has a file that the list does not know. */
+/* Whether `run` has a filter file that no run of the list `runs` has. */
 static bool file_is_foreign(const struct warm_run *run, const struct warm_runs *runs)
 {
     for (size_t i = 1; i < runs->n; i++) {
@@ -81,6 +82,7 @@ void warm_filter_files_save(const struct warm *warm, const struct warm_runs *bef
     }
 }
 
+/* Reads the run's filter from `fd`, and installs it if its checksum equals `check`. */
 static void run_load(struct warm_run *run, int fd, uint64_t check)
 {
     struct stat status;

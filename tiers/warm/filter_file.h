@@ -1,21 +1,26 @@
-/* Keeps the filter of each run in a file "filter.ID" beside an index that is alone (warm/twins.h). The writer.
+/* Keeps the Bloom filter of each run in a file "filter.ID" beside the index, on a node without
+ * peers (warm/twins.h). Only the thread of the write transaction uses it.
  *
- * A run with a damaged block cannot fill its filter again. Without one, that block would hide every key that it spans,
- * not only its own few.
+ * The filter of a run with a damaged block cannot be computed again. Without a filter, that block
+ * would make every key in its range unreadable, not only its own few keys.
  *
- * A file has only the words. The row "filters" in the tree "meta" has the id of its transaction, and for each run but the
- * base the XXH3-64 of its file, or 0. So the files need no sync, and no failure matters: the filter is then filled from its run. */
+ * A file has only the filter's words. The row "filters" in the tree "meta" has the id of its
+ * transaction, and for each run but the base the XXH3-64 of its file, or 0. So the files need no
+ * sync, and failures are ignored: the filter is then computed from its run.
+ */
 #ifndef TIERS_WARM_FILTER_FILE_H
 #define TIERS_WARM_FILTER_FILE_H
 
 #include "warm/runs.h"
 #include "warm/table.h"
 
-/* Writes the row, before a commit. Returns an error of LMDB. */
+/* Writes the row "filters". Call it before a commit. Returns an error of LMDB. */
 int warm_filter_files_name(const struct warm_view *view);
-/* Writes and removes files, after a commit has replaced the list `before`. */
+/* Writes the files of new runs, and removes those of runs that are gone. Call it after a commit;
+ * `before` is the previous list of runs. */
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before);
-/* At the opening, for a list that nobody else has seen. The row counts only if it is of that transaction. */
+/* Loads the filters at opening, before another thread sees the list of runs. Does nothing unless
+ * `transaction` has written the row "filters". */
 void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *directory,
                             uint64_t transaction);
 

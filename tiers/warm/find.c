@@ -1,4 +1,15 @@
-/* See warm/find.h. */
+/* Looks up one key in the warm index. See warm/find.h.
+ *
+ * 1. The Bloom filters select the runs that may contain the key, unless a batch (warm/batch.h)
+ *    already has the result.
+ * 2. In each of these runs, newest first, find the first block that ends at or after the key, and
+ *    search it. The first entry found decides.
+ * 3. If the key falls between two blocks, verify that damage hides no block there (warm/gaps.h).
+ * 4. If no run has the key, try the rows of an earlier format.
+ *
+ * A damaged block ends the look-up with TIERS_CORRUPT, because an older run could have an outdated
+ * entry. Only a view with `passes_damage` goes on.
+ */
 #include "warm/find.h"
 
 #include "base/bytes.h"
@@ -44,6 +55,8 @@ int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, 
     return error;
 }
 
+/* Looks for the key in the rest of the block where the last look-up ended. Returns false if the key
+ * is not there. */
 static bool finger_advance(struct warm_finger *finger, const struct warm_name *name,
                            struct warm_entry *ret_entry)
 {
@@ -56,6 +69,7 @@ static bool finger_advance(struct warm_finger *finger, const struct warm_name *n
     return true;
 }
 
+/* Finds the entry of a key in one run. `name` has both the run id and the key. */
 static int run_find(struct warm_view *view, const struct warm_name *name,
                     struct warm_entry *ret_entry)
 {

@@ -1,8 +1,10 @@
-/* Looks keys up in the runs and rows of one transaction. Results point into the map, until the next write.
- * Errors: TIERS_NOT_FOUND, TIERS_CORRUPT, TIERS_IO. One thread.
+/* Looks keys up in the runs and rows of one transaction, on its thread. Results point into LMDB's
+ * memory map, and are valid until the next write. The errors are TIERS_NOT_FOUND, TIERS_CORRUPT and
+ * TIERS_IO.
  *
- * An item that is too large for a block has a row in the tree "values", so that merges never copy it. The
- * row's key is a big-endian u64. It has the u16 length of the key with its space, that key, and the item.
+ * An item that is too large for a block has a row in the tree "values", so that merges never copy
+ * it. The row's key is a big-endian u64. Its data is a u16 length, the item's key including the
+ * space byte, and the item.
  */
 #ifndef TIERS_WARM_FIND_H
 #define TIERS_WARM_FIND_H
@@ -14,30 +16,33 @@
 #define WARM_VALUE_KEY_BYTES  8
 #define WARM_VALUE_HEAD_BYTES 2
 
-/* Where the last look-up of a user key has ended. Keys that come in order are then found without a search. It holds
- * only within one snapshot, and begins as zeros. */
+/* The position where the last look-up of a user key ended. With it, ascending keys of one block are
+ * found without a search in the tree. It is valid only within one snapshot, and starts zeroed. */
 struct warm_finger {
     struct warm_block block;
     struct warm_name name;
 };
 
-/* The first block of a run that ends at *name or later, or only later. *name becomes that of the block,
- * which is not read. */
+/* Finds the first block of a run whose name is at least *name, or above *name if `behind` is set.
+ * Sets *name to the block's name. Does not read the block. */
 int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data);
-/* The entry of a key in that block. *ret_is_in_gap: the block lacks it, but cannot tell that its run does (warm/gaps.h). */
+/* Finds the key of `name` in the given block. Sets *ret_is_in_gap if the key lies outside the
+ * block's range. The block then does not prove that its run lacks the key (warm/gaps.h). */
 int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, const MDB_val *data,
                        struct warm_entry *ret_entry, bool *ret_is_in_gap);
-/* The page of the first block that a look-up of the key would read. NULL: none. Changes the run of `name`. */
+/* Returns the page of the first block that a look-up of the key would read, or NULL. Overwrites the
+ * run id in `name`. */
 void *warm_find_page(struct warm_view *view, struct warm_name *name);
-/* The newest entry of a key, which may say that it is deleted. Changes the run of `name`. */
+/* Finds the newest entry of a key, which may be a deletion. Overwrites the run id in `name`. */
 int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_entry *ret_entry);
-/* The item of an entry that is no garbage. */
+/* Decodes the item of an entry, which must be the newest of its key. Returns TIERS_NOT_FOUND for a
+ * deletion. */
 int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
                    struct warm_item *ret_item);
 
-/* Takes a row of the tree "values" apart. */
+/* Splits a row of the tree "values" into its key and its encoded item. */
 int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry);
-/* Whether its item passes its check. */
+/* Whether the item in a row of the tree "values" passes its checksum. */
 bool warm_value_row_holds(const MDB_val *row);
 
 #endif

@@ -1,4 +1,17 @@
-/* See warm/gaps.h. */
+/* Verifies that damage hides no block between two neighbouring rows of the tree "blocks".
+ * warm/gaps.h explains why.
+ *
+ * 1. Find the rows before and after the searched name.
+ * 2. Check that both are in order with the next rows outwards.
+ * 3. Check the names of both rows against the checksums of their blocks.
+ * 4. If the rows lie in different leaves, or one block is damaged, read the pages from the root
+ *    down to these leaves from the file, and check them. The view remembers leaves that have
+ *    passed.
+ * 5. If the tree has long names, repeat the steps for each row on the name's path through their
+ *    trie (warm/long_keys.h).
+ *
+ * A failed check returns TIERS_CORRUPT, and a page that cannot be read TIERS_IO.
+ */
 #include "warm/gaps.h"
 
 #include "warm/block.h"
@@ -26,7 +39,7 @@ void warm_gap_forget(void)
     was_unread = false;
 }
 
-/* An empty one is open. */
+/* A lower or upper bound for the keys of a page. A length of 0 means no bound. */
 struct bound {
     size_t len;
     unsigned char bytes[TIERS_KEY_BYTES_MAX];
@@ -38,7 +51,8 @@ static void bound_set(struct bound *bound, const MDB_val *key)
     memcpy(bound->bytes, key->mv_data, key->mv_size);
 }
 
-/* A way from the root down: to the leaf of `key`, or with `is_below` to the one that ends before it. */
+/* The state of a descent from the root to the leaf of `key`. With `is_below`, it leads to the leaf
+ * that ends just before `key`. */
 struct descent {
     MDB_val key;
     bool is_below;
@@ -46,7 +60,8 @@ struct descent {
     struct bound low, high;
 };
 
-/* Reads a page into `page`, unless that has it already. Its keys must ascend. */
+/* Reads a page into the buffer `page`, and checks its layout and the order of its keys. Does
+ * nothing if the buffer already holds that page. */
 static int page_load(struct warm_pages *pages, uint64_t number, bool branch, unsigned char *page)
 {
     const unsigned kind = branch ? PAGE_BRANCH : PAGE_LEAF;
@@ -70,7 +85,8 @@ static int page_load(struct warm_pages *pages, uint64_t number, bool branch, uns
     return error;
 }
 
-/* The keys of the page must lie within the bounds. Of a branch, it goes on to the child. */
+/* Checks that the keys of a page lie within the bounds of the descent. If the page is a branch,
+ * moves the descent to the right child, and narrows the bounds. */
 static int page_descend(const struct warm_pages *pages, const unsigned char *page, bool branch,
                         struct descent *at)
 {
@@ -104,12 +120,13 @@ static int page_descend(const struct warm_pages *pages, const unsigned char *pag
     return 0;
 }
 
-/* Room for pages that have passed page_load, by their numbers. */
+/* A cache of `n` pages that have passed page_load, indexed by the page number modulo `n`. */
 struct copies {
     unsigned char *bytes;
     size_t n;
 };
 
+/* Checks all pages from the root down to one leaf. Afterwards `at` has the bounds of that leaf. */
 static int path_check(struct warm_pages *pages, const struct tree *tree, struct copies copies,
                       MDB_val key, bool is_below, struct descent *at)
 {
@@ -123,8 +140,8 @@ static int path_check(struct warm_pages *pages, const struct tree *tree, struct 
     return error;
 }
 
-/* The leaf of `key`, and those on both sides. A write transaction gets the ones that it began with, of which its own
- * are copies. */
+/* Checks the paths to the leaf of `key`, and to the leaves on both sides. In a write transaction
+ * this checks the committed pages, from which the transaction has copied its own. */
 static int leaves_check(const struct warm_view *view, const MDB_val *key)
 {
     const struct warm *warm = view->warm;
@@ -160,6 +177,8 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
 
 /* ---- The rows ---- */
 
+/* Moves the cursor, and reads the row there. Beyond either end of the tree, zeroes `row` and
+ * returns 0. */
 static int row_get(MDB_cursor *cursor, MDB_cursor_op move, struct warm_gap_row *row)
 {
     const int rc = warm_cursor_get(cursor, &row->name, &row->data, move);
@@ -188,14 +207,16 @@ static bool ascend(const struct warm_gap_row *first, const struct warm_gap_row *
            warm_val_compare(&first->name, &second->name) < 0;
 }
 
-/* The check of the pages would not notice zeros at the end of a name. */
+/* A name that ends with a zero byte is not trusted, because the check of the pages would not notice
+ * that its end was zeroed. */
 bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data)
 {
     return ((const char *)name->mv_data)[name->mv_size - 1] != 0 &&
            data->mv_size <= WARM_WIDE_BYTES_MAX && !warm_block_is_misnamed(data);
 }
 
-/* *doubts asks for the check of the pages. */
+/* Checks that the name of a row is undamaged. Sets *doubts if the block fails its checksum: the
+ * caller must then check the pages too. */
 static int name_check(struct warm_view *view, const struct warm_gap_row *row, bool *doubts)
 {
     struct warm_block block;
@@ -212,8 +233,9 @@ static int name_check(struct warm_view *view, const struct warm_gap_row *row, bo
                : TIERS_CORRUPT;
 }
 
-/* The cursor is at `before`, if that is there. A damaged offset in a leaf shows another of its rows, which is then
- * out of order with the next one outwards. */
+/* Checks that `before` and `after` are in order with the next rows outwards. This reveals a damaged
+ * node offset, which makes a leaf show one of its other rows. The cursor must be at `before`, if
+ * that row exists. */
 static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
                        const struct warm_gap_row *after)
 {
@@ -247,13 +269,15 @@ int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, stru
                : error;
 }
 
+/* Runs steps 1 to 4 of the list at the top of this file for the name `from`. */
 static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
                       const MDB_val *found)
 {
     struct warm_gap gap;
     bool doubts = false;
     int error = warm_gap_find(view, from, behind, &gap);
-    /* Below a damaged branch, two searches need not end in one place. */
+    /* This search must not find a block that the caller's search has missed. Below a damaged
+     * branch, two searches can end in different places. */
     if (error == 0 && is_there(&gap.after) && !warm_long_is_row(&gap.after.name) &&
         is_of_run(&gap.after.name, from) &&
         (found->mv_size == 0 || warm_val_compare(&gap.after.name, found) < 0)) {
@@ -263,7 +287,8 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     if (error == 0 && is_there(&gap.before)) {
         error = name_check(view, &gap.before, &doubts);
     }
-    /* A stopgap (recover/reindex_runs.c) hides no key of another run. */
+    /* A row of one byte is the placeholder of a reindex for lost blocks (recover/reindex_runs.c).
+     * It hides no key of another run, so it is no error here. */
     if (error == 0 && is_there(&gap.after) && gap.after.data.mv_size == 1 &&
         !is_of_run(&gap.after.name, from)) {
         doubts = true;
@@ -276,7 +301,8 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     const uint64_t leaves[] = {(uintptr_t)gap.before.name.mv_data / view->warm->page_bytes,
                                (uintptr_t)gap.after.name.mv_data / view->warm->page_bytes,
                                view->runs->transaction};
-    /* Nothing tells where the search for a long key has ended. */
+    /* Sound neighbours in the same leaf need no check of the pages. A row of a long name always
+     * does, because it is unknown where the search for that name ended. */
     if (!doubts && leaves[0] == leaves[1] && is_there(&gap.before) && !warm_long_is_row(from)) {
         return 0;
     }

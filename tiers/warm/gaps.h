@@ -12,26 +12,30 @@
 
 #include "warm/table.h"
 
-/* A row that is absent is all zeros. */
+/* The rows on both sides of a gap. A row that does not exist is all zeros. */
 struct warm_gap {
     struct warm_gap_row {
         MDB_val name, data;
     } before, after;
 };
 
-/* For a block that fails its check: whether only its bytes seem damaged, so that the gap behind it is real. */
+/* Whether the name of a block that fails its checksum seems undamaged. If so, the gap after the
+ * block is real. */
 bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data);
 
-/* The neighbours that the check would read. Errors as below. */
+/* Finds the two rows around `from` that warm_gap_check would read. The errors and the use of the
+ * cursor are those of warm_gap_check. */
 int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, struct warm_gap *gap);
 
-/* For the gap from the name `from` up to the next block. `found` is the name of that block, which has passed its
- * check; empty if the run has seemed to end. 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. Both functions follow a
- * seek in the tree, and move its cursor. */
+/* Checks the gap from the name `from` up to the next block. `found` is the name of that block,
+ * which has passed its checksum; it is empty if the run seemed to end. Call it after a seek in the
+ * tree "blocks"; it moves that tree's cursor. Returns 0, TIERS_CORRUPT, TIERS_IO or
+ * TIERS_NO_MEMORY. */
 int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, const MDB_val *found);
-/* Whether this thread could not read the pages for its last check. It tells that TIERS_IO from one of a write. */
+/* Whether this thread's last check of pages failed to read them. With this, a caller can
+ * distinguish that TIERS_IO from a failed write. */
 bool warm_gap_was_unread(void);
-/* For a thread that opens another index. */
+/* Resets warm_gap_was_unread. A thread calls it when it opens another index. */
 void warm_gap_forget(void);
 
 #endif

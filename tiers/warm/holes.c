@@ -1,8 +1,14 @@
-/* See warm/holes.h.
+/* Punches holes where LMDB's file has free pages. See warm/holes.h. One step does this:
  *
- * LMDB's tree of free pages has a row for each transaction, with the pages that it has freed. This takes
- * exactly the rows that LMDB's next transaction could use: those before the last commit and before every
- * snapshot. So neither a reader nor one of the two meta pages leads into a hole. */
+ * 1. Find the oldest transaction that a snapshot still reads.
+ * 2. Mark the free pages among the next STEP_PAGES. A malformed list of free pages fails the step
+ *    with TIERS_CORRUPT, before any hole is made.
+ * 3. Punch one hole for each range of marked pages.
+ *
+ * LMDB's tree of free pages has a row for each transaction, with the pages that it has freed. Step
+ * 2 takes exactly the rows that LMDB's next transaction could use: those older than the last commit
+ * and than every snapshot. So neither a reader nor one of the two meta pages refers to a hole.
+ */
 #include "warm/holes.h"
 
 #include "base/file.h"
@@ -15,13 +21,15 @@
 #include <stdlib.h>
 
 #define FREE_TREE 0
-/* Demotion holds a snapshot for each batch that is under way. */
+/* A snapshot counts as pinning pages once it is more than this many commits old. Younger ones are
+ * normal: demotion holds a snapshot for each batch that is under way. */
 #define PINNED_COMMITS 8
 /* A step looks at this many pages, and makes at most this many holes. */
 #define STEP_PAGES (1u << 16)
 #define STEP_HOLES 512
 
-/* A line of LMDB's table of readers ends with the transaction, if there is one. */
+/* Callback for mdb_reader_list: lowers *context to the reader's transaction id. The line ends with
+ * that id if the reader has a snapshot. */
 static int reader_see(const char *line, void *context)
 {
     size_t *oldest = context;
@@ -45,7 +53,8 @@ bool warm_is_pinned(struct warm *warm)
     return snapshot_oldest(warm) + PINNED_COMMITS < warm->runs->transaction;
 }
 
-/* The row has their number, then the pages in descending order. */
+/* Marks the pages of one list of free pages in `is_free`, which starts at page `first`. The row has
+ * a count, and then the page numbers in descending order. */
 static int pages_mark(const MDB_val *row, uint64_t first, uint64_t end, bool *is_free)
 {
     const uint64_t n = row->mv_size >= 8 ? number_get(row->mv_data, 0, 8) : 0;
@@ -65,7 +74,7 @@ static int pages_mark(const MDB_val *row, uint64_t first, uint64_t end, bool *is
     return 0;
 }
 
-/* Sets is_free[i] for the page first + i. The file has `end` pages. */
+/* Sets is_free[i] if page first + i is free, and no snapshot needs it. The file has `end` pages. */
 static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool *is_free)
 {
     const size_t oldest = snapshot_oldest(warm);
@@ -86,7 +95,7 @@ static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool
     return rc == MDB_NOTFOUND ? 0 : warm_error(rc);
 }
 
-/* Returns 0 or an errno value. */
+/* Overwrites a range of the file with zeros. Returns 0 or an errno value. */
 static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
 {
     void *zeros = calloc(1, bytes);
@@ -97,6 +106,8 @@ static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
     return cause;
 }
 
+/* Punches holes for the marked pages, and advances *hand. If the file system has no holes, writes
+ * zeros with `wipes`, and else returns TIERS_NOT_FOUND. */
 static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *hand)
 {
     mdb_filehandle_t fd;

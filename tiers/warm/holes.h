@@ -8,20 +8,23 @@
 /* Whether a snapshot, such as that of a checkpoint, has kept LMDB from using pages again for several commits. */
 bool warm_is_pinned(struct warm *warm);
 
-/* The pages that a commit has freed are of use only after the next one. This makes an empty one, if the disk
- * has room for it. Other errors as for warm_write_commit. */
+/* Commits an empty transaction, because LMDB reuses the pages that a commit has freed only after
+ * the next commit. A full disk is no error. The other errors are those of warm_write_commit. */
 int warm_pages_release(struct warm *warm);
 
-/* The last one that was committed. */
+/* Returns LMDB's id of the last committed transaction. */
 uint64_t warm_transaction(const struct warm *warm);
-/* 0: all snapshots are later than the transaction, and the pages that it has freed are of use. TIERS_PENDING: not
- * yet. Commits if no other transaction has. Errors as for warm_write_commit. */
+/* Returns 0 once all snapshots are newer than `transaction`, so that the pages that it has freed
+ * can be reused. Until then returns TIERS_PENDING. Commits an empty transaction if `transaction` is
+ * still the last one. The errors are those of warm_write_commit. */
 int warm_transaction_leave(struct warm *warm, uint64_t transaction);
 
-/* Goes on from the page *hand, which is 0 at first. 0: there is more. TIERS_NOT_FOUND: that was the end of
- * the file, or its file system has no holes. TIERS_NO_MEMORY, TIERS_NO_SPACE, TIERS_CORRUPT, TIERS_IO. */
+/* Punches holes into the next part of the file. *hand is the page to start at, 0 at first, and is
+ * advanced. Returns 0 if more remains, and TIERS_NOT_FOUND at the end of the file or if the file
+ * system has no holes. Fails with TIERS_NO_MEMORY, TIERS_NO_SPACE, TIERS_CORRUPT or TIERS_IO. */
 int warm_holes_step(struct warm *warm, uint64_t *hand);
-/* The same, but writes zeros where the file system has no holes, and syncs the file at its end. */
+/* Works like warm_holes_step, but writes zeros if the file system has no holes, and syncs the file
+ * after the last step. */
 int warm_holes_wipe(struct warm *warm, uint64_t *hand);
 
 #endif

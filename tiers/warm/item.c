@@ -11,14 +11,15 @@
 #include <xxhash.h>
 #include <zstd.h>
 
-/* Added up, they make the first byte. */
+/* The first byte of an uncompressed item is a sum of these. ITEM_CLAIMED means that the key has a
+ * lease or a lock. */
 enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
 /* The first bytes of compressed items. Release 0.2 looks at the items before the row of the format.
  * It reports these two bytes as a format that it does not read, and any other as damage. */
 enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
 
 #define CHECK_BYTES  4
-#define PREFIX_BYTES (1 + CHECK_BYTES) /* The check covers the bytes after these */
+#define PREFIX_BYTES (1 + CHECK_BYTES) /* The checksum covers the bytes after this prefix */
 
 size_t warm_item_size(const struct warm_item *item)
 {
@@ -42,7 +43,8 @@ size_t warm_item_size(const struct warm_item *item)
            varint_size(item->location.bytes);
 }
 
-/* `header` begins a whole item. Its first `n` bytes are everything except the value. */
+/* Computes the checksum of the encoded item at `header`. Its first `n` bytes are all fields except
+ * the value. */
 static uint32_t item_checksum(const MDB_val *key, const unsigned char *header, size_t n)
 {
     uint64_t seed = XXH3_64bits(key->mv_data, key->mv_size) + header[0];
@@ -106,7 +108,8 @@ bool warm_item_is_lost(const struct warm_item *item)
            *(const unsigned char *)item->frame == 0;
 }
 
-/* An item without claims has the other kind. */
+/* Decodes the lease and lock fields. Returns false if all are 0, because such an item is encoded
+ * without these fields. */
 static bool claims_get(struct bytes_reader *rest, struct tiers_claims *claims)
 {
     claims->lease = bytes_get_varint_strict(rest);
@@ -116,6 +119,8 @@ static bool claims_get(struct bytes_reader *rest, struct tiers_claims *claims)
     return record_claimed(claims);
 }
 
+/* Decodes the dictionary number and the zstd frame of a compressed item. Returns false if they are
+ * invalid. */
 static bool frame_get(struct bytes_reader *rest, struct warm_item *item)
 {
     uint64_t dictionary = bytes_get_varint_strict(rest);
@@ -141,7 +146,8 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
         return TIERS_CORRUPT;
     }
     bool claimed = compressed ? kind == FRAME_CLAIMED : (in[0] & ITEM_CLAIMED) != 0;
-    struct warm_item item; /* An initializer would become a slow `rep stos` */
+    /* Set field by field, because an initializer compiles to a slow `rep stos`. */
+    struct warm_item item;
     item.cold = !compressed && (in[0] & ITEM_COLD) != 0;
     item.stored = in;
     item.digest = little_endian_get(in + PREFIX_BYTES, 8);

@@ -1,26 +1,27 @@
-/* The codec for the bytes under a key in the warm index. Pure.
+/* Encodes and decodes an *item*: the bytes that the warm index stores for a key. Does no I/O.
  *
- * An item (integers are little-endian; "varint" is unsigned LEB128, shortest form only):
+ * Integers are little-endian; "varint" is unsigned LEB128, shortest form only. *Claims* are the
+ * key's lease and lock. A *kept* version is an earlier version of a key (tiers/kept.h).
  *
  *   u8      format and kind: 0x20 inline, 0x21 cold; 0x22 and 0x23: the same with claims;
  *           0x10 inline and compressed, 0x11 the same with claims; plus 0x40 for a kept version
- *   u32     check
+ *   u32     checksum
  *   u64     digest
  *   varint  value_len, mod_revision, mod_revision - create_revision, version, flags, expires_ms
  *   kept:   varint until - mod_revision
  *   claims: varint lease, holder, lock_index, lock_token; not all of them are 0
  *   inline: the value
- *   compressed: varint number of the dictionary or 0, then a zstd frame that is shorter than the value
+ *   compressed: varint number of the dictionary or 0, then a zstd frame shorter than the value
  *   cold:   varint segment, offset, bytes of the record
  *
- * The check is the low half of an XXH3-64 over everything behind it, except a value or a frame. Its
+ * The checksum is the low half of an XXH3-64 over all later fields, except a value or a frame. Its
  * seed is the XXH3-64 of the key plus the first byte. It protects the header on its own: the digest
  * can only be checked together with the value.
  *
- * Every key of the store has an item, cold ones too. So cold records need no claims: whoever reads
- * or moves one takes the claims from the item, and the digest covers them. A typical item has 24
- * bytes beside its value, or 32 if it is cold. Nothing may follow the last field. The decoder
- * trusts no byte.
+ * Every key of the store has an item, even if its value is cold. So cold records need no claims:
+ * code that reads or moves a record takes the claims from the item, and the digest covers them. A
+ * typical item has 24 bytes beside its value, or 32 if it is cold. Nothing may follow the last
+ * field. The decoder trusts no byte.
  */
 #ifndef TIERS_WARM_ITEM_H
 #define TIERS_WARM_ITEM_H
@@ -36,17 +37,20 @@
  * version at least 1, value_len at most TIERS_VALUE_BYTES_MAX. */
 size_t warm_item_size(const struct warm_item *item);
 
-/* Writes exactly warm_item_size bytes. */
+/* Encodes the item into exactly warm_item_size bytes. */
 void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *ret_bytes);
 
-/* 0 or TIERS_CORRUPT. An inline value or a frame points into the data. */
+/* Decodes an item, and verifies its checksum. Its value or frame points into `data`. Returns 0 or
+ * TIERS_CORRUPT. */
 int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *ret_item);
 
-/* The size of an inline item that begins the bytes, by its own fields and its frame. It checks nothing. 0: they do not tell. */
+/* Returns the size of the inline item at the start of `bytes`, computed from its own fields and its
+ * frame. Does not verify the checksum. Returns 0 if the size cannot be determined. */
 size_t warm_item_measure(const MDB_val *bytes);
 
-/* A *marker* is an item without a value: it has a frame that cannot be decoded, one zero byte. It keeps metadata
- * and digest, so the state hash stays, and the value can still be repaired. */
+/* Turns the item into a *marker* for a lost value. A marker has a frame of one zero byte, which
+ * cannot be decoded. It keeps the metadata and the digest, so the state hash is unchanged, and the
+ * value can still be repaired. */
 void warm_item_lose(struct warm_item *item);
 bool warm_item_is_lost(const struct warm_item *item);
 

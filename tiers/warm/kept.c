@@ -1,4 +1,5 @@
-/* The totals of the kept space, and their row "kept" in the tree "meta": the numbers of struct warm_kept (warm/row.h). */
+/* Counts the earlier versions of keys that the index keeps (tiers/kept.h). The row "kept" of the
+ * tree "meta" stores the fields of struct warm_kept, as a row of numbers (warm/row.h). */
 #include "base/number.h"
 #include "warm/item.h"
 #include "warm/private.h"

@@ -86,7 +86,7 @@ static inline struct tree tree_get(const unsigned char *bytes)
     };
 }
 
-/* False: this is no LMDB file of the known version. */
+/* Decodes a meta page. Returns false if it is no meta page of the known LMDB version. */
 static inline bool meta_get(const unsigned char *page, struct meta *ret_meta)
 {
     const unsigned char *bytes = page + PAGE_HEADER_BYTES;

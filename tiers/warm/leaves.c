@@ -1,8 +1,13 @@
-/* See leaves.h. Where the file exceeds memory, a page that enters the page cache must be allocated and mapped, and
- * another one unmapped and reclaimed. That costs more than its read. And AIO hands many reads to the disk in one call.
+/* Reads pages of blocks with O_DIRECT and Linux AIO, bypassing the page cache. See warm/leaves.h.
  *
- * LMDB changes no page that a snapshot can reach. So a copy that was read during a snapshot is as good as the map, for
- * every snapshot of the same transaction. LMDB tells the place of a block without reading its page. */
+ * If the file exceeds memory, each page that enters the page cache must be allocated and mapped,
+ * and another page unmapped and reclaimed. That costs more than the read itself. AIO also hands
+ * many reads to the disk in one call.
+ *
+ * LMDB changes no page that a snapshot can reach. So a copy that was read during a snapshot equals
+ * the mapped page, for every snapshot of the same transaction. LMDB gives the address of a block
+ * without reading its page. If a read fails, the look-up uses the map.
+ */
 #include "warm/leaves.h"
 
 #include "base/file.h"
@@ -19,16 +24,17 @@
 #include <unistd.h>
 
 struct warm_leaves {
-    aio_context_t context; /* 0: the system refuses it */
+    aio_context_t context; /* 0: AIO is not available */
     unsigned char *bytes;
-    size_t id; /* Of the transaction */
+    size_t id; /* The transaction in which the pages were read */
     size_t page_bytes;
     uintptr_t map;
     size_t n;
-    uint64_t pages[WARM_LEAVES_MAX]; /* Their numbers; NO_PAGE: the read has failed */
+    uint64_t pages[WARM_LEAVES_MAX]; /* Page number of each copy. NO_PAGE: its read has failed */
 };
 
-/* One for all threads. -1: the file system has no direct reads. */
+/* Returns the O_DIRECT descriptor that all threads share, and opens it at the first call. Returns
+ * -1 if the file system has no direct reads. */
 static int descriptor_get(struct warm *warm)
 {
     int fd = atomic_load(&warm->direct_fd), mapped;
@@ -59,7 +65,7 @@ static struct warm_leaves *leaves_new(size_t page_bytes)
     return leaves;
 }
 
-/* Also waits for the reads that are under way. */
+/* Destroys the AIO context. The kernel first waits for the reads that are under way. */
 static void context_end(struct warm_leaves *leaves)
 {
     if (leaves->context != 0) {

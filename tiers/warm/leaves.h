@@ -1,4 +1,5 @@
-/* Copies of blocks that were read past the page cache: see warm_pages_fetch in warm.h. One thread. */
+/* Holds copies of blocks that were read without the page cache: see warm_pages_fetch in
+ * warm/warm.h. The copies belong to one thread. */
 #ifndef TIERS_WARM_LEAVES_H
 #define TIERS_WARM_LEAVES_H
 
@@ -6,11 +7,14 @@
 
 struct warm_leaves;
 
-/* Waits for the kernel, some tens of milliseconds. NULL is ignored. */
+/* Frees the copies and the AIO context. This blocks in the kernel for some tens of milliseconds.
+ * NULL is ignored. */
 void leaves_free(struct warm_leaves *leaves);
-/* Replaces the copies of the snapshot. False: there are none. */
+/* Reads the pages at these addresses of the map, and replaces the view's previous copies. Returns
+ * false if no read could be started. */
 bool leaves_read(struct warm_view *view, void *const pages[], size_t n);
-/* Makes `data` lead into a copy, if it lies whole in one that belongs to the transaction `id`. */
+/* Redirects `data` from the map into a copy, if one copy contains all of it and was read in the
+ * transaction `id`. */
 void leaves_use(const struct warm_leaves *leaves, size_t id, MDB_val *data);
 
 #endif

@@ -1,4 +1,13 @@
-/* See warm/long_keys.h. */
+/* Stores keys that exceed LMDB's limit, in a trie of rows. warm/long_keys.h describes the rows.
+ *
+ * - A get follows one link for each whole piece of the key, and then reads the leaf.
+ * - A seek follows the links as far as they exist. It climbs back until a node has a later row, and
+ *   descends from that row to its first leaf.
+ * - A put adds the missing links, and then the leaf.
+ * - A delete removes the leaf, and each link whose node has become empty.
+ *
+ * A row that fails its checksum, or a link to an empty node, gives MDB_CORRUPTED.
+ */
 #include "warm/long_keys.h"
 
 #include "warm/cursor.h"
@@ -6,6 +15,7 @@
 #include <assert.h>
 #include <string.h>
 
+/* Builds the key of the row in `node` for the piece of `key` that starts at offset `at`. */
 static void row_make(uint64_t node, const MDB_val *key, size_t at, struct warm_long_row *ret_row)
 {
     const bool is_link = key->mv_size - at > WARM_LONG_PIECE_BYTES;
@@ -109,8 +119,8 @@ int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val
     return rc;
 }
 
-/* Replaces a row's key by that of the next row of the same node. The number of a node alone comes before
- * its first row. */
+/* Advances *row_key to the next row of the same node, or returns MDB_NOTFOUND. A key that has only
+ * the node's number leads to the node's first row. */
 static int row_step(const struct warm_long_keys *keys, MDB_val *row_key, MDB_val *ret_data)
 {
     const MDB_val after = *row_key;
@@ -141,7 +151,8 @@ static int node_first(const struct warm_long_keys *keys, uint64_t node, MDB_val 
     return rc;
 }
 
-/* The first leaf that is this row or lies below it. */
+/* Descends from a row to the first leaf below it, and decodes that leaf. The row may itself be the
+ * leaf. */
 static int leaf_first(const struct warm_long_keys *keys, MDB_val row_key, MDB_val data,
                       struct warm_long_leaf *ret_leaf)
 {
@@ -206,8 +217,9 @@ bool warm_long_any(MDB_txn *txn, MDB_dbi tree)
 
 /* ---- Writing ---- */
 
-/* Puts a link to a new node, and goes on to that. All nodes have rows, except that of the link itself. So
- * the last row names the highest number in use. */
+/* Writes `row` as a link to a new node, and advances `row` into that node. Every node has rows,
+ * except perhaps the link's own node. So the highest node number in use is that of the link or of
+ * the tree's last row. */
 static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
                     struct warm_long_row *row)
 {
@@ -246,7 +258,8 @@ int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB
     return rc;
 }
 
-/* A node that loses its last row takes its link with it. */
+/* Deletes the key's leaf. If that empties its node, deletes the link to the node too, and so on
+ * upwards. */
 int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key)
 {
     struct path path;

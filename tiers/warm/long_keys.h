@@ -1,20 +1,21 @@
-/* Keys above TIERS_KEY_BYTES_MAX, which is also LMDB's limit. They form a trie of pieces of 502 bytes.
+/* Stores keys longer than TIERS_KEY_BYTES_MAX, which is also LMDB's limit. Such keys form a trie of
+ * pieces of 502 bytes.
  *
  * The key of a row is the number of a node (u64, big-endian, first byte 0xFF) and one piece. Each
  * space has a root; the lowest bit of a node's number is its space.
  *
- *   row    its key                          its data
- *   link   node, a whole piece, a zero byte u64 number of the next node, u64 check
- *   leaf   node, the last piece             u64 length of the key, u64 check, the key, its item
+ *   row    its key                           its data
+ *   link   node, a whole piece, a zero byte  u64 number of the next node, u64 checksum
+ *   leaf   node, the last piece              u64 key length, u64 checksum, the key, its item
  *
- * The check is that of warm/row.h. So the rows of a node are in the order of their keys, and any
- * operation visits five nodes at most, however many keys begin alike. No node is empty.
+ * warm/row.h defines the checksum. The rows of a node are in the order of their keys. Any operation
+ * visits five nodes at most, however many keys share a prefix. No node is empty.
  *
- * Long names of blocks lie in the tree "blocks", behind the short ones, under the first root. Long keys of
- * formats without runs lie in the tree "meta", behind its named rows.
+ * Long names of blocks lie in the tree "blocks", after the short names, under the first root. Long
+ * keys of formats without runs lie in the tree "meta", after its named rows.
  *
- * The functions return an error of LMDB; MDB_CORRUPTED if a row fails its check. Their results point into
- * the map. They run on the thread that has the transaction.
+ * The functions return an error of LMDB; MDB_CORRUPTED if a row fails its checksum. Their results
+ * point into LMDB's memory map. They run on the thread that has the transaction.
  */
 #ifndef TIERS_WARM_LONG_KEYS_H
 #define TIERS_WARM_LONG_KEYS_H
@@ -22,11 +23,11 @@
 #include "warm/row.h"
 
 #define WARM_LONG_NODE_BYTES  8
-#define WARM_LONG_ROOT        (UINT64_C(0xFF) << 56) /* Of the first space */
+#define WARM_LONG_ROOT        (UINT64_C(0xFF) << 56) /* The root node of space 0 */
 #define WARM_LONG_PIECE_BYTES (TIERS_KEY_BYTES_MAX - WARM_LONG_NODE_BYTES - 1)
-/* The id of a run, a space and a key. */
+/* The longest name of a block: one byte each for the run id and the space, and then a key. */
 #define WARM_NAME_BYTES_MAX (2 + TIERS_LONG_KEY_BYTES_MAX)
-/* Rows on the way to a key, its leaf included. */
+/* The most rows on the path to a key, including its leaf. */
 #define WARM_LONG_DEPTH_MAX ((WARM_NAME_BYTES_MAX - 1) / WARM_LONG_PIECE_BYTES + 1)
 
 /* The long keys of one space. */
@@ -38,7 +39,7 @@ struct warm_long_keys {
 
 /* The key of a row on the way to a long key. The row need not exist. */
 struct warm_long_row {
-    size_t at; /* Of its piece in the long key */
+    size_t at; /* Offset of the row's piece within the long key */
     size_t len;
     unsigned char bytes[TIERS_KEY_BYTES_MAX];
 };
@@ -48,7 +49,8 @@ static inline bool warm_key_is_long(size_t key_len)
     return key_len > TIERS_KEY_BYTES_MAX;
 }
 
-/* The beginning of a key that LMDB can look for. No short key lies between the two. */
+/* Returns the key, cut to the length that LMDB can search for. No short key lies between the result
+ * and the whole key. */
 static inline MDB_val warm_short_bound(const MDB_val *key)
 {
     return (MDB_val){warm_key_is_long(key->mv_size) ? TIERS_KEY_BYTES_MAX : key->mv_size,
@@ -61,7 +63,7 @@ static inline bool warm_long_is_row(const MDB_val *row_key)
     return row_key->mv_size > WARM_LONG_NODE_BYTES && *(unsigned char *)row_key->mv_data == 0xFF;
 }
 
-/* The number of a node is encoded like the id of a segment. */
+/* Returns the number of a row's node. It is encoded like the id of a segment. */
 static inline uint64_t warm_long_node(const MDB_val *row_key)
 {
     return warm_segment_id(&(MDB_val){WARM_LONG_NODE_BYTES, row_key->mv_data});
@@ -72,22 +74,27 @@ static inline bool warm_long_is_link(size_t row_key_len)
     return row_key_len == TIERS_KEY_BYTES_MAX;
 }
 
-/* The first row on the way to a key, and the one after a link. MDB_NOTFOUND: the link is absent. */
+/* Builds the first row on the path to a key. */
 void warm_long_row_first(enum tiers_space space, const MDB_val *key, struct warm_long_row *ret_row);
+/* Follows the link `row`, and replaces it with the next row on the path. Returns MDB_NOTFOUND if
+ * the link does not exist. */
 int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
                        struct warm_long_row *row);
-/* The last row on that way. After a failure it is the link that failed. */
+/* Follows all links on the path to a key, and builds the row of its leaf. After a failure, *ret_row
+ * is the link that failed. */
 int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
                        struct warm_long_row *ret_row);
 
-/* The encoded item of a key. */
+/* Gets the encoded item of a key. */
 int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *ret_item);
-/* The first long key from `from` on, or behind it. `from` may be short or empty. */
+/* Finds the first long key that is at least `from`, or above `from` if `behind` is set. `from` may
+ * be short or empty. */
 int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool behind,
                    MDB_val *ret_key, MDB_val *ret_item);
 /* Whether the tree has long keys, of any space. */
 bool warm_long_any(MDB_txn *txn, MDB_dbi tree);
-/* Like mdb_put with MDB_RESERVE: `item` has a size, and gets the place for its bytes. */
+/* Reserves room for the key's item, like mdb_put with MDB_RESERVE. The caller sets the size of
+ * `item`, and receives the address to fill. */
 int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item);
 int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key);
 
@@ -95,7 +102,8 @@ struct warm_long_leaf {
     enum tiers_space space;
     MDB_val key, item;
 };
-/* Checks a row, but not its item. MDB_NOTFOUND: it is an intact link. */
+/* Checks and decodes a leaf row, but does not check its item. Returns MDB_NOTFOUND for an intact
+ * link. */
 int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_long_leaf *ret_leaf);
 
 #endif

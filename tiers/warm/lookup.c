@@ -1,4 +1,4 @@
-/* See lookup.h. */
+/* Finds trees and child pages directly in LMDB's memory map. See warm/lookup.h. */
 #include "warm/lookup.h"
 
 #include "base/key.h"
@@ -12,7 +12,7 @@ static int lookup_node_compare(const struct lookup *lookup, const unsigned char 
                        number_get(node, 6, 2));
 }
 
-/* The first node of a branch is below all keys. */
+/* Does a binary search in the branch. Its first node counts as lower than all keys. */
 uint64_t lookup_child_find(const struct lookup *lookup, const unsigned char *page)
 {
     size_t low = 0;
@@ -34,8 +34,8 @@ uint64_t lookup_child_find(const struct lookup *lookup, const unsigned char *pag
     return found;
 }
 
-/* The row of a tree lies in a page that contains its own number. From
- * that follows where the map begins. */
+/* Reads the tree's row from the main tree. The page of that row contains its own page number, which
+ * gives the start address of the map. */
 bool lookup_tree_find(const struct warm_view *view, const char *name, struct lookup *lookup,
                       struct tree *ret_tree)
 {

@@ -1,4 +1,5 @@
-/* The steps of LMDB's look-up of a key, for those who must know its pages before they are read. */
+/* Repeats the steps of LMDB's search for a key, for code that must know which page comes next
+ * before it touches that page. */
 #ifndef TIERS_WARM_LOOKUP_H
 #define TIERS_WARM_LOOKUP_H
 
@@ -6,11 +7,11 @@
 #include "warm/table.h"
 #include "warm/warm.h"
 
-/* LMDB's own limit. */
+/* The largest depth of a tree that LMDB supports. */
 #define LOOKUP_DEPTH_MAX 32
 
 struct lookup {
-    struct warm_residency *residency; /* For lookup_page_resident */
+    struct warm_residency *residency; /* The cache that lookup_page_resident uses */
     unsigned char *map;               /* Start of LMDB's file in memory */
     uint64_t map_pages;
     size_t page_bytes;
@@ -18,7 +19,8 @@ struct lookup {
     size_t key_len;
 };
 
-/* The number of a page's nodes. 0: it has an unexpected form. */
+/* Returns the number of nodes in a page, or 0 if the page is malformed or does not have these
+ * flags. */
 static inline size_t lookup_nodes(const struct lookup *lookup, const unsigned char *page,
                                   unsigned flags)
 {
@@ -29,7 +31,7 @@ static inline size_t lookup_nodes(const struct lookup *lookup, const unsigned ch
                : 0;
 }
 
-/* Returns a node; NULL: it does not lie inside the page. */
+/* Returns node `i` of a page, or NULL if its header or key would reach beyond the page. */
 static inline const unsigned char *lookup_node(const struct lookup *lookup,
                                                const unsigned char *page, size_t i)
 {
@@ -41,12 +43,14 @@ static inline const unsigned char *lookup_node(const struct lookup *lookup,
     return page + at;
 }
 
-/* In resident.c. Whether the page is in memory. */
+/* Whether the page is in memory. Defined in warm/resident.c. */
 bool lookup_page_resident(const struct lookup *lookup, uint64_t page);
-/* Finds a tree of the snapshot, and fills in what the look-up knows of the map. */
+/* Finds the tree `name` in the snapshot, and sets `map`, `map_pages` and `page_bytes` of `lookup`.
+ * Returns false if the tree is missing or its row is malformed. */
 bool lookup_tree_find(const struct warm_view *view, const char *name, struct lookup *lookup,
                       struct tree *ret_tree);
-/* The page of a branch's child that has the key. NO_PAGE: the branch has an unexpected form. */
+/* Returns the child page of a branch that covers lookup->key, or NO_PAGE if the branch is
+ * malformed. */
 uint64_t lookup_child_find(const struct lookup *lookup, const unsigned char *page);
 
 #endif

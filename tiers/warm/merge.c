@@ -1,4 +1,21 @@
-/* Chooses what a step merges: see warm/merge.h. */
+/* Chooses the runs and keys that each step of a merge takes. See warm/merge.h; warm/merge_range.c
+ * moves the entries.
+ *
+ * A minor merge:
+ * 1. Find a *group*: at least four of the newest runs, of which the oldest is small beside the
+ *    others together.
+ * 2. Insert an empty target run just before the group.
+ * 3. Each step moves the group's lowest keys into the target. A commit drops the runs that have
+ *    become empty.
+ *
+ * A major merge moves the keys of all runs into the oldest run, the base. Each step starts at the
+ * key where the previous step stopped.
+ *
+ * A failed step aborts its transaction, so the runs are unchanged. After damage, the caller can
+ * exclude the unreadable run from minor merges: see warm_runs_freeze.
+ *
+ * This file also recomputes the Bloom filters of the runs after the index was opened.
+ */
 #include "warm/merge.h"
 
 #include "base/number.h"
@@ -14,13 +31,15 @@
  * time that the size of its run grows fourfold. */
 #define NEWER_FACTOR 3
 #define GROUP_MIN    (NEWER_FACTOR + 1)
-/* Smaller runs count as this much: a merge of them costs no more than its commit. */
+/* The least weight that a run counts for. Merging smaller runs costs no more than the commit
+ * itself. */
 #define WEIGHT_MIN (64u << 10)
-/* With this many runs any group will do. */
+/* From this many runs on, the newest runs are merged whatever their sizes. */
 #define RUNS_CROWDED 32
-/* More would leave no room for a group. */
+/* The most runs that may be frozen. More would leave no room for a group to merge. */
 #define FROZEN_MAX (WARM_RUNS_URGENT - GROUP_MIN)
 
+/* Merges a range and commits. Ends the transaction after a failure too. */
 static int range_step(struct warm_write *write, struct warm_range *range)
 {
     write->cause = range->target == 0 ? WARM_CAUSE_MAJOR_MERGE : WARM_CAUSE_MINOR_MERGE;
@@ -29,7 +48,8 @@ static int range_step(struct warm_write *write, struct warm_range *range)
         warm_write_abort(write);
         return error;
     }
-    /* Look-ups rely on the hand, so it moves with the commit. */
+    /* Store the major merge's position in the list of runs. Look-ups rely on that position, so it
+     * must change together with the commit. */
     if (range->target == 0 && range->last == NULL) {
         struct warm_hand *hand = &write->view.runs->hand;
         hand->next = *range->hand;
@@ -44,13 +64,14 @@ static int range_step(struct warm_write *write, struct warm_range *range)
 
 /* ---- Minor merges ---- */
 
-/* The place of the oldest run that a minor merge may take. */
+/* Returns the index of the oldest run that a minor merge may take. */
 static size_t free_first(const struct warm *warm)
 {
     return number_most(warm->n_frozen, 1);
 }
 
-/* The place behind the newest run that is being merged, or behind those that stay. */
+/* Returns the index after the newest run that is being merged. If no minor merge is under way,
+ * returns the index after the base and the frozen runs. */
 static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
 {
     size_t end = runs->n;
@@ -60,7 +81,8 @@ static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
     return end;
 }
 
-/* A merge that is under way cannot be divided. */
+/* Also freezes all runs of the minor merges that are under way, because such a merge cannot be
+ * split. */
 bool warm_runs_freeze(struct warm *warm)
 {
     const struct warm_runs *runs = warm->runs;
@@ -73,8 +95,8 @@ bool warm_runs_freeze(struct warm *warm)
     return warm->n_frozen <= FROZEN_MAX;
 }
 
-/* The place of the oldest run of a new merge; 0: none is due. Runs that come during a long merge get
- * their own, which goes first. */
+/* Returns the index of the oldest run of a new minor merge, or 0 if none is due. Runs that are
+ * added during a long merge get a merge of their own, which runs first. */
 static size_t group_find(const struct warm *warm, const struct warm_runs *runs, size_t runs_max)
 {
     const size_t least = merged_end(warm, runs);
@@ -101,7 +123,8 @@ bool warm_minor_due(const struct warm *warm, size_t runs_max)
            group_find(warm, warm->runs, runs_max) != 0;
 }
 
-/* Puts an empty run before the group. Its filter must be large enough for all of their keys. */
+/* Starts a minor merge of the runs from `first` on: inserts an empty target run before them, with a
+ * filter that is large enough for all their keys. */
 static int group_begin(struct warm_runs *runs, size_t first)
 {
     struct warm_run target = {.id = warm_runs_id_free(runs), .is_filtered = true};
@@ -137,7 +160,7 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
     while (runs->runs[range.target].into != 0) {
         range.target--;
     }
-    /* Earlier steps have taken the first keys away. */
+    /* Always start at the lowest key: earlier steps have removed the keys that they merged. */
     warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
     return range_step(write, &range);
 }
@@ -234,7 +257,7 @@ bool warm_litter_due(struct warm *warm)
     return is_noted;
 }
 
-/* Readers leave a noted range alone. */
+/* Uses the span without the mutex, because readers do not change it while `is_noted` is set. */
 int warm_litter_step(struct warm *warm, uint64_t bytes)
 {
     bool is_done = false;
@@ -254,7 +277,7 @@ uint64_t warm_lists_take(struct warm *warm)
 
 /* ---- Filters ---- */
 
-/* The place of the newest run without a filter; 0: none. */
+/* Returns the index of the newest run whose filter is incomplete, or 0 if there is none. */
 static size_t unfiltered_find(const struct warm_runs *runs)
 {
     size_t i = runs->n > 0 ? runs->n - 1 : 0;
@@ -269,7 +292,8 @@ bool warm_filters_due(const struct warm *warm)
     return unfiltered_find(warm->runs) >= free_first(warm);
 }
 
-/* Adds the keys behind the hand, which has the id of the run. TIERS_NOT_FOUND: they were its last. */
+/* Adds the run's keys after `hand` to its filter, until *bytes is used up. Starts at the first key
+ * if `hand` has another run id. Returns TIERS_NOT_FOUND once the filter is complete. */
 static int filter_fill(struct warm_view *view, const struct warm_run *run, struct warm_name *hand,
                        uint64_t *bytes)
 {
@@ -294,7 +318,8 @@ static int filter_fill(struct warm_view *view, const struct warm_run *run, struc
     return error ? error : TIERS_NOT_FOUND;
 }
 
-/* Such a run gets no keys, but loses some. So its filter holds only for lists from now on. */
+/* Fills the incomplete filters, newest run first, and publishes a new list of runs. Older snapshots
+ * must not use these filters: the run gains no keys, but may since have lost some to a merge. */
 int warm_filters_step(struct warm *warm, uint64_t bytes)
 {
     struct warm_read *read = NULL;

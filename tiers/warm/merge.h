@@ -1,11 +1,11 @@
-/* Merges keep the runs few, and remove their garbage. Mover thread, between two write transactions, unless a
- * comment says otherwise.
+/* Merges keep the number of runs small, and remove replaced and deleted entries. Call these
+ * functions on the mover thread, between two write transactions, unless a comment says otherwise.
  *
- * A step is one transaction. It takes a range of keys out of neighbouring runs, and puts the newest entry of
- * each key into the oldest of them. So every commit leaves a plain list of runs, and no merge has to be
- * finished: a restart forgets where it was.
+ * A step is one transaction. It takes a range of keys out of neighbouring runs, and puts the newest
+ * entry of each key into the oldest of these runs. So every commit leaves a valid list of runs, and
+ * no merge has to be finished: a restart forgets its progress.
  *
- * Errors as for warm_write_commit. A step reads about `bytes`.
+ * A step reads about `bytes`. The errors are those of warm_write_commit.
  */
 #ifndef TIERS_WARM_MERGE_H
 #define TIERS_WARM_MERGE_H
@@ -19,36 +19,46 @@
 bool warm_minor_due(const struct warm *warm, size_t runs_max);
 int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
 
-/* After a minor merge or a filter has met damage: these leave that run and the older ones alone from now on.
- * False: there are too many. */
+/* Excludes the run in which a minor merge or warm_filters_step has just met damage, and all older
+ * runs, from both jobs. Returns false if too many runs are then frozen. */
 bool warm_runs_freeze(struct warm *warm);
 
-/* A *major* merge moves the entries of all runs, and the rows of an earlier format, into the base. Its hand
- * goes round the keys, and skips ranges that only the base has. *ret_is_last: the round has ended. */
+/* Does one step of the *major* merge, which moves the entries of all runs, and the rows of an
+ * earlier format, into the base. Successive steps cycle through the keys, and skip ranges that only
+ * the base has. Sets *ret_is_last when a round over all keys has ended. */
 int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
-/* The same, but a step that begins before this user key ends right behind it. `key_len` 0: none. */
+/* Works like warm_major_step, but a step that begins before this user key stops just after it at
+ * the latest. `key_len` 0 sets no such limit. */
 int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
                        bool *ret_is_last);
 
-/* A *span* is a range of user keys that a major merge has yet to pass. The caller frees it. NULL: out of memory. */
 struct key_range;
+/* Allocates a *span*: a range of user keys that warm_span_step is to merge into the base. The
+ * caller frees it. Returns NULL if memory is short. */
 struct warm_span *warm_span_new(const struct key_range *range);
-/* The same for all of the kept space. */
+/* Allocates a span that covers all kept versions (tiers/kept.h). */
 struct warm_span *warm_span_new_kept(void);
+/* Merges the first part of the span into the base, and shrinks the span by that part. */
 int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done);
 
-/* *Litter* is a range of deleted keys that a reader had to pass. Its step is a major one. */
+/* Whether a reader has reported a range with many tombstones, the entries of deleted keys. */
 bool warm_litter_due(struct warm *warm);
+/* Does one step of a major merge over the reported range, which removes its tombstones. */
 int warm_litter_step(struct warm *warm, uint64_t bytes);
-/* Any thread. `last` has its space; NULL: the range has no end. One range is kept at a time. */
 struct warm_name;
 struct MDB_val;
+/* Reports a range in which a reader had to skip many tombstones. The report is ignored while
+ * another range is pending. `last` begins with the byte of its space; NULL means no end. Any thread
+ * may call it. */
 void warm_litter_note(struct warm *warm, const struct warm_name *first, const struct MDB_val *last);
 
-/* The reads of bounded ranges of user keys since the last call. Each has paid for every run. */
+/* Returns the number of reads of bounded ranges of user keys since the last call. Each such read
+ * had to search every run. */
 uint64_t warm_lists_take(struct warm *warm);
 
-/* Most filters are not stored (warm/filter_file.h). After the opening, look-ups read every run whose filter is still missing. */
+/* Whether a Bloom filter still has to be computed by warm_filters_step. Most filters are not stored
+ * (warm/filter_file.h). So after opening, look-ups must read every run whose filter is still
+ * missing. */
 bool warm_filters_due(const struct warm *warm);
 int warm_filters_step(struct warm *warm, uint64_t bytes);
 

@@ -1,13 +1,24 @@
-/* See warm/merge_range.h.
+/* Moves a range of keys from several runs into the oldest of them, the *target*. See
+ * warm/merge_range.h.
  *
- * Each run is read block by block. A block is copied and deleted when it is entered. Its entries before and
- * behind the range go back into its own run. So all runs, the target too, have a source and an appender.
+ * Each run, the target too, has a source that reads it and an appender that writes it. When a
+ * source enters a block, the block is copied to memory and deleted from the tree.
  *
- * A damaged block hides all older keys back to the block before it. So the first entry behind the range becomes a
- * *fence*: a block of its own. The next one then spans few keys.
- * A minor merge passes the fences of its runs on to the target.
+ * 1. In each newer run, enter the first block of the range. Append its entries before the range
+ *    back to that run.
+ * 2. Take the lowest key of the newer runs. Copy the target's own entries below that key, and then
+ *    append the key's newest entry. Drop a deletion if no older entry remains.
+ * 3. Repeat step 2 until the range ends, or the byte limit is reached.
+ * 4. Append the rest of each entered block back to its run.
  *
- * Items are copied as they are, and only those of rows are decoded. A damaged one stays damaged. */
+ * A damaged block hides the older entries of all keys back to the previous block of its run. So the
+ * first entry after the emptied range becomes a *fence*: a block of its own. The next block then
+ * spans few keys. A minor merge passes the fences of its runs on to the target.
+ *
+ * Items are copied unchanged, so a damaged item stays damaged. Only items of an earlier format are
+ * decoded. A damaged block fails the merge, and its run is noted in `unreadable_run`. After any
+ * failure the caller must abort the transaction.
+ */
 #include "warm/merge_range.h"
 
 #include "base/number.h"
@@ -20,15 +31,18 @@
 
 #include <stdlib.h>
 
-/* After this many blocks without a change the target skips to the next one. That leaves a block partly empty. */
+/* After copying this many of the target's blocks unchanged, the merge jumps to the block of the
+ * next key. Each jump leaves a block partly empty. */
 #define UNCHANGED_BLOCKS_MAX 8
 
+/* The writing side of one run, and the buffer for its source's current block. */
 struct side {
     struct warm_appender appender;
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
-/* The sources, oldest first. The newer runs follow. */
+/* Indexes of the sources, oldest first: the rows of an earlier format, the target, and from NEWER
+ * on the newer runs. */
 enum { ROWS, TARGET, NEWER };
 
 struct merge {
@@ -37,11 +51,14 @@ struct merge {
     struct side *sides;
     size_t n;
     bool is_major;
-    uint64_t cut, at_fence; /* A bit for each source: an entry has left its run; it is at a fence */
-    bool wants_fence;       /* For the target's next entry */
+    /* One bit for each source. `cut`: an entry has moved out of its run. `at_fence`: its current
+     * block is a fence. */
+    uint64_t cut, at_fence;
+    bool wants_fence; /* The target's next entry must become a fence */
     uint64_t bytes;
 };
 
+/* Moves source `i` as warm_source_enter does, and deletes the entered block from the tree. */
 static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool behind)
 {
     struct warm_source *source = &merge->sources[i];
@@ -63,7 +80,8 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
                                  source->block.check);
 }
 
-/* Takes the present entry out of its run. At the end of a block the source is done for now. */
+/* Subtracts the current entry from the counts of its run, and advances within the block. At the end
+ * of the block, the source is done until it enters another block. */
 static inline int entry_leave(struct merge *merge, size_t i)
 {
     struct warm_source *source = &merge->sources[i];
@@ -74,7 +92,8 @@ static inline int entry_leave(struct merge *merge, size_t i)
     return source->is_done ? 0 : warm_block_next(&source->block, &source->name, &source->entry);
 }
 
-/* Gives the entries of the present block back to its run: all, or those below a key. */
+/* Appends the current block's entries with keys below `below` back to their own run. With NULL,
+ * appends all remaining entries. */
 static int entries_keep(struct merge *merge, size_t i, const MDB_val *below)
 {
     struct warm_source *source = &merge->sources[i];
@@ -87,6 +106,7 @@ static int entries_keep(struct merge *merge, size_t i, const MDB_val *below)
     return error;
 }
 
+/* Appends an entry to run `i` as a block of its own. */
 static int fence_append(struct merge *merge, size_t i, const struct warm_entry *entry)
 {
     struct warm_appender *appender = &merge->sides[i].appender;
@@ -95,6 +115,7 @@ static int fence_append(struct merge *merge, size_t i, const struct warm_entry *
     return error ? error : warm_append_end(merge->write, appender);
 }
 
+/* Turns the current entry of run `i` into a fence, if entries before it have left the run. */
 static int fence_keep(struct merge *merge, size_t i)
 {
     if ((merge->cut >> i & 1) == 0 || merge->sources[i].is_done) {
@@ -104,6 +125,7 @@ static int fence_keep(struct merge *merge, size_t i)
     return error ? error : entry_leave(merge, i);
 }
 
+/* Deletes the current row of an earlier format, and advances to the next row. */
 static int row_pass(struct merge *merge)
 {
     const struct warm_entry *entry = &merge->sources[ROWS].entry;
@@ -118,6 +140,7 @@ static int row_pass(struct merge *merge)
     return error ? error : source_enter(merge, ROWS, &entry->key, true);
 }
 
+/* Drops the current entry of source `i`, and advances, into the next block if necessary. */
 static int source_pass(struct merge *merge, size_t i)
 {
     const struct warm_source *source = &merge->sources[i];
@@ -129,6 +152,7 @@ static int source_pass(struct merge *merge, size_t i)
     return error || !source->is_done ? error : source_enter(merge, i, &source->entry.key, true);
 }
 
+/* Appends a row of an earlier format to the target. A large item goes into the tree "values". */
 static int row_take(struct merge *merge, struct warm_entry entry)
 {
     const MDB_val key = warm_key_plain(&entry.key), stored = entry.item;
@@ -149,7 +173,8 @@ static int row_take(struct merge *merge, struct warm_entry entry)
     return warm_append(merge->write, &merge->sides[TARGET].appender, &entry);
 }
 
-/* Moves the key that these sources are at, a bit for each. The target's own source stays. */
+/* Appends the newest entry of one key to the target. `sources` has a bit for each source that is at
+ * this key. Advances all of them except the target's own source. */
 static int key_move(struct merge *merge, uint64_t sources)
 {
     struct warm_appender *target = &merge->sides[TARGET].appender;
@@ -174,7 +199,8 @@ static int key_move(struct merge *merge, uint64_t sources)
     return error;
 }
 
-/* Passes the target's entries below the key. Afterwards its source is at the key, behind it, or done. */
+/* Advances the target over its entries below `key`, and keeps these entries. Afterwards its source
+ * is at or after the key, or is done. Clears *has_more when the target has no further block. */
 static int target_reach(struct merge *merge, const MDB_val *key, bool *has_more)
 {
     struct warm_source *source = &merge->sources[TARGET];
@@ -192,7 +218,7 @@ static int target_reach(struct merge *merge, const MDB_val *key, bool *has_more)
     return error;
 }
 
-/* The sources with the least key, the target aside. */
+/* Returns a bit for each source that is at the lowest key. Ignores the target. */
 static uint64_t least_find(struct merge *merge)
 {
     struct warm_source *target = &merge->sources[TARGET];
@@ -203,6 +229,8 @@ static uint64_t least_find(struct merge *merge)
     return least;
 }
 
+/* Runs steps 2 and 3 of the list at the top of this file, and stores in `range` where it has
+ * stopped. */
 static int keys_move(struct merge *merge, struct warm_range *range)
 {
     const struct warm_source *target = &merge->sources[TARGET];
@@ -226,7 +254,8 @@ static int keys_move(struct merge *merge, struct warm_range *range)
         const bool replaces = !target->is_done && warm_val_compare(&target->entry.key, key) == 0;
         error = error ? error : key_move(merge, least | (uint64_t)replaces << TARGET);
         error = error || !replaces ? error : entry_leave(merge, TARGET);
-        /* Blocks are copies, but a row may lie in a page that a spill frees. */
+        /* Spill only when no rows of an earlier format are left. Blocks are read from copies, but a
+         * row may lie in a page that a spill frees. */
         if (error == 0 && range->bytes > 2 * (uint64_t)WARM_SPILL_BYTES &&
             merge->sources[ROWS].is_done) {
             error = warm_spill_if_due(merge->write);
@@ -235,6 +264,7 @@ static int keys_move(struct merge *merge, struct warm_range *range)
     return error;
 }
 
+/* Runs steps 1 to 4 of the list at the top of this file. */
 static int sources_merge(struct merge *merge, struct warm_range *range)
 {
     struct warm_runs *runs = merge->write->view.runs;
@@ -251,7 +281,8 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
             error = entries_keep(merge, i, &first);
         }
     }
-    merge->bytes = 0; /* So that the smallest step gets ahead */
+    /* The first blocks do not count, so that even the smallest step makes progress. */
+    merge->bytes = 0;
     error = error ? error : keys_move(merge, range);
     for (size_t i = TARGET; i < merge->n && error == 0; i++) {
         error = fence_keep(merge, i);

@@ -6,13 +6,15 @@
 #include "warm/warm.h"
 
 struct warm_range {
-    size_t target;        /* The place of the run that gets the entries */
-    size_t end;           /* The runs between the two give theirs */
-    bool takes_rows;      /* So do the rows of an earlier format */
-    uint64_t bytes;       /* It stops after this many, even within the range */
-    const MDB_val *pause; /* It also stops behind this key, with its space. May be NULL */
-    const MDB_val *last;  /* The last key, with its space; NULL: there is no end */
-    /* The first key. It becomes the first one that was not merged, or the very first after the range */
+    size_t target;   /* Index of the run that receives the entries */
+    size_t end;      /* The entries come from the runs target + 1 to end - 1 */
+    bool takes_rows; /* The rows of an earlier format are merged too */
+    uint64_t bytes;  /* The merge stops after reading this many bytes, even within the range */
+    /* The merge also stops after this key, which has its space byte. May be NULL. */
+    const MDB_val *pause;
+    const MDB_val *last; /* The last key of the range, with its space byte. NULL: no end */
+    /* In: the first key of the range. Out: the first key that was not merged, or the lowest
+     * possible key if the range is done. */
     struct warm_name *hand;
     bool is_done; /* Result: nothing is left in the range */
 };

@@ -1,4 +1,10 @@
-/* See warm/namer.h. */
+/* Works out which user keys a damaged block or item makes unreadable, and reports them. See
+ * warm/namer.h.
+ *
+ * - A damaged block hides the keys after the previous sound block of its run, up to its own name.
+ * - If its name is in doubt too, the range extends to the first key of the next sound block.
+ * - A damaged item hides only its key, and only if a look-up of that key fails.
+ */
 #include "warm/namer.h"
 
 #include "base/number.h"
@@ -7,13 +13,15 @@
 #include "warm/private.h"
 #include "warm/twins.h"
 
-/* `after` NULL: only the key `last`. */
+/* Reports the range of keys above `after`, up to `last`. If `after` is NULL, reports only the key
+ * `last`. */
 static void hidden_tell(const struct warm_namer *namer, const MDB_val *after, const MDB_val *last)
 {
     struct tiers_hidden hidden = {.is_range = after != NULL,
                                   .last_len = number_least(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
     memcpy(hidden.last, last->mv_data, hidden.last_len);
-    /* The name of a stopgap may end with bytes 0xFF. The bound behind it is easier to read. */
+    /* The placeholder of a reindex for lost blocks may have a name that ends with bytes 0xFF. Round
+     * such a bound up to the next shorter key, which is easier to read. */
     for (bool carries = after != NULL && hidden.last_len == TIERS_HIDDEN_KEY_BYTES &&
                         hidden.last[hidden.last_len - 1] == UINT8_MAX;
          carries && hidden.last_len > 0; hidden.last_len -= carries) {
@@ -26,7 +34,8 @@ static void hidden_tell(const struct warm_namer *namer, const MDB_val *after, co
     namer->tell(namer->context, &hidden);
 }
 
-/* Whether the look-up of a key with its space meets damage. It does not if a newer run or a twin answers. */
+/* Whether a look-up of `key`, which has its space byte, meets damage. It does not if a newer run or
+ * a duplicate of the block answers. */
 static bool lookup_fails(const struct warm_namer *namer, const MDB_val *key)
 {
     const MDB_val plain = warm_key_plain(key);
@@ -42,7 +51,9 @@ static bool lookup_fails(const struct warm_namer *namer, const MDB_val *key)
     return fails;
 }
 
-/* Long names do not come in their order. So this looks for a block shortly before one, which differs in what is told. */
+/* Looks up a block shortly before the long name `name`, and notes it as the last sound block. This
+ * is needed because the scrubber does not visit long names in key order. The two names must differ
+ * within the bytes that a report shows. */
 static void passed_find(struct warm_namer *namer, const MDB_val *name)
 {
     enum { STEPS_MAX = 256 };
@@ -66,7 +77,7 @@ static void passed_find(struct warm_namer *namer, const MDB_val *name)
     warm_read_close(read);
 }
 
-/* A block has the keys of its run behind the block before it, up to its name. */
+/* Reports the user keys after the last sound block of the same run, up to `name`. */
 static void block_hidden_tell(const struct warm_namer *namer, const MDB_val *name)
 {
     const unsigned char *bytes = name->mv_data, *passed = namer->passed.bytes;
@@ -116,7 +127,8 @@ void warm_namer_block_fail(struct warm_namer *namer, const MDB_val *name, const 
     }
     namer->hides_gap = !warm_gap_name_holds(name, data);
     namer->hidden_run = *(const unsigned char *)name->mv_data;
-    /* A stopgap of recover/reindex_runs.c has no keys before its name. */
+    /* Report the keys up to the name, unless the row is a one-byte placeholder of
+     * recover/reindex_runs.c that only hides keys after its name. */
     if (!namer->hides_gap || data->mv_size > 1) {
         block_hidden_tell(namer, name);
     }

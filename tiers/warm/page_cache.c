@@ -1,4 +1,5 @@
-/* See warm/page_cache.h. */
+/* Tests with mincore whether mapped ranges are in memory, and prefetches them with madvise. See
+ * warm/page_cache.h. */
 #include "warm/page_cache.h"
 
 #include <sys/mman.h>

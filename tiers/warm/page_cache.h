@@ -1,7 +1,9 @@
-/* Asks the kernel about ranges of the index's map. Any thread.
+/* Asks the kernel whether ranges of LMDB's memory map are in the page cache, and prefetches them.
+ * Any thread may call these functions.
  *
- * The kernel's pages may differ from LMDB's: those have at most 32 KiB, and keep the size of the host that made the
- * file. So a range may begin anywhere. */
+ * A range need not be aligned, because the kernel's page size may differ from LMDB's. LMDB's pages
+ * have at most 32 KiB, and keep the size of the machine that created the file.
+ */
 #ifndef TIERS_WARM_PAGE_CACHE_H
 #define TIERS_WARM_PAGE_CACHE_H
 
@@ -9,9 +11,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* False: a part is not in memory, the kernel cannot tell, or the range has over 1,024 of its pages. */
+/* Whether the whole range is in memory. Also returns false if the kernel cannot tell, or if the
+ * range has over 1,024 kernel pages. */
 bool page_cache_has(const void *start, size_t bytes);
-/* The same for up to 64 adjacent ranges, with a bit for each. */
+/* Tests up to 64 adjacent ranges of `part_bytes` each, like page_cache_has. Returns one bit for
+ * each range. */
 uint64_t page_cache_parts(const void *start, size_t part_bytes, unsigned n);
 /* Begins to read the range. Only advice: if it fails, each page is read at its use. */
 void page_cache_fetch(const void *start, size_t bytes);

@@ -1,4 +1,4 @@
-/* LMDB's pages and nodes: see warm/pages.h. */
+/* Reads LMDB's pages from the file, and checks and decodes their nodes. See warm/pages.h. */
 #include "warm/pages.h"
 
 #include "base/error_text.h"
@@ -13,7 +13,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* The last page in the meta page may lie this far beyond the end of the file. */
+/* The last page number in a meta page may exceed twice the file's length by at most this many
+ * pages. */
 #define PAGES_AHEAD_MAX (1u << 20)
 
 int warm_pages_damaged(struct warm_pages *pages, uint64_t page, const char *format, ...)

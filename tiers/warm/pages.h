@@ -1,7 +1,8 @@
-/* Reads LMDB's pages without LMDB, and takes them apart. For code that checks them: it trusts no
- * byte.
+/* Reads and decodes LMDB's pages without LMDB, for code that checks them. No byte of the file is
+ * trusted.
  *
- * Damage is TIERS_CORRUPT, and one sentence that names file and page. One thread.
+ * On damage a function returns TIERS_CORRUPT, and writes an error text that names the file and the
+ * page. A struct warm_pages belongs to one thread.
  */
 #ifndef TIERS_WARM_PAGES_H
 #define TIERS_WARM_PAGES_H
@@ -15,28 +16,28 @@
 struct warm_pages {
     int fd;
     const char *name;
-    struct meta meta;    /* The newer meta page. page_bytes is set first */
-    uint64_t file_pages; /* Length of the file */
+    struct meta meta;    /* The newer meta page. Set its page_bytes before the first read */
+    uint64_t file_pages; /* Length of the file, in pages */
     uint64_t bytes_read;
-    char *error_text; /* May be NULL */
+    char *error_text; /* Receives the description of a failure. May be NULL */
     size_t error_text_size;
 };
 
 /* A node of a branch or leaf page; key and data point into it. */
 struct warm_node {
-    uint32_t data_len; /* Leaf */
-    uint64_t page;     /* Branch */
+    uint32_t data_len; /* In a leaf: the size of the row's data */
+    uint64_t page;     /* In a branch: the child page */
     unsigned flags;
     MDB_val key;
-    const unsigned char *data; /* Leaf: the part inside the page */
+    const unsigned char *data; /* In a leaf: the data, or the number of its overflow page */
     size_t bytes;              /* Size of the node in the page */
 };
 
-/* Stores a sentence about the damaged page. Returns TIERS_CORRUPT. */
+/* Writes an error text about the damaged page. Returns TIERS_CORRUPT. */
 int warm_pages_damaged(struct warm_pages *pages, uint64_t page, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* 0, TIERS_IO, or TIERS_CORRUPT: the file is too short. */
+/* Reads `n` bytes of the file. Returns 0, TIERS_IO, or TIERS_CORRUPT if the file is too short. */
 int warm_pages_read(struct warm_pages *pages, void *bytes, size_t n, uint64_t offset);
 
 /* Chooses the newer of the two meta pages as pages->meta. Even transactions write page 0, odd ones
@@ -50,18 +51,20 @@ int warm_pages_length_check(struct warm_pages *pages);
 
 /* Reads one page, and checks its number and kind. */
 int warm_page_read(struct warm_pages *pages, uint64_t number, unsigned flags, unsigned char *bytes);
-/* Checks all nodes of a page. *ret_n: their number. 0 or TIERS_CORRUPT. */
+/* Checks the bounds of all nodes of a page, and sets *ret_n to their number. Returns 0 or
+ * TIERS_CORRUPT. */
 int warm_page_check(struct warm_pages *pages, uint64_t number, const unsigned char *page,
                     bool branch, size_t *ret_n);
-/* A node of a page that may be damaged. False: it does not lie within the page's nodes. */
+/* Decodes node `i` of a page that may be damaged. Returns false if the node lies outside the page's
+ * area for nodes. */
 bool warm_page_node_find(const struct warm_pages *pages, const unsigned char *page, size_t i,
                          bool branch, struct warm_node *ret_node);
 /* Returns a node. The page must have passed warm_page_check. */
 struct warm_node warm_page_node(const struct warm_pages *pages, const unsigned char *page, size_t i,
                                 bool branch);
 
-/* Checks the root, depth and flags of a tree. `numbers`: its keys are numbers. 0 or
- * TIERS_CORRUPT. */
+/* Checks the root, depth and flags of a tree. Set `numbers` if the tree must have integer keys.
+ * Returns 0 or TIERS_CORRUPT. */
 int warm_pages_tree_check(struct warm_pages *pages, const struct tree *tree, bool numbers);
 
 #endif

@@ -1,4 +1,5 @@
-/* Shared by the files of the warm tier. No other part of the engine includes it. */
+/* The state of an open warm index and of its write transaction. Only the warm tier, the recovery
+ * code in tiers/recover, and tests include this header. */
 #ifndef TIERS_WARM_PRIVATE_H
 #define TIERS_WARM_PRIVATE_H
 
@@ -16,9 +17,16 @@
 #define WARM_FILE_MODE  0600
 #define WARM_PATH_BYTES 4096
 
-/* The index has a higher format from its first item with claims on, from its first frame or
- * dictionary on, from its first long key on, once it may have runs, from its first kept version or twin on, and from its first wide block on. Each format includes those below. An older program
- * refuses it, instead of taking the item for damage. */
+/* The formats of the index. Each includes the lower ones. The index moves to a higher format when
+ * it first needs it, so that an older program refuses the index instead of reporting damage:
+ *
+ *   CLAIMS     an item with a lease or a lock
+ *   FRAMES     a compressed value, or a dictionary
+ *   LONG_KEYS  a long key (warm/long_keys.h)
+ *   RUNS       permission to write runs (warm_runs_begin)
+ *   KEPT       a kept version (tiers/kept.h), or a duplicate row (warm/twins.h)
+ *   WIDE       a wide block (warm/block.h)
+ */
 #define WARM_FORMAT           2
 #define WARM_FORMAT_CLAIMS    3
 #define WARM_FORMAT_FRAMES    4
@@ -28,11 +36,11 @@
 #define WARM_FORMAT_WIDE      8
 
 #define WARM_NOT_OPENED (-2)
-/* A transaction that may add a run first merges, if there are this many. */
+/* With this many runs, a transaction that may add a run must merge first. */
 #define WARM_RUNS_URGENT (WARM_RUNS_MAX - 8)
 #define WARM_MOVES       (1u << 18)
 
-/* See warm/merge.h. */
+/* A range of keys that is still to be merged into the base: see warm/merge.h. */
 struct warm_span {
     struct warm_name first, last;
 };
@@ -40,51 +48,55 @@ struct warm_span {
 struct warm {
     MDB_env *env;
     MDB_dbi main;
-    MDB_dbi trees[WARM_TREES]; /* The last two from WARM_FORMAT_RUNS on */
+    MDB_dbi trees[WARM_TREES]; /* "blocks" and "values" exist only from WARM_FORMAT_RUNS on */
     MDB_dbi segments;
     MDB_dbi meta;
     int lock_fd;
-    _Atomic int direct_fd;    /* For leaves.c; WARM_NOT_OPENED at first */
-    bool is_checked;          /* See warm_checked */
-    bool adds_up;             /* See warm_adds_up */
-    bool has_damaged_pages;   /* Only the lenient check has accepted the file */
-    struct warm_scrub *scrub; /* The mover's; NULL: none */
+    _Atomic int direct_fd;  /* The O_DIRECT descriptor of warm/leaves.c; WARM_NOT_OPENED at first */
+    bool is_checked;        /* The whole file was checked at opening: see warm_checked */
+    bool adds_up;           /* The digests matched the state hash at opening: see warm_adds_up */
+    bool has_damaged_pages; /* The file has passed warm_check only with `is_lenient` */
+    struct warm_scrub *scrub; /* The scrubber, which the mover thread owns, or NULL */
     uint64_t page_bytes;
     uint64_t map_bytes;
-    _Atomic uint64_t commits;              /* See warm_read_refresh */
-    atomic_bool compresses;                /* See warm_compression_begin */
-    atomic_bool may_have_runs;             /* See warm_runs_begin */
-    atomic_bool may_be_wide;               /* See warm_wide_begin */
-    atomic_bool may_overwrite;             /* See warm_overwrite_allow */
-    atomic_bool has_peers;                 /* The owner has said that it may not overwrite */
-    atomic_bool is_inexact;                /* See warm_is_inexact */
-    atomic_bool is_cached;                 /* See warm_cached_set */
-    atomic_bool has_long_keys[WARM_TREES]; /* Set before the commit of the first one, for good */
+    _Atomic uint64_t commits;  /* Commits since the opening: see warm_read_refresh */
+    atomic_bool compresses;    /* Set by warm_compression_begin */
+    atomic_bool may_have_runs; /* Set by warm_runs_begin */
+    atomic_bool may_be_wide;   /* Set by warm_wide_begin */
+    atomic_bool may_overwrite; /* Unreadable keys may be overwritten: see warm_overwrite_allow */
+    atomic_bool has_peers;     /* warm_overwrite_allow was last called with false */
+    atomic_bool is_inexact;    /* An unreadable item was overwritten: see warm_is_inexact */
+    atomic_bool is_cached;     /* The pages seem to be in memory: see warm_cached_set */
+    /* Set before a tree's first long key is committed, and never cleared. */
+    atomic_bool has_long_keys[WARM_TREES];
     struct warm_dictionaries dictionaries;
-    /* These belong to the writer. */
-    bool dictionaries_due; /* The next commit must write their row */
-    bool has_vital;        /* See warm/vital.h */
+    /* Only the thread of the write transaction uses the fields from here to the mutex. */
+    bool dictionaries_due; /* The next commit must write the row of the dictionaries */
+    bool has_vital;        /* The file with copies of pages may exist: see warm/vital.h */
     struct warm_encoder encoder;
     struct warm_census census;
-    /* By the hash of a key: the low bits of the last transaction that has changed it, flushes aside. See put.c */
+    /* A table indexed by the hash of a key. Holds the low bits of the last transaction that has
+     * changed such a key other than by a flush. See warm/put.c. */
     uint32_t *moves;
-    size_t n_frozen;              /* See warm_runs_freeze */
-    uint8_t unreadable_run;       /* Where the last merge or filter has met damage; 0: unknown */
-    struct warm_name filter_hand; /* The last key of a filter that is being filled */
-    struct warm_name
-        twins_hand; /* The last block of warm_twins_step. Without a length, only its run */
-    /* The mutex guards the following fields, which only the writer changes, the litter aside. They describe
-     * the last committed transaction. */
+    size_t n_frozen; /* Number of oldest runs that minor merges skip: see warm_runs_freeze */
+    /* Id of the run in which the last merge or filter step met damage. 0: unknown. */
+    uint8_t unreadable_run;
+    struct warm_name filter_hand; /* The run and the key that warm_filters_step has added last */
+    /* The last block that warm_twins_step has handled. With a length of 0, only the run id is
+     * valid. */
+    struct warm_name twins_hand;
+    /* The mutex guards the following fields, which describe the last committed transaction. Only
+     * the writing thread changes them, except that readers report a range of tombstones. */
     pthread_mutex_t mutex;
     struct warm_runs *runs;
-    struct warm_runs *runs_coming; /* Of a commit that is under way; else NULL */
+    struct warm_runs *runs_coming; /* The list of a commit that is under way, or NULL */
     struct tiers_position position;
-    struct warm_usage usage; /* Its cold keys include kept versions */
+    struct warm_usage usage; /* Here `cold_keys` includes kept versions */
     struct warm_kept kept;
     uint64_t next_segment;
     uint64_t format;
     struct warm_written written;
-    _Atomic uint64_t lists; /* See warm_lists_take. Needs no mutex */
+    _Atomic uint64_t lists; /* Counts range reads for warm_lists_take. Needs no mutex */
     struct {
         bool is_noted;
         struct warm_span span;
@@ -98,15 +110,16 @@ struct warm_segment_change {
     int64_t records;
 };
 
-/* Most transactions touch the items of one or two segments. */
+/* The number of segments whose changes a transaction buffers. Most transactions touch the items of
+ * one or two segments. */
 #define WARM_SEGMENT_CHANGES_MAX 8
 
 struct warm_write {
-    struct warm_view view; /* LMDB closes its cursors with the transaction */
+    struct warm_view view; /* LMDB closes the view's cursors when the transaction ends */
     struct warm_name last; /* The last key that was put or deleted */
-    struct warm_run run;   /* The new one. The list gets it with the commit */
+    struct warm_run run;   /* The new run. The commit adds it to the list of runs */
     struct warm_appender appender;
-    uint64_t *hashes; /* Of its keys, for its filter */
+    uint64_t *hashes; /* Hashes of the new run's keys, for its Bloom filter */
     size_t hashes_max;
     struct warm_segment_change changes[WARM_SEGMENT_CHANGES_MAX]; /* Most recently used first */
     size_t n_changes;
@@ -116,52 +129,62 @@ struct warm_write {
     uint64_t next_segment;
     uint64_t format;
     struct warm_census census;
-    uint64_t passed_sum;    /* Growth of the sum in the part that the scrubber has passed */
-    uint64_t changed_bytes; /* Since the last spill, estimated */
-    uint64_t spilled_bytes; /* The same, before it */
+    /* Change of warm_totals.sum in rows that the scrubber has already passed. */
+    uint64_t passed_sum;
+    uint64_t changed_bytes; /* Estimated bytes changed since the last spill (warm/spill.h) */
+    uint64_t spilled_bytes; /* Estimated bytes changed before the last spill */
     enum warm_cause cause;
-    bool disk_short; /* At the beginning. By the time of a failure, space may be free again */
+    /* The disk was nearly full when the transaction began. By the time of a failure, space may be
+     * free again. */
+    bool disk_short;
 };
 
-/* See warm/twins.h. Earlier releases could not keep twins true, so it takes warm_wide_begin, too. */
+/* Whether no peer has a copy of the state, so that the index keeps duplicates of important rows
+ * (warm/twins.h). This also needs warm_wide_begin, because earlier releases would not update the
+ * duplicates. */
 static inline bool warm_is_alone(const struct warm *warm)
 {
     return warm->may_overwrite && warm->may_be_wide;
 }
 
-/* As warm_open, only for reading. It checks the structure of the whole file, but no block and no item. */
+/* Opens an index like warm_open, but read-only. Checks the structure of the whole file, but no
+ * block and no item. */
 int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
                       size_t error_text_size);
 
-/* Reads a whole index that is closed. 0: it has no damage, or only such as the engine endures. */
+/* Checks a whole index, which must be closed. Returns 0 if it has no damage, or only damaged blocks
+ * and items, with which the engine can go on serving. */
 int warm_structure_check(const char *directory);
-/* The same. It also tells whether there is such damage, and describes what it finds. */
+/* Works like warm_structure_check. Also tells whether blocks or items are damaged, and describes
+ * the damage in `error_text`. */
 int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *error_text,
                      size_t error_text_size);
-/* Opens a file for reads that bypass the page cache, if the file system can do that. Tries one into `page`, which is
- * aligned. Returns as file_open does. */
+/* Opens a file for reads that bypass the page cache, if the file system supports them. Tests that
+ * by a read into `page`, which must be aligned. Returns what file_open returns. */
 int warm_uncached_open(const char *path, void *page, size_t page_bytes);
 /* Locks the directory against other processes. The caller closes *ret_fd, which is set after some failures, too. */
 int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
                         size_t error_text_size);
 
-/* Translates an error of LMDB: 0, an MDB_ code or an errno value. */
+/* Translates a result of LMDB (0, an MDB_ code or an errno value) into 0 or a TIERS_ code. */
 int warm_error(int lmdb_error);
 
-/* The lowest format that is not below `format` and has such rows. */
+/* Returns the lowest format, at least `format`, that can store this item under a key of this
+ * length. */
 uint64_t warm_format_with(uint64_t format, size_t key_len, const struct warm_item *item);
-/* The row that names the format. Returns an error of LMDB. */
+/* Writes the row that names the format. Returns an error of LMDB. */
 int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
-/* TIERS_CORRUPT: it is missing or damaged. TIERS_VERSION: it names an unknown format. */
+/* Reads the format. Returns TIERS_CORRUPT if its row is missing or damaged, and TIERS_VERSION if
+ * the format is unknown. */
 int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);
 
-/* The row with the number of long keys. Returns an error of LMDB. */
+/* Writes the row with the number of long keys. Returns an error of LMDB. */
 int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n);
 
 /* Opens the trees "blocks" and "values". Returns an error of LMDB. */
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
 
-/* The snapshot, between begin and end. */
+/* Returns the view of the snapshot. Call it between warm_read_begin and warm_read_end. */
 struct warm_view *warm_read_view(struct warm_read *read);
 /* Takes the folios of an inline value out of the resident set. The page cache keeps them, and
  * pointers into them stay valid. */
@@ -173,31 +196,34 @@ void warm_unmap(struct warm_view *view, const void *value, size_t value_len);
  * The transaction may then be repeated, whatever the cause, even after a failed sync. It writes all
  * its pages anew, and no durable page refers to the old ones. */
 int warm_write_error(const struct warm_write *write, int lmdb_error);
-/* As warm_write_begin, for a transaction that puts and deletes no items. */
+/* Begins a write transaction like warm_write_begin, for a caller that puts and deletes no items. */
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
 /* Completes the new run, and adds it to the list. Call it before the commit. */
 int warm_run_end(struct warm_write *write);
-/* Counts an entry of a run that begins (`sign` 1) or ends (-1) to be the newest of its key. */
+/* Updates the live weight and the movable bytes when an entry becomes (`sign` 1) or ceases to be
+ * (-1) the newest of its key. */
 void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
                      const struct warm_item *item, int sign);
 
-/* In kept.c. Counts an item of the kept space in the same way. */
+/* Updates the totals of kept versions when one is added (`sign` 1) or removed (-1). */
 void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
                      int sign);
-/* The row of the totals. The first returns an error of LMDB. */
+/* Writes the row with the totals of kept versions. Returns an error of LMDB. */
 int warm_kept_put(const struct warm_write *write);
+/* Loads the totals of kept versions. Returns TIERS_CORRUPT if their row is damaged, or is missing
+ * in a format that has it. */
 int warm_kept_load(struct warm *warm, MDB_txn *txn);
 
 /* Counts a live record: an item points to it now. If the segment has no row yet, one is made; the
  * caller may put it later in the transaction. */
 int warm_segment_live_add(struct warm_write *write, const struct cold_location *location);
-/* Uncounts a live record: the item that pointed to it is gone. TIERS_CORRUPT, now or from the
- * commit: the segment's row did not count it. */
+/* Subtracts a live record, because the item that pointed to it is gone. If the segment's row did
+ * not count the record, this call or the commit fails with TIERS_CORRUPT. */
 int warm_segment_live_remove(struct warm_write *write, const struct cold_location *location);
 /* Writes the pending changes into the rows. Call it before the commit. */
 int warm_segment_changes_put(struct warm_write *write);
 
-/* Sets the figures that follow from the trees and from the runs. */
+/* Sets the fields of `usage` that are computed from LMDB's trees and from the list of runs. */
 int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage);
 
 #endif

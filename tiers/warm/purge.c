@@ -1,4 +1,5 @@
-/* See warm/purge.h. */
+/* Stores the number of the last finished purge, and the keys whose values have trained each
+ * dictionary. See warm/purge.h. */
 #include "warm/purge.h"
 
 #include "base/bytes.h"
@@ -38,7 +39,7 @@ static int transaction_end(struct warm_write *write, int lmdb_error)
     return warm_write_commit(write);
 }
 
-/* ---- The serial ---- */
+/* ---- The last finished purge ---- */
 
 uint64_t warm_purged_get(struct warm *warm)
 {
@@ -65,7 +66,7 @@ int warm_purged_put(struct warm *warm, uint64_t serial)
                  : transaction_end(write, mdb_put(write->view.txn, warm->meta, &key, &row, 0));
 }
 
-/* ---- Origins ---- */
+/* ---- Sample keys of dictionaries ---- */
 
 static MDB_val origins_key(uint64_t checksum, unsigned char bytes[ORIGINS_KEY_BYTES])
 {
@@ -73,6 +74,7 @@ static MDB_val origins_key(uint64_t checksum, unsigned char bytes[ORIGINS_KEY_BY
     return warm_val(bytes, ORIGINS_KEY_BYTES);
 }
 
+/* Whether a row of sample keys may contain one of `keys`. A damaged row may contain any key. */
 static bool origins_may_have(const MDB_val *row, const struct key_ranges *keys)
 {
     const unsigned char *in = row->mv_data;
@@ -90,7 +92,8 @@ static bool origins_may_have(const MDB_val *row, const struct key_ranges *keys)
     return false;
 }
 
-/* Keeps at most `rows_max` rows, and none that may have one of the keys. Returns an error of LMDB. */
+/* Deletes the rows of sample keys that may contain one of `keys`, and all but the first `rows_max`
+ * other rows. Returns an error of LMDB. */
 static int origins_delete(struct warm_write *write, const struct key_ranges *keys, size_t rows_max)
 {
     MDB_cursor *cursor = NULL;

@@ -1,11 +1,12 @@
-/* What the warm index stores for purges (mover/purge.h), in rows of the tree "meta". Mover thread, between two
- * write transactions. Errors as for warm_write_commit.
+/* The rows of the tree "meta" that purges need (mover/purge.h). Call these functions on the mover
+ * thread, between two write transactions. The errors are those of warm_write_commit.
  *
- * The row "purged" has the serial of the last purge that is done (warm/row.h).
+ * The row "purged" has the serial number of the last finished purge (warm/row.h).
  *
- * A dictionary of either tier has pieces of the values that trained it. The keys of those values are its
- * *origins*. Their row is named "origins/" and the dictionary's checksum as a little-endian u64. It has the
- * origins (cold/dictionary.h) and their XXH3-64. A dictionary without an intact row may come from any key.
+ * A zstd dictionary of either tier contains pieces of the values that trained it. The keys of these
+ * values are its *sample keys*. Their row is named "origins/", followed by the dictionary's
+ * checksum as a little-endian u64. The row has the sample keys (cold/dictionary.h) and their
+ * XXH3-64. A dictionary without an intact row may contain pieces of any value.
  */
 #ifndef TIERS_WARM_PURGE_H
 #define TIERS_WARM_PURGE_H
@@ -14,23 +15,28 @@
 #include "record/ranges.h"
 #include "warm/warm.h"
 
-/* A missing or damaged row counts as 0: the purges are then repeated. */
+/* Returns the serial number of the last finished purge. A missing or damaged row gives 0, so that
+ * the purges are repeated. */
 uint64_t warm_purged_get(struct warm *warm);
 int warm_purged_put(struct warm *warm, uint64_t serial);
 
-/* Stores the origins of a dictionary that was just trained. With 64 such rows, another one goes. */
+/* Stores the sample keys of a dictionary that was just trained. If 64 such rows exist, deletes one
+ * of them first. */
 int warm_origins_put(struct warm *warm, const struct cold_dictionary *dictionary);
-/* Deletes the rows that have one of these keys, or are damaged. */
+/* Deletes the rows of sample keys that contain one of `keys`, or are damaged. */
 int warm_origins_forget(struct warm *warm, const struct key_ranges *keys);
-/* 0: the dictionary has a row. TIERS_NOT_FOUND: it has none. */
+/* Returns 0 if the dictionary has a row of sample keys, and TIERS_NOT_FOUND if not. */
 int warm_origins_find(struct warm *warm, uint64_t checksum);
 
-/* Any thread, in a snapshot. Whether the dictionary with this checksum, or any one of the index, may come from these keys. */
+/* Whether the dictionary with this checksum may have been trained on one of `keys`. Any thread may
+ * call it, within a snapshot. */
 bool warm_origins_may_have(struct warm_read *read, uint64_t checksum,
                            const struct key_ranges *keys);
+/* Whether any dictionary of the index may have been trained on one of `keys`. Any thread may call
+ * it, within a snapshot. */
 bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges *keys);
 
-/* Whether a row of "meta" is one of these. Any thread. */
+/* Whether `key` names the row "purged" or a row of sample keys. Any thread may call it. */
 bool warm_purge_has_row(const void *key, size_t key_len);
 
 #endif

@@ -1,12 +1,16 @@
-/* Puts and deletes items within the write transaction. Mover thread only.
+/* Puts and deletes items within the write transaction. Runs on the mover thread only.
  *
- * Each change looks up the key's old item. So the numbers of keys, the sums and the live bytes of segments are
- * exact at once, although the old entry stays in its run. Only a row in the tree "values" goes at once.
+ * 1. Check that the key is above the transaction's previous key, or fail with TIERS_INVALID.
+ * 2. Find the key's old item. If it is unreadable, fail, unless warm_overwrites allows the change.
+ * 3. Subtract the old item from the key counts, the sums and the live bytes of segments, and add
+ *    the new item. So these figures are exact at once.
+ * 4. Append an entry to the transaction's new run. The old entry stays in its run; only its row in
+ *    the tree "values" is deleted at once. An index without runs changes its rows in place.
  *
- * A flush may bring that item along (struct record_former), so that the index is read at most once for a write. It
- * holds unless another kind of work has changed the key since, which a table of hashes tells.
- *
- * The changes of a transaction become a new run. An index without runs changes its rows in place. */
+ * A flushed record may carry a summary of the old item (struct record_former), so that the index is
+ * read at most once for each write. The summary is valid unless other work, such as a demotion, has
+ * changed the key since. A table indexed by the hash of the key tells that.
+ */
 #include "base/array.h"
 #include "record/record.h"
 #include "tiers/repair.h"
@@ -20,20 +24,21 @@
 
 #include <stdlib.h>
 
-/* Of a row in the tree "values": its key and head, and LMDB's. */
+/* The overhead of a row in the tree "values": its key, its length field and LMDB's headers. */
 #define ROW_OVERHEAD_BYTES 32
 
 _Static_assert(WARM_WIDE_ITEM_BYTES_MAX < 1 << 14 && TIERS_VALUE_BYTES_MAX <= 1 << 24,
                "struct record_former holds any lengths");
 
-/* Of a row in the tree "values". */
+/* Estimates the bytes that an item of this size takes in the file as a row of the tree "values". */
 static uint64_t row_bytes(const struct warm *warm, size_t key_len, size_t size)
 {
     const uint64_t row = ROW_OVERHEAD_BYTES + key_len + size;
     return row < warm->page_bytes / 2 ? row : (row / warm->page_bytes + 1) * warm->page_bytes;
 }
 
-/* Merges copy what lies in a block. So a large item lies there only if its own row would be a fifth larger. */
+/* Whether an item goes into the tree "values" instead of a block. Merges copy the items in blocks.
+ * So a large item goes into a block only if its own row would take over a fifth more space. */
 static bool goes_elsewhere(const struct warm *warm, size_t key_len, size_t size)
 {
     return size > WARM_BLOCK_ITEM_BYTES_MAX &&
@@ -41,10 +46,11 @@ static bool goes_elsewhere(const struct warm *warm, size_t key_len, size_t size)
             row_bytes(warm, key_len, size) <= size + size / 5);
 }
 
-/* A page takes whole items only. Without its unused rest, demotion would free up to twice what it has to. */
+/* Estimates the bytes that an entry takes in the file, including its share of the unused rest of
+ * its page. Without that share, demotion would free up to twice as much as it has to. */
 static uint64_t entry_bytes(const struct warm_entry *entry)
 {
-    const uint32_t weight = (uint32_t)warm_entry_weight(entry); /* Divides faster */
+    const uint32_t weight = (uint32_t)warm_entry_weight(entry); /* A 32-bit division is faster */
     return entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX
                ? weight + weight / 8
                : WARM_BLOCK_BYTES_MAX / (WARM_BLOCK_BYTES_MAX / weight);
@@ -74,9 +80,9 @@ void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
     }
 }
 
-/* What a change replaces. */
+/* The entry and the item that a put or a delete replaces. */
 struct old {
-    bool has_entry; /* Also that of a deleted key */
+    bool has_entry; /* Also true if the entry is a deletion */
     bool has_item;
     struct warm_entry entry;
     struct warm_item item;
@@ -106,6 +112,8 @@ static uint32_t *move_of(const struct warm *warm, const MDB_val *key)
     return &warm->moves[warm_filter_hash(key) % WARM_MOVES];
 }
 
+/* Records that this transaction changes the key other than by a flush. That invalidates older
+ * summaries of its item. */
 static int move_note(struct warm_write *write, const MDB_val *key)
 {
     struct warm *warm = write->view.warm;
@@ -116,8 +124,9 @@ static int move_note(struct warm_write *write, const MDB_val *key)
     return 0;
 }
 
-/* The numbers may wrap around, and a note lasts as long as its record is hot. So they are compared only during
- * the first 2^31 transactions after the opening. */
+/* Whether `former` still describes the key's item. The 32-bit transaction ids may wrap around, and
+ * a summary lasts as long as its record is in memory. So summaries are trusted only during the
+ * first 2^31 transactions after the opening. */
 static bool former_holds(const struct warm *warm, const MDB_val *key,
                          const struct record_former *former)
 {
@@ -125,7 +134,7 @@ static bool former_holds(const struct warm *warm, const MDB_val *key,
            (warm->moves == NULL || former->transaction - *move_of(warm, key) < UINT32_MAX / 2);
 }
 
-/* As much of the old item as the counts need. */
+/* Fills `old` from a summary. Sets only the fields that the counts need. */
 static void old_recall(const MDB_val *key, const struct record_former *former, struct old *old)
 {
     *old = (struct old){
@@ -152,7 +161,7 @@ void warm_flush_fetch(struct warm_write *write, const struct tiers_record *recor
     }
 }
 
-/* Counts an item that comes (`sign` 1) or goes (-1). */
+/* Updates all counts for an item that is added (`sign` 1) or removed (-1). */
 static int item_count(struct warm_write *write, const MDB_val *key, const struct warm_item *item,
                       int sign)
 {
@@ -175,7 +184,8 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
                     : warm_segment_live_remove(write, &item->location);
 }
 
-/* LMDB joins pages only when it deletes. So an old row is deleted, not replaced. */
+/* Replaces or deletes the key's row in an index without runs. The old row is always deleted, not
+ * overwritten, because LMDB merges pages only on a delete. */
 static int row_change(struct warm_write *write, const MDB_val *key, const struct old *old,
                       const struct warm_item *item)
 {
@@ -198,7 +208,8 @@ static int row_change(struct warm_write *write, const MDB_val *key, const struct
     return warm_write_error(write, rc);
 }
 
-/* The size of the new run's filter is known only at the end. */
+/* Saves the key's hash for the new run's Bloom filter, whose size is known only at the end of the
+ * transaction. */
 static int hash_keep(struct warm_write *write, const MDB_val *key)
 {
     if (!array_reserve(&write->hashes, &write->hashes_max, write->run.entries + 1)) {
@@ -208,6 +219,8 @@ static int hash_keep(struct warm_write *write, const MDB_val *key)
     return 0;
 }
 
+/* Subtracts the old entry from the live totals, and deletes its row in the tree "values", if it has
+ * one. */
 static int old_leave(struct warm_write *write, const struct old *old)
 {
     unsigned char id[WARM_VALUE_KEY_BYTES];
@@ -222,7 +235,9 @@ static int old_leave(struct warm_write *write, const struct old *old)
     return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));
 }
 
-/* With `hides` the entry gets an item of one byte, which fails its check. `note` may be NULL. */
+/* Appends the key's new entry to the run, as a deletion if `item` is NULL. With `hides`, the entry
+ * gets an invalid item of one byte, so that reads of the key report damage. `note` receives the
+ * sizes of the new item; it may be NULL. */
 static int entry_change(struct warm_write *write, const MDB_val *key, const struct old *old,
                         const struct warm_item *item, bool hides, struct record_note *note)
 {
@@ -255,7 +270,8 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
     return error ? error : warm_append(write, &write->appender, &entry);
 }
 
-/* `item` NULL: deletes the key. `flushed`: the record of a flush; else NULL. */
+/* Puts the item, or deletes the key if `item` is NULL, by the steps at the top of this file.
+ * `flushed` is the record that is being flushed, or NULL for other work. */
 static int key_change(struct warm_write *write, enum tiers_space space, const void *bytes,
                       size_t key_len, const struct warm_item *item,
                       const struct tiers_record *flushed)
@@ -270,7 +286,8 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     warm_name_set(name, space, bytes, key_len);
     const MDB_val key = warm_name_key(name);
     struct old old;
-    const bool fills = write->appender.run != &write->run; /* A new index, in key order */
+    /* A new index is being filled in key order, so there is no old item. */
+    const bool fills = write->appender.run != &write->run;
     const bool hides = flushed != NULL && tiers_record_is_hidden(flushed);
     const struct record_former former =
         flushed != NULL ? record_former_get(flushed) : (struct record_former){0};

@@ -19,19 +19,20 @@
 #include <string.h>
 #include <unistd.h>
 
-/* See item_take. */
+/* Values of at least this size are unmapped after use: see item_take. */
 #define LONG_VALUE_BYTES (256u << 10)
 #define BEGIN_TRIES_MAX  1000
 
 struct warm_read {
-    struct warm_view view; /* Its transaction is NULL until the first begin */
+    struct warm_view view; /* view.txn is NULL until the first warm_read_begin */
     struct warm_walk walk;
     struct warm_ahead ahead;
-    const void *long_value; /* The last one met, in the map; NULL: none */
+    const void *long_value; /* The last long value that was read, in the map, or NULL */
     size_t long_value_len;
     struct warm_decoder decoder;
     bool begun;
-    uint64_t commits; /* That warm_read_refresh knows the snapshot to have */
+    /* The number of commits that the snapshot is known to include, for warm_read_refresh. */
+    uint64_t commits;
 };
 
 int warm_read_open(struct warm *warm, struct warm_read **ret_read)
@@ -62,7 +63,8 @@ void warm_read_close(struct warm_read *read)
     free(read);
 }
 
-/* Takes a reference to the runs of that transaction. NULL: another commit has returned since. */
+/* Returns a new reference to the list of runs of `transaction`, or NULL if a later commit has
+ * already replaced that list. */
 static struct warm_runs *runs_take(struct warm *warm, size_t transaction)
 {
     pthread_mutex_lock(&warm->mutex);
@@ -80,7 +82,8 @@ int warm_read_begin(struct warm_read *read)
 {
     struct warm_view *view = &read->view;
     assert(!read->begun);
-    /* The limit is for a file that another program changes. */
+    /* Retry if a commit replaces the list of runs in between. The limit ends the loop if another
+     * program changes the file. */
     for (unsigned tries = 0; tries < BEGIN_TRIES_MAX; tries++) {
         const int rc = view->txn == NULL
                            ? mdb_txn_begin(view->warm->env, NULL, MDB_RDONLY, &view->txn)
@@ -131,8 +134,9 @@ void warm_read_rest(struct warm_read *read)
     }
 }
 
-/* To read the head of an item, the kernel may map all of its value. So each long value unmaps the
- * one before it. Else a look at many keys would add all their values to the resident set. */
+/* Decodes the item of an entry. If its value is long, unmaps the previous long value. The kernel
+ * may map a whole value when only its header is read, so a scan would otherwise add all values to
+ * the resident set. */
 static int item_take(struct warm_read *read, const struct warm_entry *entry,
                      struct warm_item *ret_item)
 {
@@ -163,6 +167,8 @@ bool warm_read_has_kept(const struct warm_read *read)
     return read->view.runs->has_kept;
 }
 
+/* Gets the item, and summarizes it for a later flush. The summary is unknown if the item does not
+ * lie in a block, or if its segment id does not fit into struct record_former. */
 int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
                     struct warm_item *ret_item, struct record_former *ret_former)
 {
@@ -309,7 +315,8 @@ int warm_next_readable(struct warm_read *read, enum tiers_space space, const voi
 {
     struct warm_walk *walk = &read->walk;
     int error = warm_next(read, space, after, after_len, ret_key, ret_key_len, ret_item);
-    /* With a present key, only its item has failed. */
+    /* Continue after the damage. If the walk is still at a key, only that key's item is damaged.
+     * Otherwise skip the damaged block. */
     while (error == TIERS_CORRUPT && (walk->present != 0 || warm_walk_pass_damage(walk))) {
         error = walk->name.bytes[1] != space
                     ? TIERS_NOT_FOUND

@@ -1,4 +1,5 @@
-/* See warm/read_ahead.h. */
+/* Counts a scan's visits to each 256 KiB of the map, and prefetches such a block at the third
+ * visit. See warm/read_ahead.h. */
 #include "warm/read_ahead.h"
 
 #include <sys/mman.h>

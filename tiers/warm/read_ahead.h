@@ -13,16 +13,17 @@
 
 #define WARM_AHEAD_BLOCKS 16
 
-/* Begins as zeros. */
+/* The read-ahead state of one scan. It starts zeroed. */
 struct warm_ahead {
-    uintptr_t page; /* The last one */
+    uintptr_t page; /* Address of the page that was visited last */
     struct {
         uintptr_t number;
         unsigned visits;
     } blocks[WARM_AHEAD_BLOCKS];
 };
 
-/* The scan is about to read at this place of the map. */
+/* Notes that the scan is about to read at this address of the map, and prefetches its block if that
+ * is due. */
 void warm_ahead_visit(struct warm_ahead *ahead, const void *place, size_t page_bytes);
 
 #endif

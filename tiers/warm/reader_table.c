@@ -1,5 +1,6 @@
-/* See warm/reader_table.h. LMDB tells neither the address of its table, nor takes another place for it. So a copy in
- * memory replaces the mapping. */
+/* Moves LMDB's table of readers from its file into memory. See warm/reader_table.h. LMDB neither
+ * reveals the table's address nor accepts another location. So this file finds the mapping in
+ * /proc/self/maps, and maps a copy over it. */
 #include "warm/reader_table.h"
 
 #include <stdbool.h>
@@ -12,7 +13,8 @@
 
 #define NAME "lock.mdb"
 
-/* A line of /proc/self/maps begins with "FROM-TO", and ends with the path. */
+/* Whether a line of /proc/self/maps describes the table's file. Such a line begins with the
+ * addresses "FROM-TO", and ends with the path. */
 static bool line_names_table(const char *line, const char *directory)
 {
     const char *path = strchr(line, '/');

@@ -6,7 +6,8 @@
 #ifndef TIERS_WARM_READER_TABLE_H
 #define TIERS_WARM_READER_TABLE_H
 
-/* Call it right after mdb_env_open. If it fails, as without /proc, the table stays in its file. */
+/* Replaces the mapping of lock.mdb by a copy in memory. Call it right after mdb_env_open. If it
+ * fails, for example without /proc, the table stays in its file. */
 void warm_reader_table_detach(const char *directory);
 
 #endif

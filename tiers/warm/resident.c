@@ -1,12 +1,13 @@
-/* Which pages of the warm index are in memory: see warm_resident in warm.h.
+/* Predicts whether a look-up would find all its pages in memory: see warm_resident in warm/warm.h.
  *
- * LMDB cannot tell. So this walks the tree like LMDB, from the snapshot's root, and asks the kernel
- * about each page before touching it (mincore). It remembers for one epoch which pages were in
- * memory. So branches and popular leaves need no system call. If the file fits into memory, it
- * first asks about whole blocks of pages. The other pages that it finds there need no call either.
+ * LMDB cannot tell. So this file walks the tree as LMDB would, from the snapshot's root, and asks
+ * the kernel about each page before touching it (mincore). It remembers for one epoch, about a
+ * second, which pages were in memory. So branches and popular leaves need no system call. If the
+ * file fits into memory, it first asks about whole blocks of 64 pages, which saves the calls for
+ * their other pages.
  *
- * The answer is a guess: a page may leave memory before its use. Pages of unknown form count as
- * absent. The real look-up is always LMDB's.
+ * The answer is a guess: a page may leave memory before its use. Malformed pages count as absent.
+ * The real look-up is always LMDB's.
  */
 #include "base/number.h"
 #include "warm/batch.h"
@@ -19,20 +20,22 @@
 
 #include <sys/mman.h>
 
-/* The most that one page fault maps. */
+/* The most bytes that one page fault maps. */
 #define FOLIO_BYTES_MAX (2u << 20)
 /* The kernel is asked about this many pages at a time. */
 #define BLOCK_PAGES 64
-/* Bit in a block's word: the whole block is in memory. */
+/* Flag in an element of warm_residency.blocks: the whole block is in memory. */
 #define BLOCK_WHOLE ((uint64_t)1 << 16)
 
-/* Page and epoch in one word. 48 bits for the page are enough for 2^60 bytes. */
+/* Packs a page number and the current epoch into one word. 48 bits for the page are enough for 2^60
+ * bytes. */
 static uint64_t page_in_epoch(const struct warm_residency *residency, uint64_t page)
 {
     return page << 16 | residency->epoch;
 }
 
-/* Asks the kernel about up to BLOCK_PAGES pages. False: some are absent, or it cannot tell. */
+/* Asks the kernel whether `n` adjacent pages, at most BLOCK_PAGES, are all in memory. Returns false
+ * if it cannot tell. */
 static bool pages_are_there(const struct lookup *lookup, uint64_t page, size_t n)
 {
     if (n > BLOCK_PAGES || page >= lookup->map_pages || n > lookup->map_pages - page) {
@@ -102,7 +105,8 @@ static bool leaf_resident(struct warm_view *view, struct lookup *lookup, const c
     return tree.root == NO_PAGE;
 }
 
-/* The same for a key of any length. It reads each link of a long one once that is known to be in memory. */
+/* Works like leaf_resident, for a key of any length. Follows each link of a long key
+ * (warm/long_keys.h) only after finding that link in memory. */
 static bool key_resident(struct warm_view *view, struct lookup *lookup, enum warm_tree tree,
                          const MDB_val *key)
 {
@@ -123,7 +127,8 @@ static bool key_resident(struct warm_view *view, struct lookup *lookup, enum war
     return false;
 }
 
-/* Data of more than BLOCK_PAGES pages counts as absent: a reader thread copies it anyway. */
+/* Whether the pages of `data` are in memory. Data of more than BLOCK_PAGES pages counts as absent,
+ * because a reader thread copies it anyway. */
 static bool data_resident(const struct lookup *lookup, const MDB_val *data)
 {
     const size_t at = (size_t)((unsigned char *)data->mv_data - lookup->map);
@@ -148,6 +153,7 @@ static bool row_resident(struct warm_view *view, struct lookup *lookup, enum war
            (warm_table_get(view, tree, key, &data) != 0 || data_resident(lookup, &data));
 }
 
+/* Whether the two blocks that warm_gap_check would read around `from` are in memory. */
 static bool gap_resident(struct warm_view *view, const struct lookup *lookup, const MDB_val *from)
 {
     struct warm_gap gap;
@@ -156,7 +162,8 @@ static bool gap_resident(struct warm_view *view, const struct lookup *lookup, co
             (gap.after.data.mv_size == 0 || directory_resident(lookup, &gap.after.data)));
 }
 
-/* Looks a key up in one run, as far as the pages are in memory. TIERS_PENDING: one is not. */
+/* Looks a key up in one run without touching an absent page. Returns TIERS_PENDING if a needed page
+ * is not in memory. */
 static int run_probe(struct warm_view *view, struct lookup *lookup, const struct warm_name *name)
 {
     const MDB_val from = warm_val(name->bytes, name->len);

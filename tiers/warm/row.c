@@ -1,4 +1,5 @@
-/* Rows of numbers with a check at their end: see warm/row.h. Pure: no state, no I/O, any thread. */
+/* Encodes and decodes rows of numbers that end with a checksum. See warm/row.h. Has no state and
+ * does no I/O, so any thread may call it. */
 #include "warm/row.h"
 
 #include "base/bytes.h"

@@ -1,7 +1,9 @@
-/* The rows of the warm tier that are not items: position, next segment id, segments. Pure codecs.
+/* Encodes and decodes the rows of the warm tier that are not items, such as the position, the next
+ * segment id and the segments.
  *
- * A row has a few little-endian u64 and then a check. The check is the XXH3-64 of the numbers,
- * seeded with the XXH3-64 of the row's key. The position has log index, revision and state hash.
+ * A row has a few little-endian u64 and then a checksum. The checksum is the XXH3-64 of the
+ * numbers, seeded with the XXH3-64 of the row's key. The position has log index, revision and state
+ * hash.
  */
 #ifndef TIERS_WARM_ROW_H
 #define TIERS_WARM_ROW_H
@@ -12,12 +14,12 @@
 #include <lmdb.h>
 #include <string.h>
 
-/* Keys of the meta database. */
+/* Keys of rows in the tree "meta". */
 #define WARM_META_FORMAT       "format"
 #define WARM_META_POSITION     "position"
 #define WARM_META_NEXT_SEGMENT "next_segment"
-#define WARM_META_INEXACT      "inexact"   /* Empty. See warm_is_inexact */
-#define WARM_META_LONG_KEYS    "long_keys" /* Their number */
+#define WARM_META_INEXACT      "inexact" /* An empty row that marks the index: see warm_is_inexact */
+#define WARM_META_LONG_KEYS    "long_keys" /* The number of long keys */
 
 #define WARM_NUMBER_ROW_BYTES       16
 #define WARM_POSITION_ROW_BYTES     32
@@ -39,7 +41,7 @@ static inline MDB_val warm_val(const void *bytes, size_t n)
     return (MDB_val){.mv_size = n, .mv_data = (void *)(uintptr_t)bytes};
 }
 
-/* LMDB's order of keys: below, at or above 0. */
+/* Compares two keys in LMDB's order. The result is negative, 0 or positive, as for memcmp. */
 static inline int warm_val_compare(const MDB_val *a, const MDB_val *b)
 {
     return key_compare(a->mv_data, a->mv_size, b->mv_data, b->mv_size);
@@ -48,7 +50,8 @@ static inline int warm_val_compare(const MDB_val *a, const MDB_val *b)
 void warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES]);
 uint64_t warm_segment_id(const MDB_val *key);
 
-/* Encoders get the row's key if it is not a constant. Decoders return 0 or TIERS_CORRUPT. */
+/* The following functions encode and decode one kind of row each. They take the row's key for the
+ * checksum, unless that key is a constant. Decoders return 0 or TIERS_CORRUPT. */
 void warm_numbers_encode(const MDB_val *key, const uint64_t *numbers, size_t n, unsigned char *out);
 int warm_numbers_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_numbers, size_t n);
 void warm_segment_row_encode(const struct warm_segment_row *row,

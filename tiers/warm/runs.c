@@ -1,4 +1,5 @@
-/* See warm/runs.h. */
+/* Copies, changes, loads and stores the list of runs, and selects the runs that may contain a key.
+ * See warm/runs.h. */
 #include "warm/runs.h"
 
 #include "warm/filter.h"
@@ -70,7 +71,8 @@ void warm_runs_insert(struct warm_runs *runs, size_t at, const struct warm_run *
 
 void warm_runs_tidy(struct warm_runs *runs)
 {
-    /* From the newest on, since a run follows the one into which it is being merged. */
+    /* Go from the newest run to the oldest. The target of a merge can only be removed after its
+     * sources, which follow it in the list. */
     for (size_t i = runs->n; i-- > 1;) {
         struct warm_run *run = &runs->runs[i];
         if (run->entries == 0 && !warm_runs_is_target(runs, i)) {
@@ -80,14 +82,16 @@ void warm_runs_tidy(struct warm_runs *runs)
     }
 }
 
-/* How often the major merge has passed the key. */
+/* Returns how often the major merge has passed the key, when it is at this position. */
 static uint64_t passes(const struct warm_hand *hand, const MDB_val *key)
 {
     const MDB_val next = warm_name_key(&hand->next);
     return hand->rounds + (hand->next.len > 0 && warm_val_compare(key, &next) < 0);
 }
 
-/* No step depends on the one before, so that the processor waits for all filters at once. */
+/* Tests the Bloom filters of all runs. No test depends on another, so the CPU overlaps their cache
+ * misses. Then deselects each run from which the major merge has since moved the key into the base.
+ */
 uint64_t warm_runs_select(const struct warm_runs *runs, const MDB_val *key)
 {
     const uint64_t hash = runs->n > 1 ? warm_filter_hash(key) : 0;

@@ -22,65 +22,70 @@
 #define WARM_META_RUNS "runs"
 #define WARM_RUNS_MAX  48
 
-/* How far the major merge has come since the opening. Zeros: it has not begun. */
+/* The progress of the major merge (warm/merge.h) since the opening. All zeros: the merge has not
+ * begun. */
 struct warm_hand {
     uint64_t rounds;
-    struct warm_name next; /* Its next key */
+    struct warm_name next; /* The next key to merge */
 };
 
 struct warm_run {
-    uint8_t id;       /* 0: the base. The id of a run that is gone is used again */
-    uint8_t into;     /* Not stored. The run into which this one is being merged; 0: none */
-    bool is_filtered; /* Not stored. `filter` has all keys */
+    uint8_t id;       /* 0: the base. The ids of removed runs are reused */
+    uint8_t into;     /* Id of the run into which this run is being merged, or 0. Not stored */
+    bool is_filtered; /* `filter` has all keys of the run. Not stored */
     uint64_t entries;
-    uint64_t weight;            /* See warm_entry_weight */
-    struct warm_filter *filter; /* NULL for the base */
-    uint64_t file_check;        /* See warm/filter_file.h */
+    uint64_t weight;            /* Sum of warm_entry_weight over all entries */
+    struct warm_filter *filter; /* The Bloom filter. NULL for the base */
+    uint64_t file_check;        /* Checksum of the filter's file (warm/filter_file.h), or 0 */
 };
 
 struct warm_totals {
-    uint64_t keys, long_keys, system_keys; /* See warm_usage */
-    uint64_t rows;                         /* Of an earlier format */
-    uint64_t live_weight;                  /* Of the entries in runs that are no garbage */
-    uint64_t movable_bytes;                /* That their values would free by becoming cold */
-    uint64_t next_value;                   /* The next key in the tree "values" */
-    /* The digests of the rows, the checks of the blocks, and the keys of the tree "values" */
+    uint64_t keys, long_keys, system_keys; /* Numbers of keys, as in struct warm_usage */
+    uint64_t rows;                         /* Number of rows of an earlier format */
+    uint64_t live_weight;                  /* Weight of the entries in runs that are not garbage */
+    uint64_t movable_bytes; /* Bytes that demoting the values of these entries would free */
+    uint64_t next_value;    /* Counter for the keys of the tree "values": the last key used */
+    /* The sum of the digests of earlier-format rows, the checksums of all blocks, and the keys of
+     * the tree "values". A full check recomputes it to detect lost rows. */
     uint64_t sum;
 };
 
 struct warm_runs {
     atomic_uint references;
-    size_t transaction; /* LMDB's id of it */
-    bool has_kept;      /* Not stored. See warm_read_has_kept */
+    size_t transaction; /* LMDB's id of the transaction that this list describes */
+    bool has_kept;      /* Some kept version is in the cold tier. Not stored */
     struct warm_totals totals;
     size_t n;
     struct warm_run runs[WARM_RUNS_MAX]; /* The oldest first */
-    struct warm_hand hand;               /* Not stored */
+    struct warm_hand hand;               /* Progress of the major merge. Not stored */
 };
 
-/* A copy of `runs`, or an empty list for NULL. NULL: out of memory. */
+/* Returns a copy of `runs` with one reference, or an empty list if `runs` is NULL. Returns NULL if
+ * memory is short. */
 struct warm_runs *warm_runs_copy(const struct warm_runs *runs);
 void warm_runs_release(struct warm_runs *runs); /* NULL is ignored */
 
-/* Whether a minor merge still adds keys to the run at this place. */
+/* Whether a minor merge still adds keys to the run at index `place`. */
 static inline bool warm_runs_is_target(const struct warm_runs *runs, size_t place)
 {
     return place + 1 < runs->n && runs->runs[place + 1].into == runs->runs[place].id;
 }
 
-/* An id that no run has. */
+/* Returns an id that no run has. */
 uint8_t warm_runs_id_free(const struct warm_runs *runs);
-/* Inserts a run, which brings the only reference to a filter. The list must have room. */
+/* Inserts a run at index `at`. The list takes over the only reference to the run's filter. The list
+ * must have room. */
 void warm_runs_insert(struct warm_runs *runs, size_t at, const struct warm_run *run);
 /* Removes the runs that are empty and get no more entries, except the base. */
 void warm_runs_tidy(struct warm_runs *runs);
 
-/* Bit `i` is set if run `i` may have the key, which has its space. */
+/* Returns a mask in which bit `i` is set if run `i` may contain `key`. The key begins with the byte
+ * of its space. */
 uint64_t warm_runs_select(const struct warm_runs *runs, const MDB_val *key);
 
 /* Fills an empty list from its row, with empty filters. 0, TIERS_CORRUPT, TIERS_NO_MEMORY. */
 int warm_runs_load(struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta);
-/* Returns an error of LMDB. */
+/* Writes the list into its row. Returns an error of LMDB. */
 int warm_runs_put(const struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta);
 
 #endif

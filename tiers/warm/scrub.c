@@ -1,9 +1,17 @@
-/* A walk through the trees in steps: see warm/scrub.h.
+/* Verifies all trees of LMDB's file in small steps, while the index is in use. See warm/scrub.h.
  *
- * Every transaction may move any page. So between two steps the scrubber keeps only the tree and
- * the last key. A step begins with the meta pages, finds the roots, goes down to the leaf of that
- * key and continues from there. The pages on the way down stay in memory: the keys of a page must
- * lie between the neighbours of the nodes that lead to it.
+ * Every transaction may move any page. So between two steps the scrubber keeps only the current
+ * tree, the last checked key and a running sum. One step does this:
+ *
+ * 1. Read the meta pages, and find the roots of all trees.
+ * 2. Descend to the leaf of the last checked key. The pages on the way stay in memory, because
+ *    their keys bound the keys of their children.
+ * 3. Check the following rows, leaf by leaf and tree by tree, until the step has read enough.
+ * 4. After the last tree, compare the running sum with the stored sum.
+ *
+ * A damaged value is reported through a callback, and the step goes on. A damaged block or item
+ * fails the step with TIERS_CORRUPT, unless warm_scrub_endure was called. A damaged branch or leaf
+ * page always fails it.
  */
 #include "warm/scrub.h"
 
@@ -26,16 +34,16 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Decoding this many bytes counts as much as reading one. */
+/* For the size of a step, decompressing this many bytes counts as reading one byte. */
 #define DECODED_PER_READ 8
 
-/* In the order of a pass. */
+/* The trees, in the order in which a pass checks them. */
 enum { FREE, META, SEGMENTS, SYSTEM, USER, VALUES, BLOCKS, N_TREES };
 
 struct level {
     unsigned char *page;
-    size_t n;  /* Nodes */
-    size_t at; /* Of a branch: the child that was entered */
+    size_t n;  /* Number of nodes in the page */
+    size_t at; /* In a branch: index of the child that was entered */
 };
 
 struct warm_scrub {
@@ -44,26 +52,28 @@ struct warm_scrub {
     struct warm_pages pages;
     char path[WARM_PATH_BYTES];
     char error_text[WARM_PATH_BYTES + 256];
-    unsigned char *memory; /* One page per level */
+    unsigned char *memory; /* The page buffers of all levels */
     struct level levels[WARM_PAGES_DEPTH_MAX];
-    unsigned depth;       /* Of the current tree */
-    unsigned char *value; /* Data from overflow pages */
+    unsigned depth;       /* Depth of the current tree */
+    unsigned char *value; /* Buffer for data from overflow pages */
     size_t value_size;
     struct warm_decoder decoder;
-    uint64_t decoded_bytes; /* In this step, beyond those that were read */
+    uint64_t decoded_bytes; /* Bytes that decompression has added to those read in this step */
     struct warm_scrub_piece piece;
-    warm_scrub_damaged damaged; /* May be NULL */
+    warm_scrub_damaged damaged; /* Called for each damaged value. May be NULL */
     void *context;
-    bool endures, has_endured; /* The second: in this pass, so that it has no sum */
-    bool lacks_rows; /* It has endured damage in the tree "values", or rows may be missing */
+    /* Whether damaged blocks and items are tolerated, and whether one was met. After that, the sum
+     * is not compared. */
+    bool endures, has_endured;
+    bool lacks_rows; /* Rows of the tree "values" may be damaged or missing */
     uint64_t n_items_damaged;
-    unsigned char run; /* Of the block that is being checked */
+    unsigned char run; /* Run id of the block that is being checked */
     struct warm_namer namer;
 
     unsigned tree;                           /* The current tree */
-    unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
-    size_t hand_len;                         /* 0: none in this tree yet */
-    uint64_t sum;                            /* Sum up to the hand, as of the last commit */
+    unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The last key that was checked */
+    size_t hand_len;                         /* 0: no key of this tree was checked yet */
+    uint64_t sum; /* Sum over the rows checked so far, as of the last commit */
 };
 
 /* ---- Opening ---- */
@@ -81,6 +91,8 @@ int warm_uncached_open(const char *path, void *page, size_t page_bytes)
     return fd != -1 ? fd : file_open(AT_FDCWD, path, O_RDONLY, 0);
 }
 
+/* Allocates a scrubber, or a wiper with `wipes`, and opens a descriptor of its own for LMDB's file.
+ */
 static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scrub)
 {
     struct warm_scrub *scrub = calloc(1, sizeof(*scrub));
@@ -98,7 +110,7 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
     }
     const char *directory = NULL;
     int rc = mdb_env_get_path(warm->env, &directory);
-    assert(rc == 0); /* It fails only for NULL arguments. */
+    assert(rc == 0); /* mdb_env_get_path fails only for NULL arguments */
     (void)rc;
     snprintf(scrub->path, sizeof(scrub->path), "%s/data.mdb", directory);
     scrub->pages = (struct warm_pages){.name = scrub->path,
@@ -176,7 +188,8 @@ static bool is_passed(const struct warm_scrub *scrub, unsigned tree, const void 
            (tree == scrub->tree && hand.mv_size > 0 && tree_keys_compare(tree, &this, &hand) <= 0);
 }
 
-/* The scrubber meets a long key at its leaf. */
+/* Compares the row with the scrubber's position. A long key counts as checked once its leaf row
+ * (warm/long_keys.h) is. */
 bool warm_scrub_passed(const struct warm_scrub *scrub, const struct warm_view *view,
                        enum warm_tree tree, const MDB_val *key)
 {
@@ -195,8 +208,8 @@ void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t sum)
     scrub->sum += sum;
 }
 
-/* The bound of all keys of the page on this level: at or above it, or below. False: there is
- * none. */
+/* Gets a bound for the keys of the page at `level` from its ancestors. The lower bound is
+ * inclusive, and the upper bound exclusive. Returns false if there is no such bound. */
 static bool bound_get(const struct warm_scrub *scrub, unsigned level, bool upper, MDB_val *ret_key)
 {
     while (level-- > 0) {
@@ -220,7 +233,7 @@ static int keys_check(struct warm_scrub *scrub, unsigned level, uint64_t number,
     bool has_end = bound_get(scrub, level, true, &end);
     for (size_t i = branch ? 1 : 0; i < at->n; i++) {
         MDB_val key = warm_page_node(&scrub->pages, at->page, i, branch).key;
-        bool may_equal = i == (branch ? 1 : 0); /* It may equal the bound */
+        bool may_equal = i == (branch ? 1 : 0); /* The first key may equal the lower bound */
         if (key.mv_size == 0 || (scrub->tree == FREE && key.mv_size != 8)) {
             return warm_pages_damaged(&scrub->pages, number, "has a key of impossible length");
         }
@@ -266,7 +279,9 @@ void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden)
     scrub->namer.tell = hidden;
 }
 
-/* For a block or an item that fails its check, after its sentence. Everyone who needs it notices that. */
+/* Returns 0 in place of `error` if this damage to a block or an item is tolerated, and records it.
+ * That is safe because every reader of the block or item detects the damage itself. The error text
+ * is already written. */
 static int damage_pass(struct warm_scrub *scrub, int error)
 {
     if (!scrub->endures || scrub->tree < VALUES || error != TIERS_CORRUPT) {
@@ -294,19 +309,22 @@ static bool is_garbage(const struct warm_scrub *scrub, enum tiers_space space, c
     return is_hidden;
 }
 
+/* Checks an item's checksum, and adds its digest to *sum. Also checks an inline value against the
+ * digest. A damaged value is counted and reported, but is no error. */
 static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_space space,
                       const MDB_val *key, const MDB_val *data, uint64_t *sum)
 {
     struct warm_item item;
-    /* No check covers the space in a row of the tree "values". */
+    /* Also check that an item of the kept space is a kept version, because no checksum covers the
+     * space byte in a row of the tree "values". */
     if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
         scrub->n_items_damaged++;
         return damage_pass(
             scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
     *sum += item.digest;
-    if (item.cold || scrub->wipes ||
-        space == WARM_SPACE_KEPT) { /* Nobody could repair a kept one */
+    if (item.cold || scrub->wipes || space == WARM_SPACE_KEPT) {
+        /* The value of a kept version is not checked, because it could not be repaired. */
         return 0;
     }
     const void *value = NULL;
@@ -333,7 +351,8 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
     return 0;
 }
 
-/* The sum has the check of a block, or the key of a value, in place of their sum. */
+/* Checks the item of an entry. Discards its digest, because the running sum counts the block's
+ * checksum, or the key of the row in "values", instead. */
 static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct warm_entry *entry)
 {
     const MDB_val key = warm_key_plain(&entry->key);
@@ -343,7 +362,8 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
         entry->is_elsewhere || entry->item.mv_size == 0
             ? 0
             : item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item, &digest);
-    /* A damaged row in "values" may not tell its key, but the block that refers to it does. */
+    /* Report unreadable keys while checking blocks. A damaged row in "values" may have lost its
+     * key, but the block that refers to the row still has it. */
     if (scrub->tree == BLOCKS &&
         (entry->is_elsewhere ? scrub->lacks_rows : scrub->n_items_damaged > n_before)) {
         warm_namer_item_doubt(&scrub->namer, &entry->key);
@@ -351,6 +371,8 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
     return error;
 }
 
+/* Checks a block and its items, and adds its checksum to *sum. A damaged name is never tolerated,
+ * because look-ups could miss the block. */
 static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *name,
                                 const MDB_val *data, uint64_t *sum)
 {
@@ -410,6 +432,7 @@ static int scrubbed_long_row_check(struct warm_scrub *scrub, uint64_t number, co
                : item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, sum);
 }
 
+/* Checks the data of one row, according to the current tree. */
 static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
                                   const MDB_val *data, uint64_t *sum)
 {
@@ -478,7 +501,9 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
     if (error == 0) {
         error = warm_page_read(pages, first, PAGE_OVERFLOW, scrub->value);
     }
-    /* A zeroed sector takes the header with the row. Nobody deletes a row that fails its check. */
+    /* A zeroed sector destroys the page header together with the row. Accept the damaged header
+     * only if the row fails its checksum too: such a row is never deleted, so LMDB never uses the
+     * header. */
     if (error == TIERS_CORRUPT && scrub->endures && scrub->tree >= VALUES &&
         !warm_long_is_row(&node->key)) {
         struct warm_block block;
@@ -518,14 +543,15 @@ static int node_check(struct warm_scrub *scrub, uint64_t number, const struct wa
                : error;
 }
 
-/* A few pages of frames may hold many megabytes of values. */
+/* Whether the step has done `bytes` of work. Decompression counts too, because a few pages of
+ * compressed data may hold many megabytes of values. */
 static bool step_is_full(const struct warm_scrub *scrub, uint64_t bytes)
 {
     return scrub->pages.bytes_read + scrub->decoded_bytes / DECODED_PER_READ >= bytes;
 }
 
-/* Checks the leaf's nodes behind the hand, and moves the hand. Large values may divide a leaf into
- * several steps. After a failure neither hand nor sum have moved. */
+/* Checks the leaf's nodes after the last checked key, and advances that key. Large values may
+ * divide a leaf into several steps. A failure changes neither the key nor the sum. */
 static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
 {
     const struct level *leaf = &scrub->levels[scrub->depth - 1];
@@ -557,6 +583,8 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
 
 /* ---- Trees ---- */
 
+/* Reads a branch or leaf into the buffer of `level`, and checks its nodes and keys. A wiper also
+ * zeroes its unused bytes. */
 static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
 {
     struct level *at = &scrub->levels[level];
@@ -570,7 +598,8 @@ static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
     return error == 0 && scrub->wipes ? warm_page_wipe(&scrub->pages, at->page) : error;
 }
 
-/* Goes down from an entered page to a leaf: to that of the hand, or to the first. */
+/* Descends from the page at `level` to a leaf: with `to_hand` to the leaf of the last checked key,
+ * otherwise to the first leaf. */
 static int leaf_enter(struct warm_scrub *scrub, unsigned level, bool to_hand)
 {
     MDB_val hand = hand_get(scrub);
@@ -590,7 +619,7 @@ static int leaf_enter(struct warm_scrub *scrub, unsigned level, bool to_hand)
     return error;
 }
 
-/* TIERS_NOT_FOUND: this was the last leaf. */
+/* Moves to the next leaf. Returns TIERS_NOT_FOUND after the last leaf. */
 static int leaf_next(struct warm_scrub *scrub)
 {
     for (unsigned level = scrub->depth - 1; level-- > 0;) {
@@ -605,7 +634,8 @@ static int leaf_next(struct warm_scrub *scrub)
     return TIERS_NOT_FOUND;
 }
 
-/* Continues in one tree. TIERS_NOT_FOUND: its end is reached. */
+/* Continues the check of one tree until the step is full. Returns TIERS_NOT_FOUND at the end of the
+ * tree. */
 static int tree_scrub(struct warm_scrub *scrub, const struct tree *tree, uint64_t bytes)
 {
     int error = warm_pages_tree_check(&scrub->pages, tree, scrub->tree == FREE);
@@ -645,7 +675,7 @@ static int scrub_metas_read(struct warm_scrub *scrub)
     return error != 0 ? error : warm_pages_length_check(&scrub->pages);
 }
 
-/* Finds the other trees in the main tree. They are few, so that it has only one page. */
+/* Reads the roots of all trees from the main tree, which is so small that it has only one page. */
 static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
 {
     static const char *const names[N_TREES] = {
@@ -684,6 +714,8 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
 
 /* ---- The pass ---- */
 
+/* Ends a pass, and prepares the next. Returns TIERS_NOT_FOUND, or TIERS_CORRUPT if the sum shows
+ * that rows are lost. */
 static int scrub_pass_end(struct warm_scrub *scrub)
 {
     uint64_t sum = scrub->sum;
@@ -716,7 +748,8 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
             error = ++scrub->tree == N_TREES ? scrub_pass_end(scrub) : 0;
         }
     }
-    /* Else the next commit would wait for all of it. */
+    /* Start writing the zeroed bytes to disk now. Otherwise the next commit would wait for all of
+     * them. */
     if (error == 0 && scrub->wipes && file_write_back(scrub->pages.fd) != 0) {
         snprintf(scrub->error_text, sizeof(scrub->error_text), "cannot write %s: %s", scrub->path,
                  strerror(errno));

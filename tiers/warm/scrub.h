@@ -32,40 +32,46 @@ struct warm_scrub;
 struct warm_scrub_piece {
     uint64_t bytes_read;
     uint64_t values_damaged;   /* Inline values that do not fit their digest. */
-    uint64_t values_hidden;    /* Those of them that a newer run replaces. They do no harm */
-    uint64_t damaged_revision; /* Revision of the first of the others */
-    bool index_damaged;        /* See warm_scrub_endure */
+    uint64_t values_hidden;    /* Damaged values that a newer run has replaced. They do no harm */
+    uint64_t damaged_revision; /* Revision of the first damaged value that is not replaced */
+    bool index_damaged;        /* A damaged block or item was tolerated: see warm_scrub_endure */
     bool dictionaries_damaged;
 };
 
-/* A warm tier has at most one scrubber, and must outlive it. 0, TIERS_NO_MEMORY, TIERS_IO,
- * TIERS_ACCESS. */
+/* Creates the scrubber. A warm tier has at most one, and must outlive it. Returns 0,
+ * TIERS_NO_MEMORY, TIERS_IO or TIERS_ACCESS. */
 int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub);
-/* The same for a *wiper*, which may work beside the scrubber. It checks the pages and rows, but no values or sums, and
- * writes zeros over their slack (warm/slack.h). Its steps may also return TIERS_NO_SPACE: call it again. */
+/* Creates a *wiper*, which may exist beside the scrubber. A wiper checks pages and rows, but no
+ * values or sums, and zeroes the unused bytes of each page (warm/slack.h). Its steps may also
+ * return TIERS_NO_SPACE, and can then be retried. */
 int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub);
-/* `damaged` gets each damaged value whose key is readable, inside warm_scrub_step. */
+/* A callback that warm_scrub_step calls for each damaged value whose key is readable. */
 typedef void (*warm_scrub_damaged)(void *context, enum tiers_space space, const void *key,
                                    size_t key_len, const struct warm_item *item);
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context);
 void warm_scrub_close(struct warm_scrub *scrub); /* NULL is ignored */
-/* From now on blocks and their items that fail a check are no error. warm_scrub_error_text names the last one.
- * `hidden` gets the user keys of each, with the context of warm_scrub_observe. It may be NULL. */
+/* A callback that receives the user keys which a damaged block or item makes unreadable. Its
+ * context is that of warm_scrub_observe. */
 typedef void (*warm_scrub_hidden)(void *context, const struct tiers_hidden *hidden);
+/* Makes later steps tolerate blocks and items that fail their checksums. warm_scrub_error_text
+ * describes the last such damage. `hidden` may be NULL. */
 void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden);
 
-/* Checks about `bytes` more. 0: there is more. TIERS_NOT_FOUND: the pass is complete, and the next
- * call begins another. TIERS_CORRUPT, TIERS_IO: see warm_scrub_error_text.
- * After TIERS_IO and TIERS_NO_MEMORY it may be called again. Sets *ret_piece in all cases. */
+/* Checks about `bytes` more, and always sets *ret_piece. Returns 0 if more remains, and
+ * TIERS_NOT_FOUND when the pass is complete; the next call then begins another.
+ * warm_scrub_error_text explains TIERS_CORRUPT and TIERS_IO. The step may be retried after TIERS_IO
+ * and TIERS_NO_MEMORY. */
 int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_piece *ret_piece);
 
-/* One sentence that names the file and the page. */
+/* Returns the description of the last damage or failure, which names the file and the page. */
 const char *warm_scrub_error_text(const struct warm_scrub *scrub);
 
-/* For the write transaction. warm_scrub_passed: whether the pass has already seen a row, which exists.
- * warm_scrub_adjust: adds the changes of a commit to the sum of those rows. */
+/* Whether the current pass has already checked this row, which must exist. The write transaction
+ * calls it. */
 bool warm_scrub_passed(const struct warm_scrub *scrub, const struct warm_view *view,
                        enum warm_tree tree, const MDB_val *key);
+/* Adds to the pass's running sum the changes that a commit has made to rows that are already
+ * checked. */
 void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t sum);
 
 #endif

@@ -40,7 +40,7 @@ static int change_put(struct warm_write *write, const struct warm_segment_change
     if (error && error != TIERS_NOT_FOUND) {
         return error;
     }
-    /* The numbers are far below 2^63. */
+    /* The signed arithmetic cannot overflow, because the counts are far below 2^63. */
     int64_t bytes = (int64_t)row.live_bytes + change->bytes;
     int64_t records = (int64_t)row.live_records + change->records;
     if (bytes < 0 || records < 0) {
@@ -66,8 +66,8 @@ int warm_segment_changes_put(struct warm_write *write)
     return error;
 }
 
-/* Finds the segment's pending change and moves it to the front. A new one may replace the least
- * recently used one, which goes into its row. */
+/* Finds or adds the segment's pending change, and moves it to the front. If the list is full, first
+ * writes the least recently used change into its row. */
 static int change_find(struct warm_write *write, uint64_t id,
                        struct warm_segment_change **ret_change)
 {
@@ -118,7 +118,7 @@ int warm_segment_live_remove(struct warm_write *write, const struct cold_locatio
     return error;
 }
 
-/* Returns the row, with all changes so far. */
+/* Writes all pending changes, and then reads the segment's row. */
 static int segment_row_current(struct warm_write *write, uint64_t id,
                                struct warm_segment_row *ret_row)
 {

@@ -1,9 +1,11 @@
-/* See warm/slack.h.
+/* Removes the remains of deleted rows from LMDB's page buffers, and from the unused bytes of its
+ * pages. See warm/slack.h.
  *
- * LMDB has no call to clear its buffers. It keeps them in a list until the environment is closed; each begins
- * with the address of the next one. An aborted transaction puts its changed pages at the head of that list.
- * So this changes exactly one page, notes its address, aborts, and follows the list. purge_test fails if a
- * version of LMDB works otherwise. */
+ * LMDB has no call to clear its buffers. It keeps them in a linked list until the environment is
+ * closed; each buffer begins with the address of the next. An aborted transaction puts its changed
+ * pages at the head of that list. So this file changes exactly one page, notes its address, aborts,
+ * and follows the list. purge_test fails if a version of LMDB works differently.
+ */
 #include "warm/slack.h"
 
 #include "base/error_text.h"
@@ -19,7 +21,8 @@
 #define PAGE_DIRTY      0x10
 #define PAGE_LINK_BYTES sizeof(uintptr_t)
 
-/* Changes the only page of the main tree. Its nodes reach to its end. Returns an error of LMDB. */
+/* Changes the only page of the main tree, and finds the address of its buffer: the highest node
+ * ends where the page ends. Returns an error of LMDB. */
 static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page)
 {
     MDB_stat stat;
@@ -62,6 +65,7 @@ static int buffers_clear(struct warm *warm)
     return warm_error(rc);
 }
 
+/* Truncates the file after its last committed page. */
 static int tail_cut(struct warm *warm)
 {
     struct warm_usage usage;
@@ -84,7 +88,8 @@ int warm_slack_begin(struct warm *warm)
 
 /* ---- Pages in the file ---- */
 
-/* `present` has the bytes as they are. */
+/* Zeroes `n` bytes of the file at `offset`, unless they are zero already. `present` has their
+ * current content. */
 static int slack_wipe(struct warm_pages *pages, uint64_t offset, const unsigned char *present,
                       size_t n)
 {

@@ -8,15 +8,18 @@
 
 #include "warm/warm.h"
 
-/* Clears LMDB's buffers, and cuts off the pages that failed transactions have left behind the last one.
- * TIERS_VERSION: this is no LMDB 0.9. Other errors as for warm_write_commit. */
+/* Clears LMDB's buffers, and cuts off the pages that failed transactions have left at the end of
+ * the file. Returns TIERS_VERSION if the library is not LMDB 0.9. The other errors are those of
+ * warm_write_commit. */
 int warm_slack_begin(struct warm *warm);
 
-/* For the wiper. They write zeros over the slack of a page that has passed its checks, and touch no other byte. So
- * readers may use the page meanwhile. `run` has the overflow pages that `data_len` needs. 0, TIERS_NO_SPACE, or
- * TIERS_IO with a sentence. */
 struct warm_pages;
+/* Zeroes the slack of a branch or leaf page that has passed its checks. Touches no other byte, so
+ * readers may use the page meanwhile. Returns 0, TIERS_NO_SPACE, TIERS_NO_MEMORY, or TIERS_IO with
+ * an error text. */
 int warm_page_wipe(struct warm_pages *pages, const unsigned char *page);
+/* Works like warm_page_wipe, for the bytes after a row of `data_len` bytes. `run` holds the row's
+ * overflow pages. */
 int warm_overflow_wipe(struct warm_pages *pages, const unsigned char *run, size_t data_len);
 
 #endif

@@ -1,7 +1,17 @@
-/* See warm/source.h.
+/* Iterates over the entries of one run, block by block. See warm/source.h. Entering a block takes
+ * these steps:
  *
- * The kernel's own read-ahead is off, since look-ups need single pages, and the blocks of a run may lie
- * anywhere in the file. So a source names its next blocks to the kernel, the more the further it has come. */
+ * 1. Find the next block of the run, and prefetch later ones.
+ * 2. If the block is damaged and has a duplicate (warm/twins.h), take the duplicate.
+ * 3. Verify the block's checksum, and that damage hides no block before it (warm/gaps.h).
+ *
+ * Damage ends the iteration with TIERS_CORRUPT. Only a view with `passes_damage` goes on with the
+ * next block.
+ *
+ * The kernel's own read-ahead is off, because look-ups need single pages, and the blocks of a run
+ * may lie anywhere in the file. So a source prefetches its next blocks itself. The more blocks it
+ * has read, the more it prefetches.
+ */
 #include "warm/source.h"
 
 #include "base/prefetch.h"
@@ -30,7 +40,8 @@ static void pages_fetch(uintptr_t from, uintptr_t to)
     }
 }
 
-/* The cursor is at the source's block. */
+/* Prefetches the next blocks of the run, with one call for each range of adjacent pages. The tree's
+ * cursor must be at the source's block. */
 static void blocks_fetch(struct warm_source *source, struct warm_view *view)
 {
     const unsigned n = source->blocks < FETCHED_MAX / 4 ? 4 * source->blocks : FETCHED_MAX;
@@ -51,6 +62,8 @@ static void blocks_fetch(struct warm_source *source, struct warm_view *view)
     source->blocks_fetched = source->blocks + n;
 }
 
+/* Enters the block for the key in source->name, by the steps at the top of this file. Returns
+ * TIERS_NOT_FOUND at the end of the run. */
 static int block_enter(struct warm_source *source, struct warm_view *view, bool behind)
 {
     const MDB_val from = warm_val(source->name.bytes, source->name.len);
@@ -76,7 +89,7 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     if (source->copy != NULL && data.mv_size <= WARM_WIDE_BYTES_MAX) {
         data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
     }
-    if (source->blocks > 1) { /* The directory and the first items */
+    if (source->blocks > 1) { /* Prefetch the directory and the first items */
         prefetch_bytes(data.mv_data, data.mv_size / 4);
     }
     error = warm_block_open(&chosen, &data, &source->block);
@@ -87,9 +100,12 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
         return error ? error : warm_block_next(&source->block, &source->name, &source->entry);
     }
     error = warm_block_seek(&source->block, &key, &source->name, &source->entry);
-    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error; /* Its name lies behind the key */
+    /* The block's name is above the key, so the block must have an entry above the key. */
+    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
 }
 
+/* Moves to the row of an earlier format for the key in source->name. The system keys follow the
+ * user keys. */
 static int row_enter(struct warm_source *source, struct warm_view *view, bool behind)
 {
     const MDB_val from = warm_name_key(&source->name);

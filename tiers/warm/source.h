@@ -1,28 +1,33 @@
-/* Goes through the entries of one run in key order, or through the rows of an earlier format. Walks and
- * merges have one for each. Errors as in warm/find.h; the end is none. One thread. */
+/* A *source* iterates in key order over the entries of one run, or over the rows of an earlier
+ * format. Walks and merges have one source for each run. The errors are those of warm/find.h, but
+ * the end is no error: it sets `is_done`. A source belongs to one thread. */
 #ifndef TIERS_WARM_SOURCE_H
 #define TIERS_WARM_SOURCE_H
 
 #include "warm/find.h"
 
-/* In place of the id of a run. */
+/* Given in place of a run id, this selects the rows of an earlier format. */
 #define WARM_SOURCE_ROWS UINT8_MAX
 
 struct warm_source {
-    bool is_done;    /* It has no further entry */
-    bool has_passed; /* A damaged block, in a view that passes damage. The caller resets it */
-    struct warm_entry entry; /* The present one */
+    bool is_done; /* The source has no current entry */
+    /* A damaged block was skipped, in a view with `passes_damage`. The caller resets this flag. */
+    bool has_passed;
+    struct warm_entry entry; /* The current entry */
     struct warm_block block;
-    MDB_val block_name;      /* In the map */
-    unsigned char *copy;     /* May be set: room for a block, so that its row can be deleted */
-    unsigned blocks;         /* Entered so far */
-    unsigned blocks_fetched; /* Of these and the next ones */
-    struct warm_name name;   /* The run, and the key of the entry */
+    MDB_val block_name; /* Name of the current block, in LMDB's map */
+    /* Optional buffer. If set, each block is copied into it, so that the block's row can be
+     * deleted. */
+    unsigned char *copy;
+    unsigned blocks;         /* Number of blocks entered so far */
+    unsigned blocks_fetched; /* Number of blocks entered or prefetched */
+    struct warm_name name;   /* The run id, and the key of the current entry */
 };
 
 void warm_source_begin(struct warm_source *source, uint8_t run);
-/* Goes to the first block that has a key from `key` on, and there to its first entry, which may lie
- * before the key. With `behind`, and among rows, it goes to the first entry behind the key, or from it on. */
+/* Positions the source. With `behind`, moves to the first entry above `key`. Otherwise moves to the
+ * start of the first block that ends at or after `key`, so the entry may be below `key`. Among
+ * rows, which have no blocks, it then moves to the first row at or after `key`. */
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
                       bool behind);
 
@@ -33,7 +38,7 @@ static inline int warm_source_next(struct warm_source *source, struct warm_view 
                : warm_block_next(&source->block, &source->name, &source->entry);
 }
 
-/* The sources with the least key, a bit for each. 0: all are done. */
+/* Returns a bit for each source that is at the lowest key, or 0 if all sources are done. */
 uint64_t warm_sources_least(const struct warm_source *sources, size_t n);
 
 #endif

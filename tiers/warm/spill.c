@@ -1,9 +1,11 @@
-/* See warm/spill.h.
+/* Makes LMDB *spill*: write the changed pages of an open transaction to the file, and free their
+ * memory. See warm/spill.h.
  *
- * LMDB has no call for it. But before each put it spills as many pages as the put may need, and only
- * then looks at the row. So this asks for a huge value in the row of a tree, which LMDB never lets a
- * put replace. The refusal leaves the transaction intact. spill_test fails if a version of LMDB does
- * not spill then. */
+ * LMDB has no call for this. But before each put it spills as many pages as the put may need, and
+ * only then looks at the row. So this file puts a huge value under the name of a tree, a row that
+ * LMDB never lets a put replace. The refusal leaves the transaction intact. spill_test fails if a
+ * version of LMDB does not spill then.
+ */
 #include "warm/spill.h"
 
 #include "base/file.h"
@@ -14,7 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* LMDB reserves twice the pages of a value, and keeps at most 2^17 changed ones. */
+/* The size of a value that forces a full spill. LMDB reserves twice the pages of a value, and keeps
+ * at most 2^17 changed pages. */
 #define HUGE_VALUE_PAGES (1u << 16)
 
 /* The first fields of an MDB_txn, in the versions from 0.9.PATCH_FIRST to 0.9.PATCH_LAST. */
@@ -27,7 +30,7 @@ struct txn_head {
     MDB_env *env;
     void *free_and_loose_pages[2];
     int n_loose_pages;
-    size_t *spilled_pages; /* Its allocation begins one word earlier */
+    size_t *spilled_pages; /* The list's allocation begins one word before this address */
 };
 
 static int pages_spill(struct warm_write *write)
@@ -54,9 +57,10 @@ int warm_spill_if_due(struct warm_write *write)
     return pages_spill(write);
 }
 
-/* Before 0.9.25, LMDB never frees the list of spilled pages, which takes 1 MiB (ITS#9155). Without the
- * list, LMDB takes a spilled page for an old one: it reads it from the file, and copies it before a
- * change. So the commit needs no list, and a library with the fix finds nothing to free twice. */
+/* Frees LMDB's list of spilled pages, which takes 1 MiB. Before 0.9.25, LMDB leaks it (ITS#9155).
+ * Without the list, LMDB treats a spilled page as a committed one: it reads the page from the file,
+ * and copies it before a change. So the commit needs no list, and a library with the fix finds
+ * nothing to free twice. */
 void warm_spill_end(struct warm_write *write)
 {
     int major = 0;

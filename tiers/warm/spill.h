@@ -1,10 +1,12 @@
-/* Bounds the memory of a write transaction, however many pages it changes. Mover thread.
+/* Bounds the memory of a write transaction, however many pages it changes. Runs on the mover
+ * thread.
  *
- * LMDB keeps changed pages in memory until it has 512 MiB of them. Then it *spills*: it writes some to
- * their new places in the file, where nothing durable refers to them before the commit. This module
- * makes it spill every few MiB. With keys in order that costs no further write, because they do not
- * come back to a page. It also begins to write those pages to the disk: the kernel cannot reclaim
- * them before. */
+ * LMDB keeps changed pages in memory until it has 512 MiB of them. Then it *spills*: it writes some
+ * to their new places in the file, where nothing durable refers to them before the commit. This
+ * module makes LMDB spill every few MiB. That costs no extra write, because ascending keys never
+ * return to an earlier page. The module also starts the writeback of these pages, because the
+ * kernel cannot reclaim dirty pages.
+ */
 #ifndef TIERS_WARM_SPILL_H
 #define TIERS_WARM_SPILL_H
 
@@ -12,7 +14,8 @@
 
 #define WARM_SPILL_BYTES (4u << 20)
 
-/* Call it after a put or a delete. Errors as for those. */
+/* Spills if WARM_SPILL_BYTES have changed since the last spill. Call it after a put or a delete.
+ * The errors are those of a put. */
 int warm_spill_if_due(struct warm_write *write);
 
 /* Frees what old versions of LMDB would leak. Call it right before the commit or the abort. */

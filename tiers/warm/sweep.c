@@ -1,8 +1,14 @@
-/* See warm/sweep.h.
+/* Trains and removes dictionaries, and recompresses existing values in the background. See
+ * warm/sweep.h. One step of the sweep is one transaction:
  *
- * A step reads the items behind the hand from a snapshot, and replaces those that shrink.
+ * 1. Read the next user items from a snapshot, after the last key that the sweep has seen.
+ * 2. Add their sizes to the sums, if these are still incomplete.
+ * 3. Replace each item that shrinks by compression, or that uses a dictionary which is being
+ *    removed.
+ * 4. Commit the new items together with the sweep's position.
  *
- * A frame that cannot be decoded stays as it is: reads and the scrubber report it.
+ * Unreadable keys are skipped. A frame that cannot be decoded stays as it is: reads and the
+ * scrubber report it.
  */
 #include "warm/sweep.h"
 
@@ -98,7 +104,7 @@ bool warm_sweep_due(const struct warm *warm)
 struct sweep {
     struct warm_write *write;
     struct warm_read *read;
-    size_t work_bytes; /* Of items that were seen, and of values that were decoded */
+    size_t work_bytes; /* Bytes of items read and of values decoded in this step */
 };
 
 static bool may_shrink(const struct warm_write *write, const struct warm_item *item)
@@ -110,6 +116,8 @@ static bool may_shrink(const struct warm_write *write, const struct warm_item *i
                                    item->dictionary != write->view.warm->dictionaries.n);
 }
 
+/* Advances the sweep to this key, counts its item, and recompresses the value if that is useful or
+ * necessary. */
 static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item *item)
 {
     struct warm_write *write = sweep->write;
@@ -142,6 +150,7 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
                : 0;
 }
 
+/* Sweeps about STEP_BYTES of items. Ends the pass after the last key. */
 static int pass_continue(struct warm_write *write)
 {
     struct warm_census *census = &write->census;

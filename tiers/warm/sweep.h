@@ -12,31 +12,36 @@
 #include "cold/dictionary.h"
 #include "warm/warm.h"
 
-/* Any thread. Later transactions compress values, also those after the next opening. */
+/* Turns compression on for all later transactions, also after the next opening. Any thread may call
+ * it. */
 void warm_compression_begin(struct warm *warm);
 
 /* Whether there are enough samples to train a dictionary. */
 bool warm_dictionary_due(const struct warm *warm);
-/* Trains one, which takes a fraction of a second. 0: it was added. TIERS_NOT_FOUND: it does not
- * pay. TIERS_NO_MEMORY. */
+/* Trains a dictionary and adds it, which takes a fraction of a second. Returns 0, TIERS_NO_MEMORY,
+ * or TIERS_NOT_FOUND if the dictionary would save too little. */
 int warm_dictionary_train(struct warm *warm, unsigned *ret_saved_percent);
-/* Retains the dictionary. The next transaction stores and uses it. 0, TIERS_NO_MEMORY. */
+/* Adds a dictionary, and takes a reference to it. The next transaction stores and uses it. Returns
+ * 0 or TIERS_NO_MEMORY. */
 int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary);
-/* Borrowed until the next training. NULL: there is none. */
+/* Returns the newest dictionary, or NULL. The pointer is borrowed, and valid until the next
+ * training. */
 struct cold_dictionary *warm_dictionary_newest(const struct warm *warm);
 
 /* Drops the values that were gathered for a training. */
 void warm_samples_forget(struct warm *warm);
-/* If a dictionary has no origins (warm/purge.h), all of them begin to *retire*: no new frame uses one, and a pass
- * is due that replaces the others. A restart forgets that. Errors as for warm_read_begin. */
+/* Starts to *retire* all dictionaries if one of them has no row of sample keys (warm/purge.h). New
+ * frames then use no dictionary, and a pass is scheduled to rewrite the frames that do. A restart
+ * forgets this state. The errors are those of warm_read_begin. */
 int warm_dictionaries_judge(struct warm *warm);
 bool warm_dictionaries_are_retiring(const struct warm *warm);
-/* Removes them, once no run of any snapshot needs them. The next pass trains a new one. Errors as for
- * warm_write_commit; call it again after one. */
+/* Removes all dictionaries. Call it only when no run of any snapshot needs them. The next pass
+ * gathers samples for a new dictionary. The errors are those of warm_write_commit; retry after an
+ * error. */
 int warm_dictionaries_drop(struct warm *warm);
 
 bool warm_sweep_due(const struct warm *warm);
-/* One transaction, for about 2 MiB of values. Errors as for warm_write_commit. */
+/* Sweeps about 2 MiB of values in one transaction. The errors are those of warm_write_commit. */
 int warm_sweep_step(struct warm *warm);
 
 #endif

@@ -1,4 +1,5 @@
-/* See warm/table.h. */
+/* Gets, seeks, puts and deletes rows with keys of any length. Short keys go through a cached LMDB
+ * cursor, and long keys through warm/long_keys.h. See warm/table.h. */
 #include "warm/table.h"
 
 #include "warm/cursor.h"
@@ -87,7 +88,7 @@ int warm_table_reserve(struct warm_view *view, enum warm_tree tree, const MDB_va
     }
     MDB_val at = *key;
     int rc = cursor_prepare(view, tree);
-    /* Behind the last key, LMDB fills each page before the next. */
+    /* Try MDB_APPEND first: with it, LMDB fills each page completely before it starts the next. */
     if (rc == 0 && (rc = mdb_cursor_put(view->cursors[tree], &at, data,
                                         MDB_RESERVE | MDB_APPEND)) == MDB_KEYEXIST) {
         rc = mdb_cursor_put(view->cursors[tree], &at, data, MDB_RESERVE);

@@ -1,34 +1,40 @@
-/* The trees with items, as one transaction sees them, for keys of any length: a tree together with its long
- * keys (warm/long_keys.h).
+/* Reads and changes the trees that hold items, within one transaction and on its thread. Keys may
+ * have any length: each tree is combined with its long keys (warm/long_keys.h).
  *
- * The functions return an error of LMDB. Their results point into the map, until the next write. They are
- * faster if a key is near the last one. One thread.
+ * The functions return an error of LMDB. Their results point into LMDB's memory map, and are valid
+ * until the next write. A call is faster if its key is near the previous key.
  */
 #ifndef TIERS_WARM_TABLE_H
 #define TIERS_WARM_TABLE_H
 
 #include "warm/long_keys.h"
 
-/* The first two have the rows of earlier formats. Their numbers are those of their spaces. */
+/* WARM_TREE_USER and WARM_TREE_SYSTEM hold the rows of earlier formats. Their values equal those of
+ * enum tiers_space. */
 enum warm_tree { WARM_TREE_USER, WARM_TREE_SYSTEM, WARM_TREE_BLOCKS, WARM_TREE_VALUES, WARM_TREES };
 
 #define WARM_LEAVES_CHECKED 64
 #define WARM_CHECKED_PAGES  127
 
+/* The index as one read or write transaction sees it. */
 struct warm_view {
     struct warm *warm;
     MDB_txn *txn;
     struct warm_runs *runs;
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
-    struct warm_leaves *leaves;      /* NULL: none were read */
-    struct warm_finger *finger;      /* See warm/find.h. NULL: none */
-    struct warm_batch *batch;        /* See warm/batch.h. NULL: none. Freed with the snapshot */
-    /* See warm/gaps.h. For recover/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
+    struct warm_leaves *leaves; /* Blocks read without the page cache (warm/leaves.h), or NULL */
+    struct warm_finger *finger; /* End of the last look-up (warm/find.h), or NULL */
+    /* Results of a batch (warm/batch.h), or NULL. Freed with the snapshot. */
+    struct warm_batch *batch;
+    /* Reads skip damaged blocks, and do not check gaps (warm/gaps.h). This serves
+     * recover/readable.h, which detects losses by counting the entries of each run. */
     bool passes_damage;
-    bool twins_differ; /* Some row that it has read is unlike its twin (warm/twins.h) */
-    uint64_t leaves_checked[WARM_LEAVES_CHECKED]; /* Hashes of two leaves and the transaction */
-    /* May be set for one transaction: WARM_CHECKED_PAGES zeroed pages, so that gaps.c checks none twice */
+    bool twins_differ; /* A row that was read differs from its duplicate (warm/twins.h) */
+    /* The pairs of leaves that warm/gaps.c has checked, each hashed with the transaction id. */
+    uint64_t leaves_checked[WARM_LEAVES_CHECKED];
+    /* An optional cache for one transaction, so that warm/gaps.c need not check a page twice. It
+     * has WARM_CHECKED_PAGES pages, zeroed at first. */
     unsigned char *checked_pages;
 };
 
@@ -36,13 +42,15 @@ struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum wa
 
 int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
                    MDB_val *ret_data);
-/* The first row from *key on, or behind it. *key may be empty, and becomes the key of that row. */
+/* Finds the first row at or after *key, or strictly after it if `behind` is set. *key may be empty,
+ * and is replaced by the row's key. */
 int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
                     MDB_val *ret_data);
-/* The row after the one that the last call has found. Leaves out long keys. */
+/* Moves to the row after the one that the last call has found. Leaves out long keys. */
 int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_key,
                     MDB_val *ret_data);
-/* Like mdb_put with MDB_RESERVE: `data` has a size, and gets the place for its bytes. */
+/* Reserves a row, like mdb_put with MDB_RESERVE. The caller sets the size of `data`, and receives
+ * the address to fill. */
 int warm_table_reserve(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
                        MDB_val *data);
 int warm_table_delete(struct warm_view *view, enum warm_tree tree, const MDB_val *key);

@@ -1,4 +1,11 @@
-/* See warm/twins.h. */
+/* Reads, writes and deletes the duplicates of rows that all keys depend on. See warm/twins.h.
+ *
+ * - A read compares a block with its duplicate. If they differ, it takes the one with fewer damaged
+ *   items.
+ * - A write of such a block also writes its duplicate, and those of its rows in the tree "values".
+ * - A background pass goes through all run ids, adds missing duplicates, and then writes the row
+ *   "twins". Damage ends the pass without that row.
+ */
 #include "warm/twins.h"
 
 #include "base/number.h"
@@ -11,6 +18,7 @@
 
 _Static_assert(WARM_RUNS_MAX < WARM_TWIN_RUN, "no run has the id of a twin");
 
+/* Copies a block's name into `room`, and XORs its run id with `run_flipped`. */
 static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)
 {
     room->len = number_least(name->mv_size, sizeof(room->bytes));
@@ -27,7 +35,8 @@ static MDB_val value_key(uint64_t id, unsigned char room[WARM_VALUE_KEY_BYTES])
 
 /* ---- Reading ---- */
 
-/* Values of system keys are never compressed. */
+/* Whether the item passes its checksum and, for a system key, its value matches the digest. Values
+ * of system keys are never compressed. */
 static bool entry_is_sound(const struct warm_entry *entry)
 {
     const MDB_val key = warm_key_plain(&entry->key);
@@ -49,7 +58,8 @@ static size_t faults_count(struct warm_block block)
     return n;
 }
 
-/* One of the two may be padded. */
+/* Whether two blocks have the same item bytes. Compares only the shorter length, because one block
+ * may be padded. */
 static bool items_equal(const struct warm_block *a, const struct warm_block *b)
 {
     return memcmp(a->item, b->item,
@@ -103,7 +113,8 @@ bool warm_twin_exists(struct warm_view *view, const MDB_val *name)
 
 /* ---- Writing ---- */
 
-/* A put may move any row. So this copies one that exists, with room to pad it. The caller frees the copy. */
+/* Copies an existing row to the heap, because a put may move any row in the map. The copy has room
+ * to be padded. The caller frees it. */
 static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                     MDB_val *ret_copy)
 {
@@ -142,7 +153,8 @@ static int value_twin_add(struct warm_write *write, const MDB_val *id)
     unsigned char room[WARM_VALUE_KEY_BYTES];
     const MDB_val key = value_key(warm_segment_id(id) | WARM_TWIN_VALUE, room);
     MDB_val copy = {0};
-    /* The row of an entry that is garbage has gone. */
+    /* Skip the row if it has a duplicate already, or if it was deleted because its entry is
+     * replaced. */
     if (!row_is_absent(write, WARM_TREE_VALUES, &key) ||
         row_is_absent(write, WARM_TREE_VALUES, id)) {
         return 0;
@@ -153,6 +165,8 @@ static int value_twin_add(struct warm_write *write, const MDB_val *id)
     return error;
 }
 
+/* Whether a block outside the user space needs a duplicate: it ends with a system key, or is its
+ * run's first block of kept versions. */
 static bool twin_is_wanted(struct warm_view *view, const MDB_val *name)
 {
     const MDB_val key = warm_key_plain(name);
@@ -242,14 +256,15 @@ int warm_twins_delete_value(struct warm_write *write, uint64_t id)
     return error ? error : value_delete(write, id | WARM_TWIN_VALUE);
 }
 
-/* ---- The pass ---- */
+/* ---- The pass that adds missing duplicates ---- */
 
 bool warm_twins_due(const struct warm *warm)
 {
     return warm->twins_hand.bytes[0] <= WARM_RUNS_MAX && warm->runs->n > 0 && warm_is_alone(warm);
 }
 
-/* Goes to the next block of the hand's run that should have a twin, or else to the next run. */
+/* Advances `hand` to the next block of its run that needs a duplicate, and adds that duplicate. If
+ * there is no such block, advances to the next run id. */
 static int hand_move(struct warm_write *write, struct warm_name *hand)
 {
     if (hand->len == 0) {

@@ -1,13 +1,15 @@
-/* Second copies of the rows that all keys depend on. An index keeps them while it is *alone*: nobody has another state.
+/* Keeps a second copy of each row that all keys depend on. An index does so while it is *alone*: no
+ * peer has a copy of the state to rebuild it from.
  *
- *   row                                          its *twin*
- *   a block with system keys                     the same block, in the run with the id plus WARM_TWIN_RUN
- *   a run's first block of kept versions         the same. Only that block tells where the system keys end
- *   a system key's row in the tree "values"      the same row, with the highest bit of its key set
- *   the dictionaries                             see warm/dictionaries.h
+ *   row                                   its duplicate
+ *   a block with system keys              the same block, with WARM_TWIN_RUN added to its run id
+ *   a run's first block of kept versions  likewise. Only this block shows where system keys end
+ *   a system key's row in "values"        the same row, with the highest bit of its key set
+ *   the dictionaries                      see warm/dictionaries.h
  *
- * A twin goes in the same transaction as its row. Any row may lack one, unless the tree "meta" has the empty row
- * "twins". Errors as in warm/append.h. */
+ * A duplicate is deleted in the same transaction as its row. Any row may lack its duplicate, unless
+ * the tree "meta" has the empty row "twins". The errors are those of warm/append.h.
+ */
 #ifndef TIERS_WARM_TWINS_H
 #define TIERS_WARM_TWINS_H
 
@@ -24,26 +26,35 @@ static inline bool warm_twin_is_possible(const MDB_val *name)
     return name->mv_size > 1 && ((const unsigned char *)name->mv_data)[1] != TIERS_SPACE_USER;
 }
 
-/* Any snapshot's thread. If the block is damaged and its twin is better, *name and *data become those of the twin.
- * Without `needs_items` only damage in the directory counts, which saves reading the twin. Moves the tree's cursor. */
+/* Replaces *name and *data by the block's duplicate, if the block is damaged and the duplicate is
+ * better. Without `needs_items`, only damage in the block's directory counts, which saves reading
+ * the duplicate. Moves the tree's cursor. The thread of any snapshot may call it. */
 void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data);
-/* The same for a system key's row in the tree "values". */
+/* Replaces *row, a system key's row in the tree "values", by its duplicate if the two differ and
+ * the duplicate is sound. */
 void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row);
-/* Whether this block has a twin, or is the twin of one. Its name is then right, even if it fails its check. */
+/* Whether this block has a duplicate, or is the duplicate of another. If so, its name is correct
+ * even if the block fails its checksum. */
 bool warm_twin_exists(struct warm_view *view, const MDB_val *name);
 
-/* The writer. Adds the twins that this block and its rows in "values" should have. `name` must not lie in the map. */
+/* Adds the duplicates that this block and its rows in "values" should have. `name` must not point
+ * into LMDB's map. */
 int warm_twins_add(struct warm_write *write, const MDB_val *name);
-/* Deletes a block with its twin. TIERS_CORRUPT: one of them fails its check, so LMDB may be unable to free its page. */
+/* Deletes a block and its duplicate. Returns TIERS_CORRUPT if one of them fails its checksum,
+ * because LMDB may then be unable to free its page. */
 int warm_twins_delete(struct warm_write *write, const MDB_val *name);
-/* The same for a row in the tree "values". A copy that fails its check stays, unused. */
+/* Deletes a row of the tree "values" and its duplicate. A copy that fails its checksum stays in the
+ * tree, unused. */
 int warm_twins_delete_value(struct warm_write *write, uint64_t id);
 
-/* Deletes the row "twins". *ret_were_all: it was there; may be NULL. */
+/* Records that some duplicates may be missing, by deleting the row "twins". *ret_were_all tells
+ * whether that row existed; the pointer may be NULL. */
 int warm_twins_doubt(struct warm_write *write, bool *ret_were_all);
 
-/* The writer. One pass adds the twins of rows from before the index was alone. A step is one transaction. */
+/* Whether the pass is unfinished that adds duplicates for rows from before the index was alone.
+ * Call it on the writing thread. */
 bool warm_twins_due(const struct warm *warm);
+/* Continues that pass with one transaction of about `bytes`. */
 int warm_twins_step(struct warm *warm, uint64_t bytes);
 
 #endif

@@ -1,5 +1,19 @@
-/* See warm/vital.h. LMDB changes no page that two transactions in a row use. So a page keeps its slot from one commit to
- * the next, and later damage in the index never reaches its copy. */
+/* Saves copies of the pages that all keys depend on in the file "vital", and restores them. See
+ * warm/vital.h.
+ *
+ * Saving, after each commit:
+ * 1. Read the file's list of slots. Start with an empty list if it is damaged or outdated.
+ * 2. Walk the trees, and collect the pages that need a copy.
+ * 3. Write each new page into a free slot, zero the unused slots, write the list, and sync. A
+ *    failure removes the file.
+ *
+ * LMDB changes no page that two consecutive transactions use. So a page keeps its slot from one
+ * commit to the next, and later damage in the index never reaches its copy.
+ *
+ * Restoring, while the index is closed:
+ * 1. Check that the file belongs to the index's last commit. If not, do nothing.
+ * 2. Overwrite each page that differs from its intact copy, and sync.
+ */
 #include "warm/vital.h"
 
 #include "base/file.h"
@@ -33,17 +47,18 @@ struct list {
 
 struct vital {
     int fd;
-    struct warm_pages pages; /* Of the index */
+    struct warm_pages pages; /* Reads the pages of the index */
     struct list list;
     struct slot wanted[SLOTS_MAX];
     size_t n_wanted;
-    uint64_t root; /* Of the tree that is being walked */
+    uint64_t root; /* Root page of the tree that is being walked */
     unsigned char row[LIST_BYTES], page[PAGE_MAX];
 };
 
-/* The keys of a tree that are copied: from the first bound on, and below the second. An empty one is open. */
+/* A range of a tree whose pages are copied: the keys from `from` up to, but without, `to`. An empty
+ * bound means no limit. */
 struct part {
-    const char *tree; /* NULL: that of the free pages */
+    const char *tree; /* The tree's name. NULL: the tree of free pages */
     struct {
         size_t len;
         unsigned char bytes[WARM_LONG_NODE_BYTES + 1];
@@ -55,7 +70,7 @@ static const struct part parts[] = {
     {.tree = WARM_SEGMENTS_TREE},
     {.tree = WARM_SYSTEM_TREE},
     {WARM_BLOCKS_TREE, {1, {WARM_TWIN_RUN}}, {1, {0xFF}}},
-    /* Twins with long names, by their first links */
+    /* Duplicates with long names, reached through their first links (warm/long_keys.h) */
     {WARM_BLOCKS_TREE, {9, {0xFF, [8] = WARM_TWIN_RUN}}, {8, {0xFF, [7] = 1}}},
     {.tree = WARM_VALUES_TREE, .from = {1, {WARM_TWIN_VALUE >> 56}}},
     {.tree = NULL}};
@@ -89,7 +104,7 @@ static bool list_read(struct vital *vital)
            list->page_bytes <= PAGE_MAX;
 }
 
-/* list->n: no slot has it. */
+/* Returns the index of the slot that holds `page`, or list->n if no slot does. */
 static size_t slot_of(const struct list *list, uint64_t page)
 {
     size_t i = 0;
@@ -107,7 +122,7 @@ static bool slot_read(struct vital *vital, size_t i, unsigned char *ret_bytes)
            XXH3_64bits(ret_bytes, n) == vital->list.slots[i].check;
 }
 
-/* Reads a page of the index, and clears its slack. */
+/* Reads a page of the index, and zeroes its unused bytes in the buffer. */
 static bool index_read(struct vital *vital, struct slot slot, unsigned char *ret_bytes)
 {
     const size_t n = vital->list.page_bytes;
@@ -119,7 +134,7 @@ static bool index_read(struct vital *vital, struct slot slot, unsigned char *ret
     return true;
 }
 
-/* Whether the index has the page as its slot has it. */
+/* Whether the page in the index matches the checksum of its copy in slot `i`. */
 static bool index_matches(struct vital *vital, size_t i)
 {
     const struct list *list = &vital->list;
@@ -135,6 +150,8 @@ static bool meta_read(struct vital *vital, uint64_t page, struct meta *ret_meta)
 
 /* ---- Finding the pages ---- */
 
+/* Adds a page to those that need a copy. Returns false if the page does not exist, or if all slots
+ * are taken. */
 static bool page_want(struct vital *vital, uint64_t page, uint64_t slack_from, uint64_t slack_to)
 {
     if (page > vital->pages.meta.last_page || vital->n_wanted == SLOTS_MAX) {
@@ -149,7 +166,8 @@ static bool page_want(struct vital *vital, uint64_t page, uint64_t slack_from, u
     return true;
 }
 
-/* Returns the number of its nodes. 0: it is damaged, or gets no slot. */
+/* Reads a branch or leaf, from its copy if possible, and adds it to the wanted pages. Returns its
+ * number of nodes, or 0 if it is damaged or gets no slot. */
 static size_t page_enter(struct vital *vital, uint64_t number, unsigned char *ret_page)
 {
     size_t n = 0;
@@ -175,7 +193,8 @@ static void overflow_want(struct vital *vital, const struct warm_node *node)
     }
 }
 
-/* From the last key down: if the slots run out, a run's records of the cluster have come before its leases.
+/* Collects the pages of `part` below the page `number`. Goes from the last key down, so that a run's
+ * records of the cluster are copied before its leases if the slots run out.
  * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
 static void tree_want(struct vital *vital, const struct part *part, uint64_t number, unsigned level)
 {
@@ -207,6 +226,8 @@ static void tree_want(struct vital *vital, const struct part *part, uint64_t num
     free(page);
 }
 
+/* Collects all pages that need a copy: the meta pages, the main tree, and then each range of
+ * `parts`. */
 static void pages_want(struct vital *vital)
 {
     const struct meta *meta = &vital->pages.meta;
@@ -229,7 +250,9 @@ static void pages_want(struct vital *vital)
 
 /* ---- Saving ---- */
 
-/* Keeps the list if it is that of this transaction or of the one before. Its meta page is then still in the index. */
+/* Loads the file's list, and reads the current meta page. Keeps the list only if it belongs to this
+ * transaction or the previous one, and its meta page is still in the index. Otherwise empties the
+ * file. */
 static bool list_begin(struct vital *vital, const struct warm *warm)
 {
     struct list *list = &vital->list;
@@ -243,7 +266,9 @@ static bool list_begin(struct vital *vital, const struct warm *warm)
     }
     const size_t replaced = slot_of(list, transaction % 2);
     if (list->transaction != transaction && replaced < list->n) {
-        list->slots[replaced].page = NO_PAGE - 1; /* Which nobody wants */
+        /* The commit has overwritten this meta page. Give its slot an impossible page number, so
+         * that the slot is reused or zeroed. */
+        list->slots[replaced].page = NO_PAGE - 1;
     }
     list->transaction = transaction;
     return meta_read(vital, transaction % 2, &vital->pages.meta);
@@ -259,7 +284,8 @@ static bool slot_write(struct vital *vital, size_t i, struct slot slot)
                       LIST_BYTES + i * list->page_bytes) == 0;
 }
 
-/* A slot that nobody takes gets zeros, since its page may have an erased key. */
+/* Writes the wanted pages that have no copy yet, and then the list. Zeroes each slot that is no
+ * longer used, because its page may hold a purged key. */
 static bool slots_write(struct vital *vital, bool checks)
 {
     struct list *list = &vital->list;
@@ -308,7 +334,8 @@ static bool vital_write(struct warm *warm, const char *directory, bool checks)
     return is_saved;
 }
 
-/* Until its owner tells whether the index is alone, an existing file stays up to date. */
+/* Updates the file, or removes it. Until warm_overwrite_allow tells whether the node has peers, an
+ * existing file is kept up to date. */
 void warm_vital_save(struct warm *warm, bool checks)
 {
     char path[WARM_PATH_BYTES];
@@ -332,7 +359,8 @@ bool warm_vital_exists(const char *directory)
 
 /* ---- Restoring ---- */
 
-/* One of the meta pages that are left must be known, and none may be of a later commit. */
+/* Whether the copies belong to this index. If any of its meta pages is readable, one must match its
+ * copy, and none may be from the commit after the copies. */
 static bool vital_fits(struct vital *vital)
 {
     bool has_any = false, is_known = false;

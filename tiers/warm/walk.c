@@ -1,4 +1,13 @@
-/* See warm/walk.h. */
+/* Iterates over the keys of a snapshot in order, by merging all its runs. See warm/walk.h. Each
+ * call does this:
+ *
+ * 1. If the caller continues from the last key, advance the sources that are at that key. Otherwise
+ *    position one source in each run.
+ * 2. Take the lowest key of all sources. Its newest entry decides.
+ * 3. If that entry is a deletion, skip it, and repeat step 2.
+ *
+ * If a source fails, the walk remembers it, so that the caller can skip its damaged block.
+ */
 #include "warm/walk.h"
 
 #include "base/prefetch.h"
@@ -7,7 +16,7 @@
 
 #include <stdlib.h>
 
-/* A walk that passes this many deleted keys in a row asks for their merge. */
+/* A walk that skips this many deleted keys in a row requests a merge of their range. */
 #define LITTER_KEYS 1024
 
 void warm_walk_free(struct warm_walk *walk)
@@ -15,6 +24,8 @@ void warm_walk_free(struct warm_walk *walk)
     free(walk->sources);
 }
 
+/* Sets up one source for each run, and one for any rows of an earlier format, just after the key in
+ * walk->name. */
 static int sources_seek(struct warm_walk *walk, struct warm_view *view)
 {
     const struct warm_runs *runs = view->runs;
@@ -39,6 +50,7 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
     return error;
 }
 
+/* Advances each source whose bit is set in `passed`. */
 static int sources_pass(struct warm_walk *walk, struct warm_view *view, uint64_t passed)
 {
     int error = 0;
@@ -114,7 +126,8 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
     warm_name_key_set(name, &entry->key);
     const struct warm_block *block = &walk->sources[63 - __builtin_clzll(least)].block;
     if (!warm_block_is_at_end(block) && (size_t)(block->end - block->item) >= entry->item.mv_size) {
-        prefetch_bytes(block->item, entry->item.mv_size); /* The next item may be as long */
+        /* Prefetch the next item, guessing that it has the same size. */
+        prefetch_bytes(block->item, entry->item.mv_size);
     }
     walk->present = least;
     *ret_entry = *entry;

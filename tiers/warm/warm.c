@@ -1,11 +1,18 @@
-/* Opens and closes the LMDB environment of the warm tier, and reports its figures.
+/* Opens and closes the LMDB environment of the warm tier, and reports its sizes and counts. One
+ * thread opens and closes; any thread may ask for the figures.
  *
- * The happy path: lock the directory, check the file, open the environment, open or create the
- * trees, check the format, load position and figures.
+ * Opening takes these steps:
+ * 1. Lock the directory, or fail with TIERS_LOCKED.
+ * 2. Check the file's pages before LMDB reads them (warm/check.h).
+ * 3. Open the environment. Extend a truncated file, because reading the map beyond its end would
+ *    crash the process. The zero pages then count as damaged.
+ * 4. Open or create the trees. Load the format, the runs, the position, the counts and the
+ *    dictionaries. An unknown format fails with TIERS_VERSION.
+ * 5. Compute the first Bloom filters. If the whole file was checked, read all items, and compare
+ *    their digests with the state hash.
+ * 6. Sync the directory.
  *
- * Failures: warm_error translates all errors of LMDB. Reading the map of a truncated file would
- * crash the process. So opening extends the file to the length that it claims; the zero pages then
- * count as damaged. One thread opens and closes; any thread may ask for figures.
+ * Damage fails a step with TIERS_CORRUPT. warm_error translates all errors of LMDB.
  */
 #include "base/bytes.h"
 #include "base/error_text.h"
@@ -38,11 +45,14 @@
 #define FORMAT_MAGIC     "TKVWARM"
 #define FORMAT_ROW_BYTES 16
 
-/* The address space may be limited (ulimit -v, containers, some processors, sanitizers). */
+/* The smallest map to try. The address space may be limited (ulimit -v, containers, some
+ * processors, sanitizers). */
 #define MAP_BYTES_LEAST (64ull << 20)
-/* Checking a larger file would make a start slow: see warm_check. */
+/* By default, a file up to this size is checked whole at opening (warm_check). Checking a larger
+ * file would make the start slow. */
 #define CHECK_BYTES_MAX_DEFAULT (256ull << 20)
-/* Of the newest runs, whose filters are filled at once. The mover fills the others. */
+/* Opening computes the Bloom filters for this many bytes of the newest runs. The mover computes the
+ * others later. */
 #define FILTERED_BYTES (64u << 20)
 #define READERS_MAX    1024
 /* Room for LMDB's reader table: its header, and a cache line per slot. */
@@ -71,7 +81,7 @@ int warm_error(int lmdb_error)
     case MDB_PAGE_NOTFOUND:
     case MDB_INVALID:
     case MDB_INCOMPATIBLE:
-    case MDB_BAD_TXN:     /* An earlier call has met a damaged page, and has kept that to itself */
+    case MDB_BAD_TXN:     /* An earlier call has met a damaged page without reporting it */
     case MDB_MAP_RESIZED: /* No other process writes, so a meta page has an impossible size */
     case MDB_CURSOR_FULL:
     case MDB_PAGE_FULL:
@@ -122,7 +132,8 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
     const uint64_t weight = runs->runs[0].weight + newer;
     const double bytes_per_weight = weight > 0 ? (double)usage->block_bytes / (double)weight : 0;
     usage->newer_bytes = (uint64_t)((double)newer * bytes_per_weight);
-    /* An inexact index counts the unreadable items that it has overwritten as live. */
+    /* live_weight may exceed the weight, because overwritten unreadable items still count as live
+     * (warm_is_inexact). */
     usage->garbage_bytes =
         (uint64_t)((double)(weight - number_least(totals->live_weight, weight)) * bytes_per_weight);
     const uint64_t live = usage->used_bytes - usage->garbage_bytes;
@@ -177,8 +188,8 @@ int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
     return 0;
 }
 
-/* LMDB maps its reader table from a sparse file. On a full disk, touching it would crash the
- * process. */
+/* Allocates the disk blocks of lock.mdb. LMDB would map its reader table from a sparse file, and on
+ * a full disk touching that table would crash the process. */
 static int reader_table_allocate(const char *directory, char *error_text, size_t error_text_size)
 {
     int fd = -1;
@@ -255,7 +266,8 @@ static int environment_make(const char *directory)
     if (access(path, F_OK) == 0) {
         return 0;
     }
-    /* The new file must not take the place of one that could not be reached. */
+    /* Create the file only if it is certainly absent. A new file must not replace one that merely
+     * could not be accessed. */
     if (errno != ENOENT || (file_unlink(AT_FDCWD, new_path) != 0 && errno != ENOENT)) {
         return errno;
     }
@@ -278,7 +290,7 @@ static bool address_space_has(uint64_t bytes)
     return range != MAP_FAILED && munmap(range, bytes) == 0;
 }
 
-/* The default size, halved until the address space has as much again for everything else. */
+/* Returns the default map size, halved until twice that size fits into the address space. */
 static uint64_t map_bytes_fitting(void)
 {
     uint64_t bytes = WARM_MAP_BYTES_DEFAULT;
@@ -288,6 +300,8 @@ static uint64_t map_bytes_fitting(void)
     return bytes;
 }
 
+/* Creates LMDB's file if it is missing, maps it, clears stale readers, and extends a truncated
+ * file. */
 static int environment_open(struct warm *warm, const char *directory, uint64_t map_bytes,
                             char *error_text, size_t error_text_size)
 {
@@ -310,7 +324,7 @@ static int environment_open(struct warm *warm, const char *directory, uint64_t m
         return warm_error(rc);
     }
     int dead;
-    /* The slots of a killed process would pin old pages for ever. */
+    /* Free the reader slots of a killed process, which would pin old pages for ever. */
     rc = mdb_reader_check(warm->env, &dead);
     if (rc != 0) {
         error_text_print(error_text, error_text_size, "cannot clear the readers of %s/lock.mdb: %s",
@@ -326,7 +340,7 @@ static int file_check(struct warm *warm, const char *directory, uint64_t bytes_m
 {
     char path[WARM_PATH_BYTES];
     if (snprintf(path, sizeof(path), "%s/data.mdb", directory) >= (int)sizeof(path)) {
-        return 0; /* environment_make reports it */
+        return 0; /* environment_make reports that the path is too long */
     }
     warm->is_checked = access(path, F_OK) != 0 && errno == ENOENT;
     return warm->is_checked
@@ -420,11 +434,11 @@ int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n)
 static uint64_t rows_count(MDB_txn *txn, MDB_dbi tree)
 {
     MDB_stat stat = {0};
-    (void)mdb_stat(txn, tree, &stat); /* It fails only for a tree that is not open */
+    (void)mdb_stat(txn, tree, &stat); /* mdb_stat fails only for a tree that is not open */
     return stat.ms_entries;
 }
 
-/* The totals of a format without runs. */
+/* Computes the key counts for a format without runs, which does not store them. */
 static int rows_total(struct warm *warm, MDB_txn *txn)
 {
     struct warm_totals *totals = &warm->runs->totals;
@@ -459,7 +473,8 @@ static int runs_load(struct warm *warm, MDB_txn *txn)
     return warm_runs_load(warm->runs, txn, warm->meta);
 }
 
-/* A row may be missing only if there is nothing of what is written together with it. */
+/* Loads the position, the flag "inexact" and the next segment id. The position may be missing only
+ * if there are no keys, and the segment id only if there are no segments. */
 static int meta_load(struct warm *warm, MDB_txn *txn)
 {
     MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
@@ -529,11 +544,12 @@ static uint64_t file_bytes(struct warm *warm)
 {
     MDB_envinfo info;
     int rc = mdb_env_info(warm->env, &info);
-    assert(rc == 0); /* It fails only for NULL arguments. */
+    assert(rc == 0); /* mdb_env_info fails only for NULL arguments */
     return ((uint64_t)info.me_last_pgno + 1) * warm->page_bytes;
 }
 
-/* Without its dictionaries an index of this format has lost its values. */
+/* Loads the dictionaries. From WARM_FORMAT_FRAMES on, a missing row is damage, because compressed
+ * values cannot be read without it. */
 static int dictionaries_load(struct warm *warm, MDB_txn *txn)
 {
     if (warm->format < WARM_FORMAT_FRAMES) {
@@ -557,6 +573,7 @@ static int usage_load(struct warm *warm, MDB_txn *txn)
     return warm_usage_measure(&view, &warm->usage);
 }
 
+/* Runs step 4 of the list at the top of this file, in one write transaction. */
 static int contents_load(struct warm *warm, const char *directory, char *error_text,
                          size_t error_text_size)
 {
@@ -573,7 +590,8 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
         part = "the dictionaries of ";
     }
     if (error == 0) {
-        warm->runs->transaction = mdb_txn_id(txn) - !made; /* LMDB counts none without a change */
+        /* A transaction that changes nothing does not advance LMDB's id. */
+        warm->runs->transaction = mdb_txn_id(txn) - !made;
         warm_filter_files_load(warm, txn, directory, warm->runs->transaction);
         error = warm_error(mdb_txn_commit(txn));
         txn = NULL;
@@ -600,14 +618,16 @@ static int digests_add(struct warm_read *read, enum tiers_space space, uint64_t 
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-/* After the check of the pages it is safe to read all items through LMDB. */
+/* Runs step 5 of the list at the top of this file. Reading all items through LMDB is safe only
+ * after all pages have been checked. */
 static int items_load(struct warm *warm, const char *directory, char *error_text,
                       size_t error_text_size)
 {
     struct warm_read *read = NULL;
     uint64_t digests = 0;
     int error = warm_filters_due(warm) ? warm_filters_step(warm, FILTERED_BYTES) : 0;
-    /* A run without a filter can be read. In an unchecked file, the mover is the one to report damage. */
+    /* In an unchecked file, ignore damage here: a run can be read without its filter, and the mover
+     * will report the damage. */
     error = error == TIERS_CORRUPT && !warm->is_checked ? 0 : error;
     if (error == 0 && warm->is_checked && (error = warm_read_open(warm, &read)) == 0) {
         error = warm_read_begin(read);
@@ -623,8 +643,9 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
     return error;
 }
 
-/* Nobody frees a row that fails its check. But a sound one would be freed by the damaged header of its page. The
- * scrubber tells the two apart. */
+/* Scrubs the whole index, and returns 0 if the engine can serve despite any damage found. A damaged
+ * header of an overflow page is acceptable only if its row is damaged too. Such a row is never
+ * deleted, whereas deleting a sound row would make LMDB trust the header. */
 static int pages_endure(struct warm *warm, bool *ret_has_damaged_blocks, char *error_text,
                         size_t error_text_size)
 {
@@ -645,8 +666,11 @@ static int pages_endure(struct warm *warm, bool *ret_has_damaged_blocks, char *e
     return error != TIERS_NOT_FOUND ? error : is_endured ? 0 : TIERS_CORRUPT;
 }
 
+/* How much damage an opening accepts: none; damaged blocks and items; or the same, without reading
+ * any block. */
 enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
 
+/* Opens the index by the steps at the top of this file. */
 static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
                       enum opening opening, struct warm **ret_warm, char *error_text,
                       size_t error_text_size)
@@ -749,7 +773,8 @@ void warm_overwrite_allow(struct warm *warm, bool is_allowed)
     warm->has_peers = !is_allowed;
 }
 
-/* Only a new run can cover the damage. */
+/* Refuses while rows of an earlier format exist, because only an entry in a new run can supersede a
+ * damaged item. */
 bool warm_overwrites(struct warm *warm, enum tiers_space space, int error)
 {
     struct warm_usage usage;

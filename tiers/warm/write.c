@@ -1,9 +1,16 @@
-/* The write transaction of the warm tier: begin, end and position. put.c has its items. Mover thread only.
+/* Begins, commits and aborts the write transaction of the warm tier. warm/put.c changes its items.
+ * Runs on the mover thread only.
  *
- * Items, runs, live bytes of segments and the position change together. The transaction gathers the new
- * figures beside it. After the durable commit it publishes them under the mutex.
+ * Items, runs, live bytes of segments and the position change together. The transaction works on
+ * copies of the list of runs and of all counts. A commit takes these steps:
  *
- * After any other failure the caller aborts. A failed commit has already aborted.
+ * 1. Complete the new run, and write the rows of the segments and of the tree "meta".
+ * 2. Offer the new list of runs to readers, and commit in LMDB.
+ * 3. Publish the new list and counts under the mutex.
+ * 4. Update the files beside the index. Their failures are ignored.
+ *
+ * A failed commit has already aborted, and has published nothing. After any other failure the
+ * caller aborts.
  */
 #include "warm/private.h"
 
@@ -41,8 +48,8 @@ static bool disk_short(const struct warm *warm)
     return warm_disk_free_bytes(warm) < DISK_FREE_BYTES_MIN;
 }
 
-/* Whether the file system refuses this much to a new file. There is no other way to notice a
- * quota. */
+/* Whether the file system refuses to allocate DISK_FREE_BYTES_MIN for a new file. There is no other
+ * way to notice a quota. */
 static bool quota_short(struct warm *warm)
 {
     const char *directory;
@@ -72,6 +79,7 @@ int warm_write_error(const struct warm_write *write, int lmdb_error)
     return warm_error(lmdb_error);
 }
 
+/* Begins an LMDB transaction, and copies the committed list of runs and counts into it. */
 static int write_open(struct warm *warm, struct warm_write **ret_write)
 {
     struct warm_write *write = calloc(1, sizeof(*write));
@@ -104,7 +112,8 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     return 0;
 }
 
-/* A snapshot may not know the trees of its own transaction yet. So they get one without runs. */
+/* Creates the trees "blocks" and "values" in a transaction of their own, which adds no run. A
+ * snapshot of that very transaction may not have the handles of the new trees yet. */
 static int trees_add(struct warm *warm)
 {
     struct warm_write *write = NULL;
@@ -118,7 +127,8 @@ static int trees_add(struct warm *warm)
         return error;
     }
     write->format = WARM_FORMAT_RUNS;
-    warm_census_pass_add(&write->census); /* Earlier releases have left short values plain */
+    /* Sweep again, because earlier releases left short values uncompressed. */
+    warm_census_pass_add(&write->census);
     return warm_write_commit(write);
 }
 
@@ -142,7 +152,8 @@ int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
         error = warm_minor_step(warm, 0, WARM_MERGE_BYTES);
         error = error == TIERS_CORRUPT && warm->may_overwrite && warm_runs_freeze(warm) ? 0 : error;
     }
-    /* One place stays free for the target of a merge. */
+    /* If the merge has found the disk full, still begin, provided that one place in the list stays
+     * free for the target of a merge. */
     if (error && (error != TIERS_NO_SPACE || warm->runs->n + 1 >= WARM_RUNS_MAX)) {
         return error;
     }
@@ -212,7 +223,8 @@ int warm_write_commit(struct warm_write *write)
         warm_write_abort(write);
         return error;
     }
-    /* A reader may see the commit before it has returned. */
+    /* Offer the new list of runs first, because a reader may see the commit before mdb_txn_commit
+     * returns. */
     runs->has_kept = write->kept.n_cold > 0;
     runs->transaction = mdb_txn_id(write->view.txn);
     pthread_mutex_lock(&warm->mutex);

@@ -1,8 +1,9 @@
-/* See warm/written.h.
+/* Counts the pages that each commit has written. See warm/written.h.
  *
- * LMDB counts no writes. But it writes each changed page to a new place, and lists the old one as freed by the
- * transaction. So a commit has written the pages that it has freed, those by which the trees have grown, and a meta
- * page. */
+ * LMDB counts no writes. But it writes each changed page to a new place, and lists the old page as
+ * freed by the transaction. So the count is the number of freed pages, plus the growth of the
+ * trees, plus one meta page.
+ */
 #include "warm/written.h"
 
 #include "base/number.h"
@@ -17,7 +18,8 @@ void warm_write_cause_set(struct warm_write *write, enum warm_cause cause)
     write->cause = cause;
 }
 
-/* By the last commit. 0 if LMDB has no room for another reader. */
+/* Returns the number of pages that the last commit has freed, or 0 if LMDB has no room for another
+ * reader. */
 static uint64_t freed_pages(const struct warm *warm)
 {
     MDB_txn *txn = NULL;

@@ -12,22 +12,24 @@ enum warm_cause {
     WARM_CAUSE_MINOR_MERGE,
     WARM_CAUSE_MAJOR_MERGE,
     WARM_CAUSE_COMPACTION,
-    WARM_CAUSE_COMMIT, /* Of any transaction: the pages without items */
+    WARM_CAUSE_COMMIT, /* The pages without items, of transactions with any cause */
     WARM_CAUSES
 };
 
-/* Since the opening. */
+/* Totals since the index was opened. */
 struct warm_written {
     uint64_t commits;
     uint64_t bytes;
     uint64_t pages[WARM_CAUSES];
 };
 
-/* The pages with items of this transaction count for that cause, instead of WARM_CAUSE_OTHER. */
+/* Sets the cause under which this transaction's pages with items are counted. The default is
+ * WARM_CAUSE_OTHER. */
 void warm_write_cause_set(struct warm_write *write, enum warm_cause cause);
-/* Call it after the commit. `used_bytes`: of the index before it. */
+/* Adds a committed transaction to the totals. `used_bytes` is the size of the index before that
+ * transaction. */
 void warm_written_count(const struct warm_write *write, uint64_t used_bytes);
-/* Any thread. */
+/* Returns the totals. Any thread may call it. */
 struct warm_written warm_written(struct warm *warm);
 
 #endif
