@@ -23,7 +23,10 @@ int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val
 {
     warm_sum_add(write, tree, key, -part);
     const int rc = warm_table_delete(&write->view, tree, key);
-    return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_write_error(write, rc);
+    if (rc == MDB_NOTFOUND) {
+        return TIERS_CORRUPT;
+    }
+    return warm_write_error(write, rc);
 }
 
 void warm_appender_begin(struct warm_appender *appender, struct warm_run *run)
@@ -43,13 +46,16 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
                         number_most(warm_builder_size(builder),
                                     warm_is_alone(write->view.warm) ? WARM_BLOCK_PADDED_BYTES : 0)};
     const int rc = warm_table_reserve(&write->view, WARM_TREE_BLOCKS, &name, &data);
-    if (rc == 0) {
-        write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
-        write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
-        warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, &data));
+    if (rc != 0) {
+        return warm_write_error(write, rc);
     }
-    return rc == 0 && warm_twin_is_possible(&name) ? warm_twins_add(write, &name)
-                                                   : warm_write_error(write, rc);
+    write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
+    write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
+    warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, &data));
+    if (!warm_twin_is_possible(&name)) {
+        return 0;
+    }
+    return warm_twins_add(write, &name);
 }
 
 int warm_append(struct warm_write *write, struct warm_appender *appender,

@@ -135,7 +135,10 @@ static inline int entry_take(const struct line *line, struct warm_name *name,
 int warm_block_next(struct warm_block *block, struct warm_name *name, struct warm_entry *ret_entry)
 {
     struct line line;
-    return line_get(block, &line) ? entry_take(&line, name, ret_entry) : TIERS_CORRUPT;
+    if (!line_get(block, &line)) {
+        return TIERS_CORRUPT;
+    }
+    return entry_take(&line, name, ret_entry);
 }
 
 /* Finds the run id with which the block passes its checksum, and leaves that id in `name`. Tries
@@ -240,8 +243,11 @@ int warm_block_find(const struct warm_block *block, const MDB_val *key,
     struct line line;
     bool is_equal;
     const int error = line_find(&rest, key, 0, &line, &is_equal);
-    if (error || !is_equal) {
-        return error ? error : TIERS_NOT_FOUND;
+    if (error) {
+        return error;
+    }
+    if (!is_equal) {
+        return TIERS_NOT_FOUND;
     }
     *ret_entry = entry_of(&line, *key);
     return 0;
@@ -276,9 +282,13 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
         return error;
     }
     warm_name_key_set(name, key);
-    return !is_equal                     ? entry_take(&line, name, ret_entry)
-           : warm_block_is_at_end(block) ? TIERS_NOT_FOUND
-                                         : warm_block_next(block, name, ret_entry);
+    if (!is_equal) {
+        return entry_take(&line, name, ret_entry);
+    }
+    if (warm_block_is_at_end(block)) {
+        return TIERS_NOT_FOUND;
+    }
+    return warm_block_next(block, name, ret_entry);
 }
 
 /* ---- Building ---- */

@@ -121,8 +121,10 @@ static int named_tree_walk(struct walk *walk, uint64_t number, const MDB_val *na
     struct tree tree = tree_get(data->mv_data);
     if (is_named(name, WARM_USER_TREE) || is_named(name, WARM_BLOCKS_TREE) ||
         is_named(name, WARM_VALUES_TREE)) {
-        return walk->whole ? tree_walk(walk, &tree, CONTENT_ROWS)
-                           : warm_pages_tree_check(&walk->pages, &tree, false);
+        if (!walk->whole) {
+            return warm_pages_tree_check(&walk->pages, &tree, false);
+        }
+        return tree_walk(walk, &tree, CONTENT_ROWS);
     }
     if (is_named(name, WARM_SYSTEM_TREE) || is_named(name, WARM_SEGMENTS_TREE) ||
         is_named(name, WARM_META_TREE)) {
@@ -159,15 +161,17 @@ static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number
     uint64_t needed = (PAGE_HEADER_BYTES - 1 + (uint64_t)node->data_len) / page_bytes + 1;
     unsigned char *page = walk->levels + (size_t)WARM_PAGES_DEPTH_MAX * page_bytes;
     int error = page_use(walk, first, needed);
+    if (error) {
+        return error;
+    }
     if (walk->is_lenient && tour->content == CONTENT_ROWS) {
         tour->counted.overflow_pages = tour->expected.overflow_pages;
-        return error != 0 || first + needed <= walk->pages.file_pages
-                   ? error
-                   : warm_pages_damaged(&walk->pages, first, "lies beyond the end of the file");
+        if (first + needed > walk->pages.file_pages) {
+            return warm_pages_damaged(&walk->pages, first, "lies beyond the end of the file");
+        }
+        return 0;
     }
-    if (error == 0) {
-        error = warm_page_read(&walk->pages, first, PAGE_OVERFLOW, page);
-    }
+    error = warm_page_read(&walk->pages, first, PAGE_OVERFLOW, page);
     if (error) {
         return error;
     }
@@ -231,15 +235,20 @@ static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsi
     unsigned char *page = walk->levels + (size_t)level * walk->pages.meta.page_bytes;
     bool branch = level < tour->expected.depth;
     int error = page_use(walk, number, 1);
-    if (error == 0) {
-        error = warm_page_read(&walk->pages, number, branch ? PAGE_BRANCH : PAGE_LEAF, page);
+    if (error) {
+        return error;
+    }
+    error = warm_page_read(&walk->pages, number, branch ? PAGE_BRANCH : PAGE_LEAF, page);
+    if (error) {
+        return error;
     }
     size_t n = 0;
-    if (error == 0) {
-        error = warm_page_check(&walk->pages, number, page, branch, &n);
+    error = warm_page_check(&walk->pages, number, page, branch, &n);
+    if (error) {
+        return error;
     }
-    if (error || !branch) {
-        return error ? error : leaf_check(walk, tour, number, page, n);
+    if (!branch) {
+        return leaf_check(walk, tour, number, page, n);
     }
     tour->counted.branch_pages++;
     for (size_t i = 0; i < n && error == 0; i++) {
@@ -271,26 +280,33 @@ static int tree_walk(struct walk *walk, const struct tree *tree, enum content co
         /* A named tree needs its own buffers, because the current ones still hold the pages of the
          * main tree. */
         own = malloc((size_t)(WARM_PAGES_DEPTH_MAX + 1) * walk->pages.meta.page_bytes);
+        if (own == NULL) {
+            error = TIERS_NO_MEMORY;
+            goto done;
+        }
         walk->levels = own;
-        error = own == NULL ? TIERS_NO_MEMORY : 0;
     }
-    if (error == 0) {
-        *tour = (struct tour){.content = content, .expected = *tree};
-        tour->counted.depth = tree->depth;
-        tour->counted.root = tree->root;
-        error = warm_pages_tree_check(&walk->pages, tree, content == CONTENT_FREE);
-        if (error == 0 && tree->depth > 0) {
-            error = page_walk(walk, tour, tree->root, 1);
+    *tour = (struct tour){.content = content, .expected = *tree};
+    tour->counted.depth = tree->depth;
+    tour->counted.root = tree->root;
+    error = warm_pages_tree_check(&walk->pages, tree, content == CONTENT_FREE);
+    if (error) {
+        goto done;
+    }
+    if (tree->depth > 0) {
+        error = page_walk(walk, tour, tree->root, 1);
+        if (error) {
+            goto done;
         }
     }
-    if (error == 0 && !tour->is_cut &&
-        (tour->counted.branch_pages != tree->branch_pages ||
-         tour->counted.leaf_pages != tree->leaf_pages ||
-         tour->counted.overflow_pages != tree->overflow_pages ||
-         tour->counted.entries != tree->entries)) {
+    if (!tour->is_cut && (tour->counted.branch_pages != tree->branch_pages ||
+                          tour->counted.leaf_pages != tree->leaf_pages ||
+                          tour->counted.overflow_pages != tree->overflow_pages ||
+                          tour->counted.entries != tree->entries)) {
         error =
             warm_pages_damaged(&walk->pages, tree->root, "is the root of a tree with wrong counts");
     }
+done:
     free(own);
     free(tour);
     walk->levels = levels;
@@ -342,13 +358,18 @@ static int trees_walk(struct walk *walk)
 {
     walk->used = calloc(walk->pages.meta.last_page / 8 + 1, 1);
     walk->levels = malloc((size_t)(WARM_PAGES_DEPTH_MAX + 1) * walk->pages.meta.page_bytes);
-    int error = walk->used == NULL || walk->levels == NULL ? TIERS_NO_MEMORY : 0;
-    if (error == 0 && walk->whole) {
+    int error = TIERS_NO_MEMORY;
+    if (walk->used == NULL || walk->levels == NULL) {
+        goto done;
+    }
+    if (walk->whole) {
         error = tree_walk(walk, &walk->pages.meta.free, CONTENT_FREE);
+        if (error) {
+            goto done;
+        }
     }
-    if (error == 0) {
-        error = tree_walk(walk, &walk->pages.meta.main, CONTENT_MAIN);
-    }
+    error = tree_walk(walk, &walk->pages.meta.main, CONTENT_MAIN);
+done:
     free(walk->used);
     free(walk->levels);
     return error;

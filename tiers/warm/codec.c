@@ -92,10 +92,14 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
     bool is_small = value_len <= COLD_DICTIONARY_VALUE_MAX;
     unsigned dictionary = is_small ? newest : 0;
     unsigned char *frame = encoder->frame.bytes;
-    size_t n = dictionary != 0 ? ZSTD_compress_usingCDict(encoder->context, frame, room, value,
-                                                          value_len, set->compressor)
-                               : ZSTD_compressCCtx(encoder->context, frame, room, value, value_len,
-                                                   WARM_COMPRESSION_LEVEL);
+    size_t n;
+    if (dictionary != 0) {
+        n = ZSTD_compress_usingCDict(encoder->context, frame, room, value, value_len,
+                                     set->compressor);
+    } else {
+        n = ZSTD_compressCCtx(encoder->context, frame, room, value, value_len,
+                              WARM_COMPRESSION_LEVEL);
+    }
     if (is_small && (ZSTD_isError(n) ? room : n) >= SAMPLED_FRAME_MIN) {
         sample_add(encoder, set, key, value, value_len);
     }
@@ -157,9 +161,10 @@ int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *se
         *ret_value = item->value;
         return 0;
     }
-    int error = buffer_reserve(&decoder->value, item->value_len)
-                    ? warm_decode_to(decoder, set, item, decoder->value.bytes)
-                    : TIERS_NO_MEMORY;
+    if (!buffer_reserve(&decoder->value, item->value_len)) {
+        return TIERS_NO_MEMORY;
+    }
+    const int error = warm_decode_to(decoder, set, item, decoder->value.bytes);
     if (error == 0) {
         *ret_value = decoder->value.bytes;
     }

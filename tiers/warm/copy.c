@@ -58,12 +58,16 @@ int warm_copy_row_decode(enum warm_copy_table table, struct warm_copy_row *row,
     const MDB_val key = warm_val(row->key, row->key_len), data = warm_val(row->bytes, row->len);
     struct warm_segment_row counts;
     if (table < WARM_COPY_SEGMENTS) {
-        return row->key_len > 0 && row->key_len <= TIERS_LONG_KEY_BYTES_MAX
-                   ? warm_item_decode(&key, &data, &row->item)
-                   : TIERS_CORRUPT;
+        if (row->key_len == 0 || row->key_len > TIERS_LONG_KEY_BYTES_MAX) {
+            return TIERS_CORRUPT;
+        }
+        return warm_item_decode(&key, &data, &row->item);
     }
     if (table == WARM_COPY_DICTIONARIES && names_dictionaries(&key)) {
-        return dictionaries->n == 0 ? warm_dictionaries_load(dictionaries, &data) : TIERS_CORRUPT;
+        if (dictionaries->n != 0) {
+            return TIERS_CORRUPT;
+        }
+        return warm_dictionaries_load(dictionaries, &data);
     }
     if (table == WARM_COPY_DICTIONARIES) {
         return warm_purge_has_row(row->key, row->key_len) ? 0 : TIERS_CORRUPT;
@@ -84,7 +88,25 @@ static int position_load(struct warm_copy *copy, const struct warm_view *view)
     if (rc == MDB_NOTFOUND) {
         return 0; /* The warm tier has never had a flush */
     }
-    return rc != 0 ? warm_error(rc) : warm_position_decode(&found, &copy->position);
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    return warm_position_decode(&found, &copy->position);
+}
+
+/* Takes the copy's snapshot, and reads its position and format. */
+static int snapshot_begin(struct warm_copy *copy)
+{
+    int error = warm_read_begin(copy->read);
+    if (error) {
+        return error;
+    }
+    const struct warm_view *view = warm_read_view(copy->read);
+    error = position_load(copy, view);
+    if (error) {
+        return error;
+    }
+    return warm_format_get(view->warm, view->txn, &copy->format);
 }
 
 int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy)
@@ -94,9 +116,7 @@ int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy)
         free(copy);
         return TIERS_NO_MEMORY;
     }
-    int error = warm_read_begin(copy->read);
-    error = error ? error : position_load(copy, warm_read_view(copy->read));
-    error = error ? error : warm_format_get(warm, warm_read_view(copy->read)->txn, &copy->format);
+    const int error = snapshot_begin(copy);
     if (error) {
         warm_copy_close(copy);
         return error;
@@ -169,7 +189,9 @@ static int shares_count(struct warm_copy *copy)
     copy->n_shares = 0;
     while (error == 0 && (error = warm_next(copy->read, WARM_SPACE_KEPT, key, key_len, &key,
                                             &key_len, &item)) == 0) {
-        error = item.cold ? share_add(copy, &item.location) : 0;
+        if (item.cold) {
+            error = share_add(copy, &item.location);
+        }
     }
     copy->has_shares = error == TIERS_NOT_FOUND ||
                        (error == TIERS_CORRUPT && warm_read_view(copy->read)->passes_damage);
@@ -181,8 +203,15 @@ static int segment_take(struct warm_copy *copy, struct warm_copy_row *row)
 {
     const MDB_val key = warm_val(row->key, row->key_len), data = warm_val(row->bytes, row->len);
     struct warm_segment_row counts;
-    int error = copy->format < WARM_FORMAT_KEPT || copy->has_shares ? 0 : shares_count(copy);
-    if (error || (error = warm_segment_row_decode(&key, &data, &counts)) != 0) {
+    int error;
+    if (copy->format >= WARM_FORMAT_KEPT && !copy->has_shares) {
+        error = shares_count(copy);
+        if (error) {
+            return error;
+        }
+    }
+    error = warm_segment_row_decode(&key, &data, &counts);
+    if (error) {
         return error;
     }
     const size_t i = share_find(copy, warm_segment_id(&key));
@@ -202,12 +231,11 @@ int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
     copy->cursor = NULL;
     copy->table = table;
     copy->key = NULL;
-    return table < WARM_COPY_SEGMENTS
-               ? 0
-               : warm_error(mdb_cursor_open(view->txn,
-                                            table == WARM_COPY_SEGMENTS ? view->warm->segments
-                                                                        : view->warm->meta,
-                                            &copy->cursor));
+    if (table < WARM_COPY_SEGMENTS) {
+        return 0;
+    }
+    const MDB_dbi tree = table == WARM_COPY_SEGMENTS ? view->warm->segments : view->warm->meta;
+    return warm_error(mdb_cursor_open(view->txn, tree, &copy->cursor));
 }
 
 static int item_next(struct warm_copy *copy, struct warm_copy_row *row)
@@ -343,7 +371,10 @@ static int fill_commit(struct warm_fill *fill)
 
 int warm_fill_commit(struct warm_fill *fill)
 {
-    return fill->write != NULL ? fill_commit(fill) : 0;
+    if (fill->write == NULL) {
+        return 0;
+    }
+    return fill_commit(fill);
 }
 
 /* Writes placeholder rows for the next segment id and the position. Without these rows, an index
@@ -355,8 +386,10 @@ static int stand_ins_put(struct warm_write *write)
     MDB_val data = warm_val(next, sizeof(next));
     warm_next_segment_encode(write->next_segment, next);
     const int rc = mdb_put(write->view.txn, write->view.warm->meta, &key, &data, 0);
-    return rc != 0 ? warm_write_error(write, rc)
-                   : warm_set_position(write, &(struct tiers_position){0});
+    if (rc != 0) {
+        return warm_write_error(write, rc);
+    }
+    return warm_set_position(write, &(struct tiers_position){0});
 }
 
 int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
@@ -369,13 +402,22 @@ int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
     }
     fill->n_ahead = warm->runs->totals.keys - n_keys;
     int error = warm_error(mdb_env_set_flags(warm->env, MDB_NOSYNC, 0));
-    error = error ? error : fill_begin(fill);
-    error = error ? error : stand_ins_put(fill->write);
+    if (error) {
+        return error;
+    }
+    error = fill_begin(fill);
+    if (error) {
+        return error;
+    }
+    error = stand_ins_put(fill->write);
     if (error || dictionaries == NULL) {
         return error;
     }
     error = warm_error(warm_dictionaries_get(fill->write->view.txn, warm->meta, &row));
-    return error ? error : warm_dictionaries_load(dictionaries, &row);
+    if (error) {
+        return error;
+    }
+    return warm_dictionaries_load(dictionaries, &row);
 }
 
 /* Adds a segment with its size. Its live records were already counted when the items were put. */
@@ -397,13 +439,23 @@ static int meta_fill(struct warm_fill *fill, const struct warm_copy_row *row)
                                 mdb_put(fill->write->view.txn, warm->meta, &key, &data, 0));
     }
     warm->dictionaries_due = true;
-    return warm->dictionaries.n > 0 ? 0 : warm_dictionaries_load(&warm->dictionaries, &data);
+    if (warm->dictionaries.n > 0) {
+        return 0;
+    }
+    return warm_dictionaries_load(&warm->dictionaries, &data);
 }
 
 int warm_fill_write(struct warm_fill *fill, size_t bytes, struct warm_write **ret_write)
 {
-    int error = fill->bytes >= TRANSACTION_BYTES_MAX ? fill_commit(fill) : 0;
-    if (error || (error = fill_begin(fill)) != 0) {
+    int error;
+    if (fill->bytes >= TRANSACTION_BYTES_MAX) {
+        error = fill_commit(fill);
+        if (error) {
+            return error;
+        }
+    }
+    error = fill_begin(fill);
+    if (error) {
         return error;
     }
     fill->bytes += bytes;
@@ -419,9 +471,11 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
     if (error) {
         return error;
     }
-    if (table >= WARM_COPY_SEGMENTS) {
-        return table == WARM_COPY_SEGMENTS ? segment_fill(fill, &row->segment)
-                                           : meta_fill(fill, row);
+    if (table == WARM_COPY_SEGMENTS) {
+        return segment_fill(fill, &row->segment);
+    }
+    if (table > WARM_COPY_SEGMENTS) {
+        return meta_fill(fill, row);
     }
     if (fill->n_ahead > 0) {
         fill->n_ahead--;
@@ -435,19 +489,35 @@ int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read)
 {
     read_close(fill);
     int error = warm_fill_commit(fill);
-    error = error ? error : warm_read_open(fill->warm, &fill->read);
-    error = error ? error : warm_read_begin(fill->read);
-    if (error == 0) {
-        warm_read_view(fill->read)->finger = &fill->finger;
-        *ret_read = fill->read;
+    if (error) {
+        return error;
     }
-    return error;
+    error = warm_read_open(fill->warm, &fill->read);
+    if (error) {
+        return error;
+    }
+    error = warm_read_begin(fill->read);
+    if (error) {
+        return error;
+    }
+    warm_read_view(fill->read)->finger = &fill->finger;
+    *ret_read = fill->read;
+    return 0;
 }
 
 int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
 {
     int error = fill_begin(fill);
-    error = error ? error : warm_set_position(fill->write, position);
-    error = error ? error : fill_commit(fill);
-    return error ? error : warm_error(mdb_env_sync(fill->warm->env, 1));
+    if (error) {
+        return error;
+    }
+    error = warm_set_position(fill->write, position);
+    if (error) {
+        return error;
+    }
+    error = fill_commit(fill);
+    if (error) {
+        return error;
+    }
+    return warm_error(mdb_env_sync(fill->warm->env, 1));
 }

@@ -83,7 +83,9 @@ int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row)
         }
         struct cold_dictionary *dictionary = NULL;
         error = cold_dictionary_new(in + SIZE_BYTES, n_bytes, &dictionary);
-        error = error == 0 ? warm_dictionaries_add(set, dictionary) : error;
+        if (error == 0) {
+            error = warm_dictionaries_add(set, dictionary);
+        }
         cold_dictionary_release(dictionary);
         in += SIZE_BYTES + n_bytes;
         left -= SIZE_BYTES + n_bytes;
@@ -135,7 +137,11 @@ int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_twin, M
     MDB_val twin_key = key_of(true);
     int rc = copy_put(set, key_of(false), txn, meta);
     if (rc == 0) {
-        rc = with_twin ? copy_put(set, twin_key, txn, meta) : mdb_del(txn, meta, &twin_key, NULL);
+        if (with_twin) {
+            rc = copy_put(set, twin_key, txn, meta);
+        } else {
+            rc = mdb_del(txn, meta, &twin_key, NULL);
+        }
     }
     return rc == MDB_NOTFOUND ? 0 : rc;
 }

@@ -70,10 +70,11 @@ void warm_filter_files_save(const struct warm *warm, const struct warm_runs *bef
     }
     for (size_t i = 1; i < warm->runs->n; i++) {
         const struct warm_run *run = &warm->runs->runs[i];
-        const int fd = file_is_foreign(run, before)
-                           ? file_open(AT_FDCWD, path_of(directory, run, path),
-                                       O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE)
-                           : -1;
+        if (!file_is_foreign(run, before)) {
+            continue;
+        }
+        const int fd = file_open(AT_FDCWD, path_of(directory, run, path),
+                                 O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE);
         if (fd >= 0) {
             const MDB_val words = words_of(run->filter);
             (void)file_write(fd, words.mv_data, words.mv_size, 0);
@@ -88,8 +89,10 @@ static void run_load(struct warm_run *run, int fd, uint64_t check)
     struct stat status;
     const uint64_t n_words =
         fstat(fd, &status) == 0 ? (uint64_t)status.st_size / sizeof(uint64_t) : 0;
-    struct warm_filter *filter =
-        n_words > 0 ? warm_filter_new((n_words - 1) * WARM_FILTER_KEYS_PER_WORD) : NULL;
+    if (n_words == 0) {
+        return;
+    }
+    struct warm_filter *filter = warm_filter_new((n_words - 1) * WARM_FILTER_KEYS_PER_WORD);
     if (filter == NULL) {
         return;
     }

@@ -50,7 +50,11 @@ int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, 
     const MDB_val key = warm_name_key(name);
     struct warm_block block;
     int error = warm_block_open(block_name, data, &block);
-    error = error ? error : warm_block_find(&block, &key, ret_entry);
+    if (error) {
+        *ret_is_in_gap = false;
+        return error;
+    }
+    error = warm_block_find(&block, &key, ret_entry);
     *ret_is_in_gap = error == TIERS_NOT_FOUND && !warm_block_spans(&block, block_name, &key);
     return error;
 }
@@ -101,8 +105,13 @@ static int run_find(struct warm_view *view, const struct warm_name *name,
     } else {
         block_name = (MDB_val){0};
     }
-    const int gap_error = is_in_gap ? warm_gap_check(view, &from, false, &block_name) : 0;
-    return gap_error ? gap_error : error;
+    if (is_in_gap) {
+        const int gap_error = warm_gap_check(view, &from, false, &block_name);
+        if (gap_error) {
+            return gap_error;
+        }
+    }
+    return error;
 }
 
 int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_entry *ret_entry)
@@ -123,7 +132,9 @@ int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_
         if ((selected >> i & 1) != 0) {
             name->bytes[0] = runs->runs[i].id;
             error = run_find(view, name, ret_entry);
-            error = error == TIERS_CORRUPT && view->passes_damage ? TIERS_NOT_FOUND : error;
+            if (error == TIERS_CORRUPT && view->passes_damage) {
+                error = TIERS_NOT_FOUND;
+            }
         }
     }
     if (error != TIERS_NOT_FOUND || runs->totals.rows == 0 ||
@@ -166,9 +177,10 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
 {
     const MDB_val key = warm_key_plain(&entry->key);
     if (!entry->is_elsewhere) {
-        return entry->item.mv_size == 0 && !entry->is_row
-                   ? TIERS_NOT_FOUND
-                   : warm_item_decode(&key, &entry->item, ret_item);
+        if (entry->item.mv_size == 0 && !entry->is_row) {
+            return TIERS_NOT_FOUND;
+        }
+        return warm_item_decode(&key, &entry->item, ret_item);
     }
     MDB_val row;
     struct warm_entry large;
@@ -180,5 +192,8 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
         warm_twin_choose_value(view, &entry->item, &row);
     }
     const int error = warm_value_row_decode(&row, &large);
-    return error ? error : warm_item_decode(&key, &large.item, ret_item);
+    if (error) {
+        return error;
+    }
+    return warm_item_decode(&key, &large.item, ret_item);
 }

@@ -70,7 +70,9 @@ static int page_load(struct warm_pages *pages, uint64_t number, bool branch, uns
     }
     size_t n = 0;
     int error = warm_page_read(pages, number, kind, page);
-    error = error ? error : warm_page_check(pages, number, page, branch, &n);
+    if (error == 0) {
+        error = warm_page_check(pages, number, page, branch, &n);
+    }
     MDB_val last = warm_val("", 0);
     for (size_t i = branch; i < n && error == 0; i++) {
         const struct warm_node node = warm_page_node(pages, page, i, branch);
@@ -106,7 +108,12 @@ static int page_descend(const struct warm_pages *pages, const unsigned char *pag
     for (size_t end = n; child + 1 < end;) {
         const size_t middle = (child + end) / 2;
         const MDB_val key = warm_page_node(pages, page, middle, true).key;
-        *(warm_val_compare(&key, &at->key) < !at->is_below ? &child : &end) = middle;
+        const int order = warm_val_compare(&key, &at->key);
+        if (order < 0 || (order == 0 && !at->is_below)) {
+            child = middle;
+        } else {
+            end = middle;
+        }
     }
     const struct warm_node chosen = warm_page_node(pages, page, child, true);
     at->page = chosen.page;
@@ -130,14 +137,19 @@ struct copies {
 static int path_check(struct warm_pages *pages, const struct tree *tree, struct copies copies,
                       MDB_val key, bool is_below, struct descent *at)
 {
-    int error = 0;
     *at = (struct descent){.key = key, .is_below = is_below, .page = tree->root};
-    for (unsigned level = 1; level <= tree->depth && error == 0; level++) {
+    for (unsigned level = 1; level <= tree->depth; level++) {
         unsigned char *page = copies.bytes + at->page % copies.n * pages->meta.page_bytes;
-        error = page_load(pages, at->page, level < tree->depth, page);
-        error = error ? error : page_descend(pages, page, level < tree->depth, at);
+        int error = page_load(pages, at->page, level < tree->depth, page);
+        if (error) {
+            return error;
+        }
+        error = page_descend(pages, page, level < tree->depth, at);
+        if (error) {
+            return error;
+        }
     }
-    return error;
+    return 0;
 }
 
 /* Checks the paths to the leaf of `key`, and to the leaves on both sides. In a write transaction
@@ -155,21 +167,37 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
     }
     const struct tree tree = tree_get(row.mv_data);
     struct descent own, beside;
-    unsigned char *page = view->checked_pages == NULL ? calloc(1, warm->page_bytes) : NULL;
-    const struct copies copies = page != NULL
-                                     ? (struct copies){page, 1}
-                                     : (struct copies){view->checked_pages, WARM_CHECKED_PAGES};
-    int error =
-        copies.bytes != NULL ? warm_pages_tree_check(&pages, &tree, false) : TIERS_NO_MEMORY;
-    error = error ? error : path_check(&pages, &tree, copies, *key, false, &own);
-    if (error == 0 && own.low.len > 0) {
+    struct copies copies = {view->checked_pages, WARM_CHECKED_PAGES};
+    unsigned char *page = NULL;
+    int error;
+    if (copies.bytes == NULL) {
+        page = calloc(1, warm->page_bytes);
+        if (page == NULL) {
+            error = TIERS_NO_MEMORY;
+            goto done;
+        }
+        copies = (struct copies){page, 1};
+    }
+    error = warm_pages_tree_check(&pages, &tree, false);
+    if (error) {
+        goto done;
+    }
+    error = path_check(&pages, &tree, copies, *key, false, &own);
+    if (error) {
+        goto done;
+    }
+    if (own.low.len > 0) {
         error =
             path_check(&pages, &tree, copies, warm_val(own.low.bytes, own.low.len), true, &beside);
+        if (error) {
+            goto done;
+        }
     }
-    if (error == 0 && own.high.len > 0) {
+    if (own.high.len > 0) {
         error = path_check(&pages, &tree, copies, warm_val(own.high.bytes, own.high.len), false,
                            &beside);
     }
+done:
     free(page);
     was_unread = error == TIERS_IO;
     return error;
@@ -186,9 +214,10 @@ static int row_get(MDB_cursor *cursor, MDB_cursor_op move, struct warm_gap_row *
         *row = (struct warm_gap_row){0};
         return 0;
     }
-    return rc == 0 && (row->name.mv_size == 0 || warm_key_is_long(row->name.mv_size))
-               ? TIERS_CORRUPT
-               : warm_error(rc);
+    if (rc == 0 && (row->name.mv_size == 0 || warm_key_is_long(row->name.mv_size))) {
+        return TIERS_CORRUPT;
+    }
+    return warm_error(rc);
 }
 
 static bool is_there(const struct warm_gap_row *row)
@@ -240,12 +269,23 @@ static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
                        const struct warm_gap_row *after)
 {
     struct warm_gap_row earlier = {0}, later = *after;
-    int error = is_there(before) ? row_get(cursor, MDB_PREV, &earlier) : 0;
-    const int steps = is_there(after) ? 1 + is_there(before) + is_there(&earlier) : 0;
-    for (int i = 0; i < steps && error == 0; i++) {
-        error = row_get(cursor, MDB_NEXT, &later);
+    if (is_there(before)) {
+        const int error = row_get(cursor, MDB_PREV, &earlier);
+        if (error) {
+            return error;
+        }
     }
-    return error || (ascend(&earlier, before) && ascend(after, &later)) ? error : TIERS_CORRUPT;
+    const int steps = is_there(after) ? 1 + is_there(before) + is_there(&earlier) : 0;
+    for (int i = 0; i < steps; i++) {
+        const int error = row_get(cursor, MDB_NEXT, &later);
+        if (error) {
+            return error;
+        }
+    }
+    if (!ascend(&earlier, before) || !ascend(after, &later)) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, struct warm_gap *gap)
@@ -255,18 +295,26 @@ int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, stru
     behind |= bound.mv_size < from->mv_size;
     gap->after.name = bound;
     int error = row_get(cursor, MDB_SET_RANGE, &gap->after);
-    if (error == 0 && behind && is_there(&gap->after) &&
-        warm_val_compare(&gap->after.name, &bound) == 0) {
-        error = row_get(cursor, MDB_NEXT, &gap->after);
+    if (error) {
+        return error;
     }
-    error =
-        error ? error : row_get(cursor, is_there(&gap->after) ? MDB_PREV : MDB_LAST, &gap->before);
-    return error == 0 &&
-                   ((is_there(&gap->before) &&
-                     warm_val_compare(&gap->before.name, &bound) >= behind) ||
-                    (is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) < behind))
-               ? TIERS_CORRUPT
-               : error;
+    if (behind && is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) == 0) {
+        error = row_get(cursor, MDB_NEXT, &gap->after);
+        if (error) {
+            return error;
+        }
+    }
+    error = row_get(cursor, is_there(&gap->after) ? MDB_PREV : MDB_LAST, &gap->before);
+    if (error) {
+        return error;
+    }
+    if (is_there(&gap->before) && warm_val_compare(&gap->before.name, &bound) >= behind) {
+        return TIERS_CORRUPT;
+    }
+    if (is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) < behind) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 /* Runs steps 1 to 4 of the list at the top of this file for the name `from`. */
@@ -276,27 +324,35 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     struct warm_gap gap;
     bool doubts = false;
     int error = warm_gap_find(view, from, behind, &gap);
+    if (error) {
+        return error;
+    }
     /* This search must not find a block that the caller's search has missed. Below a damaged
      * branch, two searches can end in different places. */
-    if (error == 0 && is_there(&gap.after) && !warm_long_is_row(&gap.after.name) &&
+    if (is_there(&gap.after) && !warm_long_is_row(&gap.after.name) &&
         is_of_run(&gap.after.name, from) &&
         (found->mv_size == 0 || warm_val_compare(&gap.after.name, found) < 0)) {
         return TIERS_CORRUPT;
     }
-    error = error ? error : order_check(view->cursors[WARM_TREE_BLOCKS], &gap.before, &gap.after);
-    if (error == 0 && is_there(&gap.before)) {
+    error = order_check(view->cursors[WARM_TREE_BLOCKS], &gap.before, &gap.after);
+    if (error) {
+        return error;
+    }
+    if (is_there(&gap.before)) {
         error = name_check(view, &gap.before, &doubts);
+        if (error) {
+            return error;
+        }
     }
     /* A row of one byte is the placeholder of a reindex for lost blocks (recover/reindex_runs.c).
      * It hides no key of another run, so it is no error here. */
-    if (error == 0 && is_there(&gap.after) && gap.after.data.mv_size == 1 &&
-        !is_of_run(&gap.after.name, from)) {
+    if (is_there(&gap.after) && gap.after.data.mv_size == 1 && !is_of_run(&gap.after.name, from)) {
         doubts = true;
-    } else if (error == 0 && is_there(&gap.after) && gap.after.name.mv_data != found->mv_data) {
+    } else if (is_there(&gap.after) && gap.after.name.mv_data != found->mv_data) {
         error = name_check(view, &gap.after, &doubts);
-    }
-    if (error) {
-        return error;
+        if (error) {
+            return error;
+        }
     }
     const uint64_t leaves[] = {(uintptr_t)gap.before.name.mv_data / view->warm->page_bytes,
                                (uintptr_t)gap.after.name.mv_data / view->warm->page_bytes,
@@ -308,7 +364,10 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     }
     const uint64_t hash = XXH3_64bits(leaves, sizeof(leaves));
     uint64_t *checked = &view->leaves_checked[hash % WARM_LEAVES_CHECKED];
-    error = doubts || *checked != hash ? leaves_check(view, from) : 0;
+    if (!doubts && *checked == hash) {
+        return 0;
+    }
+    error = leaves_check(view, from);
     *checked = error == 0 ? hash : 0;
     return error;
 }
@@ -318,9 +377,10 @@ int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, con
     if (view->passes_damage) {
         return 0;
     }
-    int error = found->mv_size > 0 && warm_val_compare(found, from) < behind
-                    ? TIERS_CORRUPT
-                    : rows_check(view, from, behind, found);
+    if (found->mv_size > 0 && warm_val_compare(found, from) < behind) {
+        return TIERS_CORRUPT;
+    }
+    int error = rows_check(view, from, behind, found);
     if (!atomic_load(&view->warm->has_long_keys[WARM_TREE_BLOCKS])) {
         return error;
     }

@@ -34,9 +34,12 @@ static int reader_see(const char *line, void *context)
 {
     size_t *oldest = context;
     const char *last = strrchr(line, ' ');
+    if (last == NULL) {
+        return 0;
+    }
     char *end = NULL;
-    const size_t transaction = last != NULL ? strtoull(last + 1, &end, 10) : 0;
-    if (last != NULL && end > last + 1 && transaction < *oldest) {
+    const size_t transaction = strtoull(last + 1, &end, 10);
+    if (end > last + 1 && transaction < *oldest) {
         *oldest = transaction;
     }
     return 0;
@@ -99,9 +102,10 @@ static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool
 static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
 {
     void *zeros = calloc(1, bytes);
-    const int cause = zeros == NULL                               ? ENOMEM
-                      : file_write(fd, zeros, bytes, offset) != 0 ? errno
-                                                                  : 0;
+    if (zeros == NULL) {
+        return ENOMEM;
+    }
+    const int cause = file_write(fd, zeros, bytes, offset) != 0 ? errno : 0;
     free(zeros);
     return cause;
 }
@@ -129,7 +133,9 @@ static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint6
             cause = zeros_write(fd, offset, n * warm->page_bytes);
         }
         holes += n > 0;
-        at += cause != 0 ? 0 : n > 0 ? n : 1;
+        if (cause == 0) {
+            at += n > 0 ? n : 1;
+        }
     }
     *hand += at;
     return cause == EOPNOTSUPP ? TIERS_NOT_FOUND : warm_error(cause);
@@ -139,7 +145,10 @@ static int empty_commit(struct warm *warm)
 {
     struct warm_write *write = NULL;
     const int error = warm_transaction_begin(warm, &write);
-    return error ? error : warm_write_commit(write);
+    if (error) {
+        return error;
+    }
+    return warm_write_commit(write);
 }
 
 int warm_pages_release(struct warm *warm)
@@ -155,8 +164,13 @@ uint64_t warm_transaction(const struct warm *warm)
 
 int warm_transaction_leave(struct warm *warm, uint64_t transaction)
 {
-    const int error = warm->runs->transaction == transaction ? empty_commit(warm) : 0;
-    return error ? error : snapshot_oldest(warm) > transaction ? 0 : TIERS_PENDING;
+    if (warm->runs->transaction == transaction) {
+        const int error = empty_commit(warm);
+        if (error) {
+            return error;
+        }
+    }
+    return snapshot_oldest(warm) > transaction ? 0 : TIERS_PENDING;
 }
 
 static int pages_clear(struct warm *warm, bool wipes, uint64_t *hand)
@@ -165,20 +179,33 @@ static int pages_clear(struct warm *warm, bool wipes, uint64_t *hand)
     warm_usage(warm, &usage);
     const uint64_t end = usage.file_bytes / warm->page_bytes;
     bool *is_free = calloc(STEP_PAGES, sizeof(*is_free));
-    int error = is_free != NULL ? free_pages_find(warm, *hand, end, is_free) : TIERS_NO_MEMORY;
-    error = error ? error : holes_punch(warm, is_free, wipes, hand);
+    if (is_free == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error = free_pages_find(warm, *hand, end, is_free);
+    if (error == 0) {
+        error = holes_punch(warm, is_free, wipes, hand);
+    }
     free(is_free);
     return error == 0 && *hand >= end ? TIERS_NOT_FOUND : error;
 }
 
 int warm_holes_step(struct warm *warm, uint64_t *hand)
 {
-    const int error = *hand == 0 ? warm_pages_release(warm) : 0;
-    return error ? error : pages_clear(warm, false, hand);
+    if (*hand == 0) {
+        const int error = warm_pages_release(warm);
+        if (error) {
+            return error;
+        }
+    }
+    return pages_clear(warm, false, hand);
 }
 
 int warm_holes_wipe(struct warm *warm, uint64_t *hand)
 {
     const int error = pages_clear(warm, true, hand);
-    return error == TIERS_NOT_FOUND && mdb_env_sync(warm->env, 0) != 0 ? TIERS_IO : error;
+    if (error == TIERS_NOT_FOUND && mdb_env_sync(warm->env, 0) != 0) {
+        return TIERS_IO;
+    }
+    return error;
 }

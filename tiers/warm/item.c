@@ -68,7 +68,9 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
     out = varint_put(out, meta->version);
     out = varint_put(out, meta->flags);
     out = varint_put(out, meta->expires_ms);
-    out = item->until != 0 ? varint_put(out, item->until - meta->mod_revision) : out;
+    if (item->until != 0) {
+        out = varint_put(out, item->until - meta->mod_revision);
+    }
     if (claimed) {
         out = varint_put(out, item->claims.lease);
         out = varint_put(out, item->claims.holder);
@@ -162,7 +164,10 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     item.meta.version = bytes_get_varint_strict(&rest);
     item.meta.flags = bytes_get_varint_strict(&rest);
     item.meta.expires_ms = bytes_get_varint_strict(&rest);
-    item.until = kind != in[0] ? item.meta.mod_revision + bytes_get_varint_strict(&rest) : 0;
+    item.until = 0;
+    if (kind != in[0]) {
+        item.until = item.meta.mod_revision + bytes_get_varint_strict(&rest);
+    }
     bool complete = !claimed || claims_get(&rest, &item.claims);
     if (!complete || rest.failed || value_len > TIERS_VALUE_BYTES_MAX ||
         age > item.meta.mod_revision || item.meta.version == 0) {

@@ -57,7 +57,9 @@ int warm_kept_load(struct warm *warm, MDB_txn *txn)
     int error = 0;
     if (warm->format >= WARM_FORMAT_KEPT) {
         error = warm_error(mdb_get(txn, warm->meta, &key, &row));
-        error = error ? error : warm_numbers_decode(&key, &row, numbers, NUMBERS);
+        if (error == 0) {
+            error = warm_numbers_decode(&key, &row, numbers, NUMBERS);
+        }
     }
     memcpy(&warm->kept, numbers, sizeof(numbers));
     warm->runs->has_kept = warm->kept.n_cold > 0;

@@ -111,12 +111,20 @@ int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val
     struct warm_long_leaf leaf;
     MDB_val data;
     int rc = warm_long_row_last(keys, key, &row);
-    MDB_val row_key = warm_val(row.bytes, row.len);
-    if (rc == 0 && (rc = mdb_get(keys->txn, keys->tree, &row_key, &data)) == 0 &&
-        (rc = warm_long_decode(&row_key, &data, &leaf)) == 0) {
-        *ret_item = leaf.item;
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    MDB_val row_key = warm_val(row.bytes, row.len);
+    rc = mdb_get(keys->txn, keys->tree, &row_key, &data);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_long_decode(&row_key, &data, &leaf);
+    if (rc != 0) {
+        return rc;
+    }
+    *ret_item = leaf.item;
+    return 0;
 }
 
 /* Advances *row_key to the next row of the same node, or returns MDB_NOTFOUND. A key that has only
@@ -157,9 +165,16 @@ static int leaf_first(const struct warm_long_keys *keys, MDB_val row_key, MDB_va
                       struct warm_long_leaf *ret_leaf)
 {
     for (unsigned depth = 1; warm_long_is_link(row_key.mv_size); depth++) {
+        if (depth >= WARM_LONG_DEPTH_MAX) {
+            return MDB_CORRUPTED;
+        }
         uint64_t node = 0;
-        int rc = depth < WARM_LONG_DEPTH_MAX ? link_decode(&row_key, &data, &node) : MDB_CORRUPTED;
-        if (rc != 0 || (rc = node_first(keys, node, &row_key, &data)) != 0) {
+        int rc = link_decode(&row_key, &data, &node);
+        if (rc != 0) {
+            return rc;
+        }
+        rc = node_first(keys, node, &row_key, &data);
+        if (rc != 0) {
             return rc == MDB_NOTFOUND ? MDB_CORRUPTED : rc;
         }
     }
@@ -202,8 +217,11 @@ static int node_last(MDB_txn *txn, MDB_dbi tree, uint64_t *ret_node)
     }
     rc = warm_cursor_get(cursor, &last, NULL, MDB_LAST);
     mdb_cursor_close(cursor);
-    if (rc != 0 || !warm_long_is_row(&last)) {
-        return rc != 0 ? rc : MDB_NOTFOUND;
+    if (rc != 0) {
+        return rc;
+    }
+    if (!warm_long_is_row(&last)) {
+        return MDB_NOTFOUND;
     }
     *ret_node = warm_long_node(&last);
     return 0;
@@ -243,19 +261,26 @@ int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB
 {
     struct warm_long_row row;
     int rc = warm_long_row_last(keys, key, &row);
-    rc = rc == MDB_NOTFOUND ? 0 : rc;
-    while (rc == 0 && warm_long_is_link(row.len)) {
+    if (rc != 0 && rc != MDB_NOTFOUND) {
+        return rc;
+    }
+    while (warm_long_is_link(row.len)) {
         rc = link_put(keys, key, &row);
+        if (rc != 0) {
+            return rc;
+        }
     }
     MDB_val row_key = warm_val(row.bytes, row.len);
     MDB_val data = {.mv_size = WARM_NUMBER_ROW_BYTES + key->mv_size + item->mv_size};
-    if (rc == 0 && (rc = mdb_put(keys->txn, keys->tree, &row_key, &data, MDB_RESERVE)) == 0) {
-        unsigned char *bytes = data.mv_data;
-        warm_number_encode(&row_key, key->mv_size, bytes);
-        memcpy(bytes + WARM_NUMBER_ROW_BYTES, key->mv_data, key->mv_size);
-        item->mv_data = bytes + WARM_NUMBER_ROW_BYTES + key->mv_size;
+    rc = mdb_put(keys->txn, keys->tree, &row_key, &data, MDB_RESERVE);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    unsigned char *bytes = data.mv_data;
+    warm_number_encode(&row_key, key->mv_size, bytes);
+    memcpy(bytes + WARM_NUMBER_ROW_BYTES, key->mv_data, key->mv_size);
+    item->mv_data = bytes + WARM_NUMBER_ROW_BYTES + key->mv_size;
+    return 0;
 }
 
 /* Deletes the key's leaf. If that empties its node, deletes the link to the node too, and so on

@@ -149,7 +149,9 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
     }
     struct warm_runs *runs = write->view.runs;
     const size_t first = group_find(warm, runs, runs_max);
-    error = first != 0 ? group_begin(runs, first) : 0;
+    if (first != 0) {
+        error = group_begin(runs, first);
+    }
     struct warm_name hand;
     struct warm_range range = {.end = merged_end(warm, runs), .bytes = bytes, .hand = &hand};
     if (error || range.end <= free_first(warm)) {
@@ -177,7 +179,10 @@ static int major_step(struct warm *warm, struct warm_range *range)
     range->end = write->view.runs->n;
     range->takes_rows = true;
     range->is_done = range->end == 0;
-    return range->is_done ? warm_write_commit(write) : range_step(write, range);
+    if (range->is_done) {
+        return warm_write_commit(write);
+    }
+    return range_step(write, range);
 }
 
 int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last)
@@ -315,7 +320,10 @@ static int filter_fill(struct warm_view *view, const struct warm_run *run, struc
         }
         error = warm_source_next(&source, view);
     }
-    return error ? error : TIERS_NOT_FOUND;
+    if (error) {
+        return error;
+    }
+    return TIERS_NOT_FOUND;
 }
 
 /* Fills the incomplete filters, newest run first, and publishes a new list of runs. Older snapshots
@@ -324,8 +332,14 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
 {
     struct warm_read *read = NULL;
     struct warm_runs *runs = warm_runs_copy(warm->runs);
-    int error = runs != NULL ? warm_read_open(warm, &read) : TIERS_NO_MEMORY;
-    error = error ? error : warm_read_begin(read);
+    if (runs == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error = warm_read_open(warm, &read);
+    if (error) {
+        goto done;
+    }
+    error = warm_read_begin(read);
     while (error == 0 && bytes > 0 && unfiltered_find(runs) != 0) {
         struct warm_run *run = &runs->runs[unfiltered_find(runs)];
         error = filter_fill(warm_read_view(read), run, &warm->filter_hand, &bytes);
@@ -333,9 +347,7 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
         error = run->is_filtered ? 0 : error;
         warm->unreadable_run = error ? run->id : 0;
     }
-    if (read != NULL) {
-        warm_read_close(read);
-    }
+    warm_read_close(read);
     if (error == 0) {
         pthread_mutex_lock(&warm->mutex);
         struct warm_runs *before = warm->runs;
@@ -343,6 +355,7 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
         runs = before;
         pthread_mutex_unlock(&warm->mutex);
     }
+done:
     warm_runs_release(runs);
     return error;
 }

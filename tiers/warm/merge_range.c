@@ -74,10 +74,11 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
                           source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
     merge->at_fence = (merge->at_fence & ~(UINT64_C(1) << i)) | (uint64_t)is_fence << i;
     merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
-    return warm_twin_is_possible(&source->block_name)
-               ? warm_twins_delete(merge->write, &source->block_name)
-               : warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
-                                 source->block.check);
+    if (warm_twin_is_possible(&source->block_name)) {
+        return warm_twins_delete(merge->write, &source->block_name);
+    }
+    return warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
+                           source->block.check);
 }
 
 /* Subtracts the current entry from the counts of its run, and advances within the block. At the end
@@ -89,7 +90,10 @@ static inline int entry_leave(struct merge *merge, size_t i)
     run->entries--;
     run->weight -= warm_entry_weight(&source->entry);
     source->is_done = warm_block_is_at_end(&source->block);
-    return source->is_done ? 0 : warm_block_next(&source->block, &source->name, &source->entry);
+    if (source->is_done) {
+        return 0;
+    }
+    return warm_block_next(&source->block, &source->name, &source->entry);
 }
 
 /* Appends the current block's entries with keys below `below` back to their own run. With NULL,
@@ -97,13 +101,17 @@ static inline int entry_leave(struct merge *merge, size_t i)
 static int entries_keep(struct merge *merge, size_t i, const MDB_val *below)
 {
     struct warm_source *source = &merge->sources[i];
-    int error = 0;
-    while (error == 0 && !source->is_done &&
-           (below == NULL || warm_val_compare(&source->entry.key, below) < 0)) {
-        error = warm_append(merge->write, &merge->sides[i].appender, &source->entry);
-        error = error ? error : entry_leave(merge, i);
+    while (!source->is_done && (below == NULL || warm_val_compare(&source->entry.key, below) < 0)) {
+        int error = warm_append(merge->write, &merge->sides[i].appender, &source->entry);
+        if (error) {
+            return error;
+        }
+        error = entry_leave(merge, i);
+        if (error) {
+            return error;
+        }
     }
-    return error;
+    return 0;
 }
 
 /* Appends an entry to run `i` as a block of its own. */
@@ -111,8 +119,14 @@ static int fence_append(struct merge *merge, size_t i, const struct warm_entry *
 {
     struct warm_appender *appender = &merge->sides[i].appender;
     int error = warm_append_end(merge->write, appender);
-    error = error ? error : warm_append(merge->write, appender, entry);
-    return error ? error : warm_append_end(merge->write, appender);
+    if (error) {
+        return error;
+    }
+    error = warm_append(merge->write, appender, entry);
+    if (error) {
+        return error;
+    }
+    return warm_append_end(merge->write, appender);
 }
 
 /* Turns the current entry of run `i` into a fence, if entries before it have left the run. */
@@ -122,7 +136,10 @@ static int fence_keep(struct merge *merge, size_t i)
         return 0;
     }
     const int error = fence_append(merge, i, &merge->sources[i].entry);
-    return error ? error : entry_leave(merge, i);
+    if (error) {
+        return error;
+    }
+    return entry_leave(merge, i);
 }
 
 /* Deletes the current row of an earlier format, and advances to the next row. */
@@ -134,10 +151,15 @@ static int row_pass(struct merge *merge)
     int error = warm_item_decode(&key, &entry->item, &item);
     merge->bytes += key.mv_size + entry->item.mv_size;
     merge->write->view.runs->totals.rows--;
-    error = error ? error
-                  : warm_row_delete(merge->write, (enum warm_tree)warm_key_space(&entry->key), &key,
-                                    item.digest);
-    return error ? error : source_enter(merge, ROWS, &entry->key, true);
+    if (error) {
+        return error;
+    }
+    error = warm_row_delete(merge->write, (enum warm_tree)warm_key_space(&entry->key), &key,
+                            item.digest);
+    if (error) {
+        return error;
+    }
+    return source_enter(merge, ROWS, &entry->key, true);
 }
 
 /* Drops the current entry of source `i`, and advances, into the next block if necessary. */
@@ -149,7 +171,10 @@ static int source_pass(struct merge *merge, size_t i)
     }
     merge->cut |= UINT64_C(1) << i;
     const int error = entry_leave(merge, i);
-    return error || !source->is_done ? error : source_enter(merge, i, &source->entry.key, true);
+    if (error || !source->is_done) {
+        return error;
+    }
+    return source_enter(merge, i, &source->entry.key, true);
 }
 
 /* Appends a row of an earlier format to the target. A large item goes into the tree "values". */
@@ -160,14 +185,16 @@ static int row_take(struct merge *merge, struct warm_entry entry)
     struct warm_item item;
     void *place = NULL;
     int error = warm_item_decode(&key, &stored, &item);
-    if (error == 0 && stored.mv_size > WARM_BLOCK_ITEM_BYTES_MAX) {
-        warm_value_prefetch(&item);
-        if ((error = warm_append_value(merge->write, &entry, room, &place)) == 0) {
-            memcpy(place, stored.mv_data, stored.mv_size);
-        }
-    }
     if (error) {
         return error;
+    }
+    if (stored.mv_size > WARM_BLOCK_ITEM_BYTES_MAX) {
+        warm_value_prefetch(&item);
+        error = warm_append_value(merge->write, &entry, room, &place);
+        if (error) {
+            return error;
+        }
+        memcpy(place, stored.mv_data, stored.mv_size);
     }
     warm_live_count(merge->write, &entry, &item, 1);
     return warm_append(merge->write, &merge->sides[TARGET].appender, &entry);
@@ -185,8 +212,11 @@ static int key_move(struct merge *merge, uint64_t sources)
     if (entry.is_row) {
         error = row_take(merge, entry);
     } else if (entry.item.mv_size > 0 || !entry.is_first) {
-        error = merge->wants_fence ? fence_append(merge, TARGET, &entry)
-                                   : warm_append(merge->write, target, &entry);
+        if (merge->wants_fence) {
+            error = fence_append(merge, TARGET, &entry);
+        } else {
+            error = warm_append(merge->write, target, &entry);
+        }
         merge->wants_fence = false;
         if (!merge->is_major) {
             warm_filter_add(target->run->filter, warm_filter_hash(&entry.key));
@@ -210,10 +240,16 @@ static int target_reach(struct merge *merge, const MDB_val *key, bool *has_more)
             error = source_enter(merge, TARGET, &source->entry.key, true);
         } else {
             error = warm_append_end(merge->write, &merge->sides[TARGET].appender);
-            error = error ? error : source_enter(merge, TARGET, key, false);
+            if (error) {
+                return error;
+            }
+            error = source_enter(merge, TARGET, key, false);
+        }
+        if (error) {
+            return error;
         }
         *has_more = !source->is_done;
-        error = error ? error : entries_keep(merge, TARGET, key);
+        error = entries_keep(merge, TARGET, key);
     }
     return error;
 }
@@ -235,8 +271,7 @@ static int keys_move(struct merge *merge, struct warm_range *range)
 {
     const struct warm_source *target = &merge->sources[TARGET];
     bool target_has_more = true;
-    int error = 0;
-    while (error == 0) {
+    for (;;) {
         const uint64_t least = least_find(merge);
         const MDB_val *key = least != 0 ? &merge->sources[__builtin_ctzll(least)].entry.key : NULL;
         range->is_done =
@@ -250,18 +285,31 @@ static int keys_move(struct merge *merge, struct warm_range *range)
             warm_name_key_set(range->hand, key);
             break;
         }
-        error = target_reach(merge, key, &target_has_more);
+        int error = target_reach(merge, key, &target_has_more);
+        if (error) {
+            return error;
+        }
         const bool replaces = !target->is_done && warm_val_compare(&target->entry.key, key) == 0;
-        error = error ? error : key_move(merge, least | (uint64_t)replaces << TARGET);
-        error = error || !replaces ? error : entry_leave(merge, TARGET);
+        error = key_move(merge, least | (uint64_t)replaces << TARGET);
+        if (error) {
+            return error;
+        }
+        if (replaces) {
+            error = entry_leave(merge, TARGET);
+            if (error) {
+                return error;
+            }
+        }
         /* Spill only when no rows of an earlier format are left. Blocks are read from copies, but a
          * row may lie in a page that a spill frees. */
-        if (error == 0 && range->bytes > 2 * (uint64_t)WARM_SPILL_BYTES &&
-            merge->sources[ROWS].is_done) {
+        if (range->bytes > 2 * (uint64_t)WARM_SPILL_BYTES && merge->sources[ROWS].is_done) {
             error = warm_spill_if_due(merge->write);
+            if (error) {
+                return error;
+            }
         }
     }
-    return error;
+    return 0;
 }
 
 /* Runs steps 1 to 4 of the list at the top of this file. */
@@ -270,26 +318,50 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
     struct warm_runs *runs = merge->write->view.runs;
     const MDB_val first = warm_name_key(range->hand);
     warm_source_begin(&merge->sources[ROWS], WARM_SOURCE_ROWS);
-    int error =
-        range->takes_rows && runs->totals.rows > 0 ? source_enter(merge, ROWS, &first, false) : 0;
-    for (size_t i = TARGET; i < merge->n && error == 0; i++) {
+    int error;
+    if (range->takes_rows && runs->totals.rows > 0) {
+        error = source_enter(merge, ROWS, &first, false);
+        if (error) {
+            return error;
+        }
+    }
+    for (size_t i = TARGET; i < merge->n; i++) {
         struct warm_run *run = &runs->runs[range->target + i - TARGET];
         warm_appender_begin(&merge->sides[i].appender, run);
         warm_source_begin(&merge->sources[i], run->id);
         merge->sources[i].copy = merge->sides[i].block;
-        if (i >= NEWER && (error = source_enter(merge, i, &first, false)) == 0) {
+        if (i >= NEWER) {
+            error = source_enter(merge, i, &first, false);
+            if (error) {
+                return error;
+            }
             error = entries_keep(merge, i, &first);
+            if (error) {
+                return error;
+            }
         }
     }
     /* The first blocks do not count, so that even the smallest step makes progress. */
     merge->bytes = 0;
-    error = error ? error : keys_move(merge, range);
-    for (size_t i = TARGET; i < merge->n && error == 0; i++) {
-        error = fence_keep(merge, i);
-        error = error ? error : entries_keep(merge, i, NULL);
-        error = error ? error : warm_append_end(merge->write, &merge->sides[i].appender);
+    error = keys_move(merge, range);
+    if (error) {
+        return error;
     }
-    return error;
+    for (size_t i = TARGET; i < merge->n; i++) {
+        error = fence_keep(merge, i);
+        if (error) {
+            return error;
+        }
+        error = entries_keep(merge, i, NULL);
+        if (error) {
+            return error;
+        }
+        error = warm_append_end(merge->write, &merge->sides[i].appender);
+        if (error) {
+            return error;
+        }
+    }
+    return 0;
 }
 
 int warm_merge_range(struct warm_write *write, struct warm_range *range)
@@ -300,8 +372,10 @@ int warm_merge_range(struct warm_write *write, struct warm_range *range)
     merge.sources = malloc(merge.n * sizeof(*merge.sources));
     merge.sides = malloc(merge.n * sizeof(*merge.sides));
     write->view.checked_pages = calloc(WARM_CHECKED_PAGES, write->view.warm->page_bytes);
-    const int error = merge.sources != NULL && merge.sides != NULL ? sources_merge(&merge, range)
-                                                                   : TIERS_NO_MEMORY;
+    int error = TIERS_NO_MEMORY;
+    if (merge.sources != NULL && merge.sides != NULL) {
+        error = sources_merge(&merge, range);
+    }
     free(write->view.checked_pages);
     write->view.checked_pages = NULL;
     free(merge.sources);

@@ -62,8 +62,10 @@ int warm_purged_put(struct warm *warm, uint64_t serial)
     MDB_val key = warm_val(META_PURGED, strlen(META_PURGED)), row = warm_val(bytes, sizeof(bytes));
     warm_number_encode(&key, serial, bytes);
     const int error = warm_transaction_begin(warm, &write);
-    return error ? error
-                 : transaction_end(write, mdb_put(write->view.txn, warm->meta, &key, &row, 0));
+    if (error) {
+        return error;
+    }
+    return transaction_end(write, mdb_put(write->view.txn, warm->meta, &key, &row, 0));
 }
 
 /* ---- Sample keys of dictionaries ---- */
@@ -99,12 +101,18 @@ static int origins_delete(struct warm_write *write, const struct key_ranges *key
     MDB_cursor *cursor = NULL;
     MDB_val key = warm_val(META_ORIGINS, PREFIX_BYTES), row;
     int rc = mdb_cursor_open(write->view.txn, write->view.warm->meta, &cursor);
-    rc = rc != 0 ? rc : warm_cursor_get(cursor, &key, &row, MDB_SET_RANGE);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_cursor_get(cursor, &key, &row, MDB_SET_RANGE);
     for (size_t rows = 0; rc == 0 && names_origins(&key);) {
         if (origins_may_have(&row, keys) || ++rows > rows_max) {
             rc = mdb_cursor_del(cursor, 0);
+            if (rc != 0) {
+                break;
+            }
         }
-        rc = rc != 0 ? rc : warm_cursor_get(cursor, &key, &row, MDB_NEXT);
+        rc = warm_cursor_get(cursor, &key, &row, MDB_NEXT);
     }
     mdb_cursor_close(cursor);
     return rc == MDB_NOTFOUND ? 0 : rc;
@@ -132,7 +140,10 @@ int warm_origins_forget(struct warm *warm, const struct key_ranges *keys)
 {
     struct warm_write *write = NULL;
     const int error = warm_transaction_begin(warm, &write);
-    return error ? error : transaction_end(write, origins_delete(write, keys, SIZE_MAX));
+    if (error) {
+        return error;
+    }
+    return transaction_end(write, origins_delete(write, keys, SIZE_MAX));
 }
 
 int warm_origins_find(struct warm *warm, uint64_t checksum)
@@ -162,7 +173,10 @@ bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges 
     struct warm_dictionaries set = {0};
     MDB_val row;
     const int rc = warm_dictionaries_get(view->txn, view->warm->meta, &row);
-    bool may_have = rc != 0 ? rc != MDB_NOTFOUND : warm_dictionaries_load(&set, &row) != 0;
+    if (rc != 0) {
+        return rc != MDB_NOTFOUND;
+    }
+    bool may_have = warm_dictionaries_load(&set, &row) != 0;
     for (unsigned i = 0; i < set.n && !may_have; i++) {
         may_have = warm_origins_may_have(read, set.checksums[i], keys);
     }

@@ -92,7 +92,9 @@ static int old_find(struct warm_write *write, struct warm_name *name, struct old
 {
     int error = warm_find_entry(&write->view, name, &old->entry);
     old->has_entry = error == 0;
-    error = error ? error : warm_find_item(&write->view, &old->entry, &old->item);
+    if (old->has_entry) {
+        error = warm_find_item(&write->view, &old->entry, &old->item);
+    }
     old->has_item = error == 0;
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -104,7 +106,10 @@ int warm_write_get(struct warm_write *write, enum tiers_space space, const void 
     struct warm_entry entry;
     warm_name_set(&name, space, key, key_len);
     const int error = warm_find_entry(&write->view, &name, &entry);
-    return error ? error : warm_find_item(&write->view, &entry, ret_item);
+    if (error) {
+        return error;
+    }
+    return warm_find_item(&write->view, &entry, ret_item);
 }
 
 static uint32_t *move_of(const struct warm *warm, const MDB_val *key)
@@ -154,8 +159,10 @@ void warm_flush_fetch(struct warm_write *write, const struct tiers_record *recor
     warm_name_set(&name, record->space, tiers_record_key(record), record->key_len);
     const MDB_val key = warm_name_key(&name);
     const struct record_former former = record_former_get(record);
-    void *page =
-        former_holds(write->view.warm, &key, &former) ? NULL : warm_find_page(&write->view, &name);
+    if (former_holds(write->view.warm, &key, &former)) {
+        return;
+    }
+    void *page = warm_find_page(&write->view, &name);
     if (page != NULL) {
         page_cache_fetch(page, write->view.warm->page_bytes);
     }
@@ -180,8 +187,10 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
     if (!item->cold) {
         return 0;
     }
-    return sign > 0 ? warm_segment_live_add(write, &item->location)
-                    : warm_segment_live_remove(write, &item->location);
+    if (sign > 0) {
+        return warm_segment_live_add(write, &item->location);
+    }
+    return warm_segment_live_remove(write, &item->location);
 }
 
 /* Replaces or deletes the key's row in an index without runs. The old row is always deleted, not
@@ -193,9 +202,14 @@ static int row_change(struct warm_write *write, const MDB_val *key, const struct
     const MDB_val plain = warm_key_plain(key);
     write->view.runs->totals.rows = write->view.runs->totals.keys;
     write->changed_bytes += write->view.warm->page_bytes;
-    const int error = old->has_item ? warm_row_delete(write, tree, &plain, old->item.digest) : 0;
-    if (error || item == NULL) {
-        return error;
+    if (old->has_item) {
+        const int error = warm_row_delete(write, tree, &plain, old->item.digest);
+        if (error) {
+            return error;
+        }
+    }
+    if (item == NULL) {
+        return 0;
     }
     MDB_val data = {.mv_size = warm_item_size(item)};
     const int rc = warm_table_reserve(&write->view, tree, &plain, &data);
@@ -246,11 +260,19 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
     struct warm_entry entry = {.key = *key,
                                .item = warm_val(room, item != NULL ? warm_item_size(item) : 0),
                                .is_first = !old->has_entry};
-    int error = old->has_item && !old->entry.is_row ? old_leave(write, old) : 0;
-    if (error == 0 && goes_elsewhere(write->view.warm, key->mv_size - 1, entry.item.mv_size)) {
-        error = warm_append_value(write, &entry, room, &place);
+    if (old->has_item && !old->entry.is_row) {
+        const int error = old_leave(write, old);
+        if (error) {
+            return error;
+        }
     }
-    if (error == 0 && item != NULL) {
+    if (goes_elsewhere(write->view.warm, key->mv_size - 1, entry.item.mv_size)) {
+        const int error = warm_append_value(write, &entry, room, &place);
+        if (error) {
+            return error;
+        }
+    }
+    if (item != NULL) {
         const MDB_val plain = warm_key_plain(key);
         warm_item_encode(item, &plain, place);
         warm_live_count(write, &entry, item, 1);
@@ -264,10 +286,13 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
         entry.item = warm_val("", 1);
         write->view.runs->totals.live_weight += warm_entry_weight(&entry);
     }
-    if (error == 0 && write->appender.run == &write->run) {
-        error = hash_keep(write, key);
+    if (write->appender.run == &write->run) {
+        const int error = hash_keep(write, key);
+        if (error) {
+            return error;
+        }
     }
-    return error ? error : warm_append(write, &write->appender, &entry);
+    return warm_append(write, &write->appender, &entry);
 }
 
 /* Puts the item, or deletes the key if `item` is NULL, by the steps at the top of this file.
@@ -291,12 +316,18 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     const bool hides = flushed != NULL && tiers_record_is_hidden(flushed);
     const struct record_former former =
         flushed != NULL ? record_former_get(flushed) : (struct record_former){0};
-    int error = flushed == NULL && !fills ? move_note(write, &key) : 0;
+    int error = 0;
+    if (flushed == NULL && !fills) {
+        error = move_note(write, &key);
+        if (error) {
+            return error;
+        }
+    }
     if (fills) {
         old = (struct old){0};
     } else if (former_holds(write->view.warm, &key, &former)) {
         old_recall(&key, &former, &old);
-    } else if (error == 0) {
+    } else {
         error = old_find(write, name, &old);
     }
     if (error && (flushed != NULL || space == WARM_SPACE_KEPT) &&
@@ -309,14 +340,28 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     if (space == WARM_SPACE_KEPT && old.has_item && item != NULL && item->until != old.item.until) {
         warm_kept_lose(write, old.item.until);
     }
-    error = old.has_item ? item_count(write, &key, &old.item, -1) : 0;
-    error = error || item == NULL ? error : item_count(write, &key, item, 1);
-    if (error == 0) {
-        struct record_note *note = flushed != NULL ? record_note(flushed) : NULL;
-        error = write->view.runs->n > 0 ? entry_change(write, &key, &old, item, hides, note)
-                                        : row_change(write, &key, &old, item);
+    if (old.has_item) {
+        error = item_count(write, &key, &old.item, -1);
+        if (error) {
+            return error;
+        }
     }
-    return error ? error : warm_spill_if_due(write);
+    if (item != NULL) {
+        error = item_count(write, &key, item, 1);
+        if (error) {
+            return error;
+        }
+    }
+    if (write->view.runs->n > 0) {
+        struct record_note *note = flushed != NULL ? record_note(flushed) : NULL;
+        error = entry_change(write, &key, &old, item, hides, note);
+    } else {
+        error = row_change(write, &key, &old, item);
+    }
+    if (error) {
+        return error;
+    }
+    return warm_spill_if_due(write);
 }
 
 int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
@@ -356,9 +401,11 @@ int warm_put_record(struct warm_write *write, const struct tiers_record *record)
 
 int warm_flush_record(struct warm_write *write, const struct tiers_record *record)
 {
-    return record->tombstone ? key_change(write, record->space, tiers_record_key(record),
-                                          record->key_len, NULL, record)
-                             : record_change(write, record, record);
+    if (record->tombstone) {
+        return key_change(write, record->space, tiers_record_key(record), record->key_len, NULL,
+                          record);
+    }
+    return record_change(write, record, record);
 }
 
 int warm_run_end(struct warm_write *write)

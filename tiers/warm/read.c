@@ -85,9 +85,12 @@ int warm_read_begin(struct warm_read *read)
     /* Retry if a commit replaces the list of runs in between. The limit ends the loop if another
      * program changes the file. */
     for (unsigned tries = 0; tries < BEGIN_TRIES_MAX; tries++) {
-        const int rc = view->txn == NULL
-                           ? mdb_txn_begin(view->warm->env, NULL, MDB_RDONLY, &view->txn)
-                           : mdb_txn_renew(view->txn);
+        int rc;
+        if (view->txn == NULL) {
+            rc = mdb_txn_begin(view->warm->env, NULL, MDB_RDONLY, &view->txn);
+        } else {
+            rc = mdb_txn_renew(view->txn);
+        }
         if (rc != 0) {
             return warm_error(rc);
         }
@@ -159,7 +162,10 @@ int warm_get(struct warm_read *read, enum tiers_space space, const void *key, si
     struct warm_entry entry;
     warm_name_set(&name, space, key, key_len);
     const int error = warm_find_entry(warm_read_view(read), &name, &entry);
-    return error ? error : item_take(read, &entry, ret_item);
+    if (error) {
+        return error;
+    }
+    return item_take(read, &entry, ret_item);
 }
 
 bool warm_read_has_kept(const struct warm_read *read)
@@ -257,10 +263,14 @@ int warm_value_checked(struct warm_read *read, enum tiers_space space, const voi
                        size_t key_len, const struct warm_item *item, const void **ret_value)
 {
     const int error = warm_value(read, item, ret_value);
-    return error == 0 && record_digest(space, key, key_len, *ret_value, item->value_len,
-                                       &item->meta, &item->claims) != item->digest
-               ? TIERS_CORRUPT
-               : error;
+    if (error) {
+        return error;
+    }
+    if (record_digest(space, key, key_len, *ret_value, item->value_len, &item->meta,
+                      &item->claims) != item->digest) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 uint32_t warm_frame_dictionary(const struct warm *warm, const struct warm_item *item)
@@ -280,7 +290,10 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     const MDB_val from = after != NULL ? warm_val(after, after_len) : warm_val("", 0);
     struct warm_entry entry;
     int error = warm_walk_next(&read->walk, warm_read_view(read), space, &from, &entry);
-    error = error ? error : item_take(read, &entry, ret_item);
+    if (error) {
+        return error;
+    }
+    error = item_take(read, &entry, ret_item);
     if (error) {
         return error;
     }
@@ -318,10 +331,11 @@ int warm_next_readable(struct warm_read *read, enum tiers_space space, const voi
     /* Continue after the damage. If the walk is still at a key, only that key's item is damaged.
      * Otherwise skip the damaged block. */
     while (error == TIERS_CORRUPT && (walk->present != 0 || warm_walk_pass_damage(walk))) {
-        error = walk->name.bytes[1] != space
-                    ? TIERS_NOT_FOUND
-                    : warm_next(read, space, walk->name.bytes + 2, walk->name.len - 2, ret_key,
-                                ret_key_len, ret_item);
+        if (walk->name.bytes[1] != space) {
+            return TIERS_NOT_FOUND;
+        }
+        error = warm_next(read, space, walk->name.bytes + 2, walk->name.len - 2, ret_key,
+                          ret_key_len, ret_item);
     }
     return error;
 }
@@ -364,14 +378,19 @@ int warm_segments(struct warm *warm, struct warm_segment **ret_segments, size_t 
         return error;
     }
     MDB_stat stat;
-    error = warm_error(mdb_stat(txn, warm->segments, &stat));
     struct warm_segment *segments = NULL;
     size_t n = 0;
-    if (error == 0) {
-        segments = malloc((stat.ms_entries + 1) * sizeof(*segments));
-        error = segments == NULL ? TIERS_NO_MEMORY
-                                 : segments_collect(warm, txn, segments, stat.ms_entries, &n);
+    error = warm_error(mdb_stat(txn, warm->segments, &stat));
+    if (error) {
+        goto done;
     }
+    segments = malloc((stat.ms_entries + 1) * sizeof(*segments));
+    if (segments == NULL) {
+        error = TIERS_NO_MEMORY;
+        goto done;
+    }
+    error = segments_collect(warm, txn, segments, stat.ms_entries, &n);
+done:
     mdb_txn_abort(txn);
     if (error) {
         free(segments);

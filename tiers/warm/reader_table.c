@@ -39,7 +39,10 @@ static void mapping_replace(const char *line)
 void warm_reader_table_detach(const char *directory)
 {
     char *real = realpath(directory, NULL), *line = NULL;
-    FILE *maps = real != NULL ? fopen("/proc/self/maps", "re") : NULL;
+    if (real == NULL) {
+        return;
+    }
+    FILE *maps = fopen("/proc/self/maps", "re");
     size_t capacity = 0;
     bool is_found = false;
     while (maps != NULL && !is_found && getline(&line, &capacity, maps) > 0) {

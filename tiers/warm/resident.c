@@ -133,9 +133,10 @@ static bool data_resident(const struct lookup *lookup, const MDB_val *data)
 {
     const size_t at = (size_t)((unsigned char *)data->mv_data - lookup->map);
     const size_t n = (at % lookup->page_bytes + data->mv_size - 1) / lookup->page_bytes + 1;
-    return n == 1 || lookup->residency->without_values
-               ? lookup_page_resident(lookup, at / lookup->page_bytes)
-               : pages_are_there(lookup, at / lookup->page_bytes, n);
+    if (n == 1 || lookup->residency->without_values) {
+        return lookup_page_resident(lookup, at / lookup->page_bytes);
+    }
+    return pages_are_there(lookup, at / lookup->page_bytes, n);
 }
 
 static bool directory_resident(const struct lookup *lookup, const MDB_val *block)
@@ -169,15 +170,18 @@ static int run_probe(struct warm_view *view, struct lookup *lookup, const struct
     const MDB_val from = warm_val(name->bytes, name->len);
     MDB_val block_name = from, data;
     struct warm_entry entry;
-    int error = key_resident(view, lookup, WARM_TREE_BLOCKS, &block_name)
-                    ? warm_find_block(view, false, &block_name, &data)
-                    : TIERS_PENDING;
+    if (!key_resident(view, lookup, WARM_TREE_BLOCKS, &block_name)) {
+        return TIERS_PENDING;
+    }
+    int error = warm_find_block(view, false, &block_name, &data);
     if (error == 0 && !directory_resident(lookup, &data)) {
         lookup->residency->is_block_missing = true;
         return TIERS_PENDING;
     }
     bool is_in_gap = error == TIERS_NOT_FOUND;
-    error = error ? error : warm_find_in_block(name, &block_name, &data, &entry, &is_in_gap);
+    if (error == 0) {
+        error = warm_find_in_block(name, &block_name, &data, &entry, &is_in_gap);
+    }
     bool is_there = !is_in_gap || gap_resident(view, lookup, &from);
     if (error == 0 && entry.is_elsewhere) {
         is_there = row_resident(view, lookup, WARM_TREE_VALUES, &entry.item);
@@ -208,9 +212,10 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
             error = run_probe(view, &lookup, &name);
         }
     }
-    return error == TIERS_NOT_FOUND && view->runs->totals.rows > 0
-               ? row_resident(view, &lookup, (enum warm_tree)space, &plain)
-               : error != TIERS_PENDING;
+    if (error == TIERS_NOT_FOUND && view->runs->totals.rows > 0) {
+        return row_resident(view, &lookup, (enum warm_tree)space, &plain);
+    }
+    return error != TIERS_PENDING;
 }
 
 void warm_unmap(struct warm_view *view, const void *value, size_t value_len)

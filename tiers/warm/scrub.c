@@ -88,7 +88,10 @@ int warm_uncached_open(const char *path, void *page, size_t page_bytes)
         (void)close(fd);
         fd = -1;
     }
-    return fd != -1 ? fd : file_open(AT_FDCWD, path, O_RDONLY, 0);
+    if (fd != -1) {
+        return fd;
+    }
+    return file_open(AT_FDCWD, path, O_RDONLY, 0);
 }
 
 /* Allocates a scrubber, or a wiper with `wipes`, and opens a descriptor of its own for LMDB's file.
@@ -99,11 +102,11 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
     if (scrub == NULL) {
         return TIERS_NO_MEMORY;
     }
+    int error = TIERS_NO_MEMORY;
     size_t page_bytes = warm->page_bytes;
     scrub->memory = aligned_alloc(PAGE_MAX, WARM_PAGES_DEPTH_MAX * page_bytes);
     if (scrub->memory == NULL) {
-        free(scrub);
-        return TIERS_NO_MEMORY;
+        goto failed;
     }
     for (size_t i = 0; i < WARM_PAGES_DEPTH_MAX; i++) {
         scrub->levels[i].page = scrub->memory + i * page_bytes;
@@ -117,19 +120,24 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
                                        .meta.page_bytes = (uint32_t)page_bytes,
                                        .error_text = scrub->error_text,
                                        .error_text_size = sizeof(scrub->error_text)};
-    scrub->pages.fd = wipes ? file_open(AT_FDCWD, scrub->path, O_RDWR, 0)
-                            : warm_uncached_open(scrub->path, scrub->memory, page_bytes);
+    if (wipes) {
+        scrub->pages.fd = file_open(AT_FDCWD, scrub->path, O_RDWR, 0);
+    } else {
+        scrub->pages.fd = warm_uncached_open(scrub->path, scrub->memory, page_bytes);
+    }
     if (scrub->pages.fd == -1) {
-        int error = warm_error(errno);
-        free(scrub->memory);
-        free(scrub);
-        return error;
+        error = warm_error(errno);
+        goto failed;
     }
     scrub->warm = scrub->namer.warm = warm;
     scrub->wipes = wipes;
     scrub->lacks_rows = warm_is_inexact(warm);
     *ret_scrub = scrub;
     return 0;
+failed:
+    free(scrub->memory);
+    free(scrub);
+    return error;
 }
 
 int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub)
@@ -262,9 +270,10 @@ static int scrubbed_free_list_check(struct warm_scrub *scrub, uint64_t number, c
         possible = page >= 2 && page < below;
         below = page;
     }
-    return possible
-               ? 0
-               : warm_pages_damaged(&scrub->pages, number, "has an impossible list of free pages");
+    if (!possible) {
+        return warm_pages_damaged(&scrub->pages, number, "has an impossible list of free pages");
+    }
+    return 0;
 }
 
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context)
@@ -358,10 +367,10 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
     const MDB_val key = warm_key_plain(&entry->key);
     uint64_t digest = 0;
     const uint64_t n_before = scrub->n_items_damaged;
-    const int error =
-        entry->is_elsewhere || entry->item.mv_size == 0
-            ? 0
-            : item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item, &digest);
+    int error = 0;
+    if (!entry->is_elsewhere && entry->item.mv_size > 0) {
+        error = item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item, &digest);
+    }
     /* Report unreadable keys while checking blocks. A damaged row in "values" may have lost its
      * key, but the block that refers to the row still has it. */
     if (scrub->tree == BLOCKS &&
@@ -407,10 +416,12 @@ static int scrubbed_value_check(struct warm_scrub *scrub, uint64_t number, const
                                 const MDB_val *data, uint64_t *sum)
 {
     struct warm_entry entry;
-    if (key->mv_size != WARM_VALUE_KEY_BYTES || warm_value_row_decode(data, &entry) != 0) {
-        const int error =
-            warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
-        return key->mv_size == WARM_VALUE_KEY_BYTES ? damage_pass(scrub, error) : error;
+    if (key->mv_size != WARM_VALUE_KEY_BYTES) {
+        return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+    }
+    if (warm_value_row_decode(data, &entry) != 0) {
+        return damage_pass(
+            scrub, warm_pages_damaged(&scrub->pages, number, "has a row that fails its check"));
     }
     *sum += warm_segment_id(key);
     return entry_check(scrub, number, &entry);
@@ -427,9 +438,10 @@ static int scrubbed_long_row_check(struct warm_scrub *scrub, uint64_t number, co
     if (rc != 0) {
         return 0;
     }
-    return scrub->tree == BLOCKS
-               ? scrubbed_block_check(scrub, number, &leaf.key, &leaf.item, sum)
-               : item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, sum);
+    if (scrub->tree == BLOCKS) {
+        return scrubbed_block_check(scrub, number, &leaf.key, &leaf.item, sum);
+    }
+    return item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, sum);
 }
 
 /* Checks the data of one row, according to the current tree. */
@@ -441,9 +453,10 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
     case FREE:
         return scrubbed_free_list_check(scrub, number, data);
     case SEGMENTS:
-        return warm_segment_row_decode(key, data, &row) == 0
-                   ? 0
-                   : warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+        if (warm_segment_row_decode(key, data, &row) != 0) {
+            return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+        }
+        return 0;
     case SYSTEM:
         return item_check(scrub, number, TIERS_SPACE_SYSTEM, key, data, sum);
     case USER:
@@ -451,8 +464,10 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
     case VALUES:
         return scrubbed_value_check(scrub, number, key, data, sum);
     case BLOCKS:
-        return warm_long_is_row(key) ? scrubbed_long_row_check(scrub, number, key, data, sum)
-                                     : scrubbed_block_check(scrub, number, key, data, sum);
+        if (warm_long_is_row(key)) {
+            return scrubbed_long_row_check(scrub, number, key, data, sum);
+        }
+        return scrubbed_block_check(scrub, number, key, data, sum);
     default:
         if (warm_long_is_row(key)) {
             return scrubbed_long_row_check(scrub, number, key, data, sum);
@@ -498,9 +513,10 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
         return warm_pages_damaged(pages, number, "refers to pages that cannot exist");
     }
     int error = value_reserve(scrub, n * page_bytes);
-    if (error == 0) {
-        error = warm_page_read(pages, first, PAGE_OVERFLOW, scrub->value);
+    if (error) {
+        return error;
     }
+    error = warm_page_read(pages, first, PAGE_OVERFLOW, scrub->value);
     /* A zeroed sector destroys the page header together with the row. Accept the damaged header
      * only if the row fails its checksum too: such a row is never deleted, so LMDB never uses the
      * header. */
@@ -509,10 +525,10 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
         struct warm_block block;
         memset(scrub->value + page_bytes, 0, (n - 1) * page_bytes);
         *ret_data = warm_val(scrub->value + PAGE_HEADER_BYTES, node->data_len);
-        return (scrub->tree == VALUES ? warm_value_row_holds(ret_data)
-                                      : warm_block_open(&node->key, ret_data, &block) == 0)
-                   ? error
-                   : 0;
+        if (scrub->tree == VALUES) {
+            return warm_value_row_holds(ret_data) ? error : 0;
+        }
+        return warm_block_open(&node->key, ret_data, &block) == 0 ? error : 0;
     }
     if (error) {
         return error;
@@ -522,9 +538,11 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
         return warm_pages_damaged(pages, first, "begins a value of the wrong length");
     }
     *ret_data = (MDB_val){.mv_size = node->data_len, .mv_data = scrub->value + PAGE_HEADER_BYTES};
-    return n == 1 ? 0
-                  : warm_pages_read(pages, scrub->value + page_bytes, (n - 1) * page_bytes,
-                                    (first + 1) * page_bytes);
+    if (n == 1) {
+        return 0;
+    }
+    return warm_pages_read(pages, scrub->value + page_bytes, (n - 1) * page_bytes,
+                           (first + 1) * page_bytes);
 }
 
 static int node_check(struct warm_scrub *scrub, uint64_t number, const struct warm_node *node,
@@ -537,10 +555,17 @@ static int node_check(struct warm_scrub *scrub, uint64_t number, const struct wa
     } else if (node->flags != 0) {
         error = warm_pages_damaged(&scrub->pages, number, "has a node of kind %u", node->flags);
     }
-    error = error ? error : scrubbed_content_check(scrub, number, &node->key, &data, sum);
-    return error == 0 && scrub->wipes && node->flags == NODE_ELSEWHERE
-               ? warm_overflow_wipe(&scrub->pages, scrub->value, node->data_len)
-               : error;
+    if (error) {
+        return error;
+    }
+    error = scrubbed_content_check(scrub, number, &node->key, &data, sum);
+    if (error) {
+        return error;
+    }
+    if (scrub->wipes && node->flags == NODE_ELSEWHERE) {
+        return warm_overflow_wipe(&scrub->pages, scrub->value, node->data_len);
+    }
+    return 0;
 }
 
 /* Whether the step has done `bytes` of work. Decompression counts too, because a few pages of
@@ -591,11 +616,21 @@ static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
     bool branch = level + 1 < scrub->depth;
     at->at = 0;
     int error = warm_page_read(&scrub->pages, number, branch ? PAGE_BRANCH : PAGE_LEAF, at->page);
-    if (error == 0) {
-        error = warm_page_check(&scrub->pages, number, at->page, branch, &at->n);
+    if (error) {
+        return error;
     }
-    error = error ? error : keys_check(scrub, level, number, branch);
-    return error == 0 && scrub->wipes ? warm_page_wipe(&scrub->pages, at->page) : error;
+    error = warm_page_check(&scrub->pages, number, at->page, branch, &at->n);
+    if (error) {
+        return error;
+    }
+    error = keys_check(scrub, level, number, branch);
+    if (error) {
+        return error;
+    }
+    if (scrub->wipes) {
+        return warm_page_wipe(&scrub->pages, at->page);
+    }
+    return 0;
 }
 
 /* Descends from the page at `level` to a leaf: with `to_hand` to the leaf of the last checked key,
@@ -628,7 +663,10 @@ static int leaf_next(struct warm_scrub *scrub)
             at->at++;
             int error = page_enter(scrub, level + 1,
                                    warm_page_node(&scrub->pages, at->page, at->at, true).page);
-            return error != 0 ? error : leaf_enter(scrub, level + 1, false);
+            if (error) {
+                return error;
+            }
+            return leaf_enter(scrub, level + 1, false);
         }
     }
     return TIERS_NOT_FOUND;
@@ -647,11 +685,15 @@ static int tree_scrub(struct warm_scrub *scrub, const struct tree *tree, uint64_
     }
     scrub->depth = tree->depth;
     error = page_enter(scrub, 0, tree->root);
-    if (error == 0) {
-        error = leaf_enter(scrub, 0, true);
+    if (error) {
+        return error;
     }
-    while (error == 0 && (error = scrubbed_leaf_check(scrub, bytes)) == 0 &&
-           !step_is_full(scrub, bytes)) {
+    error = leaf_enter(scrub, 0, true);
+    while (error == 0) {
+        error = scrubbed_leaf_check(scrub, bytes);
+        if (error || step_is_full(scrub, bytes)) {
+            return error;
+        }
         error = leaf_next(scrub);
     }
     return error;
@@ -672,7 +714,10 @@ static int scrub_metas_read(struct warm_scrub *scrub)
         }
     }
     int error = warm_pages_meta_choose(&scrub->pages, metas);
-    return error != 0 ? error : warm_pages_length_check(&scrub->pages);
+    if (error) {
+        return error;
+    }
+    return warm_pages_length_check(&scrub->pages);
 }
 
 /* Reads the roots of all trees from the main tree, which is so small that it has only one page. */
@@ -685,12 +730,18 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
     uint64_t number = scrub->pages.meta.main.root;
     unsigned found = 1;
     int error = warm_page_read(&scrub->pages, number, PAGE_LEAF, root->page);
-    if (error == 0) {
-        error = warm_page_check(&scrub->pages, number, root->page, false, &root->n);
-    }
-    error = error == 0 && scrub->wipes ? warm_page_wipe(&scrub->pages, root->page) : error;
     if (error) {
         return error;
+    }
+    error = warm_page_check(&scrub->pages, number, root->page, false, &root->n);
+    if (error) {
+        return error;
+    }
+    if (scrub->wipes) {
+        error = warm_page_wipe(&scrub->pages, root->page);
+        if (error) {
+            return error;
+        }
     }
     trees[FREE] = scrub->pages.meta.free;
     if (scrub->warm->format < WARM_FORMAT_RUNS) {
@@ -708,8 +759,10 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
             }
         }
     }
-    return found == N_TREES ? 0
-                            : warm_pages_damaged(&scrub->pages, number, "does not name all trees");
+    if (found != N_TREES) {
+        return warm_pages_damaged(&scrub->pages, number, "does not name all trees");
+    }
+    return 0;
 }
 
 /* ---- The pass ---- */
@@ -745,7 +798,11 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
         error = tree_scrub(scrub, &trees[scrub->tree], bytes);
         if (error == TIERS_NOT_FOUND) {
             scrub->hand_len = 0;
-            error = ++scrub->tree == N_TREES ? scrub_pass_end(scrub) : 0;
+            scrub->tree++;
+            error = 0;
+            if (scrub->tree == N_TREES) {
+                error = scrub_pass_end(scrub);
+            }
         }
     }
     /* Start writing the zeroed bytes to disk now. Otherwise the next commit would wait for all of

@@ -16,7 +16,10 @@ static int segment_row_get(struct warm_write *write, uint64_t id, struct warm_se
     MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
     MDB_val data;
     int rc = mdb_get(write->view.txn, write->view.warm->segments, &key, &data);
-    return rc != 0 ? warm_error(rc) : warm_segment_row_decode(&key, &data, ret_row);
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    return warm_segment_row_decode(&key, &data, ret_row);
 }
 
 static int segment_row_put(struct warm_write *write, uint64_t id,
@@ -61,7 +64,9 @@ int warm_segment_changes_put(struct warm_write *write)
     int error = 0;
     while (write->n_changes > 0 && error == 0) {
         const struct warm_segment_change *change = &write->changes[--write->n_changes];
-        error = change_is_none(change) ? 0 : change_put(write, change);
+        if (!change_is_none(change)) {
+            error = change_put(write, change);
+        }
     }
     return error;
 }
@@ -123,7 +128,10 @@ static int segment_row_current(struct warm_write *write, uint64_t id,
                                struct warm_segment_row *ret_row)
 {
     int error = warm_segment_changes_put(write);
-    return error ? error : segment_row_get(write, id, ret_row);
+    if (error) {
+        return error;
+    }
+    return segment_row_get(write, id, ret_row);
 }
 
 int warm_segment_get(struct warm_write *write, uint64_t id, struct warm_segment *ret_segment)

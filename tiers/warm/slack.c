@@ -30,11 +30,21 @@ static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page
     MDB_val key = warm_val("?", 1), data = key;
     unsigned char *end = NULL;
     int rc = mdb_put(txn, warm->main, &key, &data, 0);
-    rc = rc != 0 ? rc : mdb_stat(txn, warm->main, &stat);
-    rc = rc != 0              ? rc
-         : stat.ms_depth == 1 ? mdb_cursor_open(txn, warm->main, &cursor)
-                              : MDB_CORRUPTED;
-    while (rc == 0 && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
+    if (rc != 0) {
+        return rc;
+    }
+    rc = mdb_stat(txn, warm->main, &stat);
+    if (rc != 0) {
+        return rc;
+    }
+    if (stat.ms_depth != 1) {
+        return MDB_CORRUPTED;
+    }
+    rc = mdb_cursor_open(txn, warm->main, &cursor);
+    if (rc != 0) {
+        return rc;
+    }
+    while ((rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
         unsigned char *behind = (unsigned char *)data.mv_data + data.mv_size;
         end = end == NULL || behind > end ? behind : end;
     }
@@ -52,12 +62,15 @@ static int buffers_clear(struct warm *warm)
     (void)mdb_version(&major, &minor, NULL);
     MDB_txn *txn = NULL;
     unsigned char *page = NULL;
-    int rc =
-        major == 0 && minor == 9 ? mdb_txn_begin(warm->env, NULL, 0, &txn) : MDB_VERSION_MISMATCH;
-    if (rc == 0) {
-        rc = page_change(warm, txn, &page);
-        mdb_txn_abort(txn);
+    if (major != 0 || minor != 9) {
+        return TIERS_VERSION;
     }
+    int rc = mdb_txn_begin(warm->env, NULL, 0, &txn);
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    rc = page_change(warm, txn, &page);
+    mdb_txn_abort(txn);
     while (rc == 0 && page != NULL) {
         memset(page + PAGE_LINK_BYTES, 0, warm->page_bytes - PAGE_LINK_BYTES);
         memcpy(&page, page, PAGE_LINK_BYTES);
@@ -83,7 +96,10 @@ static int tail_cut(struct warm *warm)
 int warm_slack_begin(struct warm *warm)
 {
     const int error = buffers_clear(warm);
-    return error ? error : tail_cut(warm);
+    if (error) {
+        return error;
+    }
+    return tail_cut(warm);
 }
 
 /* ---- Pages in the file ---- */
@@ -97,9 +113,10 @@ static int slack_wipe(struct warm_pages *pages, uint64_t offset, const unsigned 
         return 0;
     }
     void *zeros = calloc(1, n);
-    const int cause = zeros == NULL                                  ? ENOMEM
-                      : file_write(pages->fd, zeros, n, offset) != 0 ? errno
-                                                                     : 0;
+    if (zeros == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    const int cause = file_write(pages->fd, zeros, n, offset) != 0 ? errno : 0;
     free(zeros);
     const int error = warm_error(cause);
     if (error == 0 || error == TIERS_NO_SPACE || error == TIERS_NO_MEMORY) {

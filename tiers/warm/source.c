@@ -71,10 +71,14 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     MDB_val data;
     source->block_name = from;
     int error = warm_find_block(view, behind, &source->block_name, &data);
+    if (error == TIERS_NOT_FOUND) {
+        const int gap_error = warm_gap_check(view, &from, behind, &(MDB_val){0});
+        if (gap_error) {
+            return gap_error;
+        }
+    }
     if (error) {
-        const int gap_error =
-            error == TIERS_NOT_FOUND ? warm_gap_check(view, &from, behind, &(MDB_val){0}) : 0;
-        return gap_error ? gap_error : error;
+        return error;
     }
     if (++source->blocks >= source->blocks_fetched && !atomic_load(&view->warm->is_cached)) {
         blocks_fetch(source, view);
@@ -93,11 +97,17 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
         prefetch_bytes(data.mv_data, data.mv_size / 4);
     }
     error = warm_block_open(&chosen, &data, &source->block);
-    if (error == 0 && !warm_block_spans(&source->block, &source->block_name, &key)) {
-        error = warm_gap_check(view, &from, behind, &source->block_name);
+    if (error) {
+        return error;
     }
-    if (error || !behind) {
-        return error ? error : warm_block_next(&source->block, &source->name, &source->entry);
+    if (!warm_block_spans(&source->block, &source->block_name, &key)) {
+        error = warm_gap_check(view, &from, behind, &source->block_name);
+        if (error) {
+            return error;
+        }
+    }
+    if (!behind) {
+        return warm_block_next(&source->block, &source->name, &source->entry);
     }
     error = warm_block_seek(&source->block, &key, &source->name, &source->entry);
     /* The block's name is above the key, so the block must have an entry above the key. */
@@ -111,16 +121,20 @@ static int row_enter(struct warm_source *source, struct warm_view *view, bool be
     const MDB_val from = warm_name_key(&source->name);
     enum tiers_space space = warm_key_space(&from);
     MDB_val key = warm_key_plain(&from), item;
-    int rc = space < WARM_SPACE_KEPT
-                 ? warm_table_seek(view, (enum warm_tree)space, behind, &key, &item)
-                 : MDB_NOTFOUND;
+    if (space >= WARM_SPACE_KEPT) {
+        return TIERS_NOT_FOUND;
+    }
+    int rc = warm_table_seek(view, (enum warm_tree)space, behind, &key, &item);
     if (rc == MDB_NOTFOUND && space == TIERS_SPACE_USER) {
         space = TIERS_SPACE_SYSTEM;
         key.mv_size = 0;
         rc = warm_table_seek(view, WARM_TREE_SYSTEM, false, &key, &item);
     }
-    if (rc != 0 || key.mv_size > TIERS_LONG_KEY_BYTES_MAX) {
-        return rc != 0 ? warm_error(rc) : TIERS_CORRUPT;
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    if (key.mv_size > TIERS_LONG_KEY_BYTES_MAX) {
+        return TIERS_CORRUPT;
     }
     warm_name_set(&source->name, space, key.mv_data, key.mv_size);
     source->entry =
@@ -133,7 +147,12 @@ int warm_source_enter(struct warm_source *source, struct warm_view *view, const 
 {
     warm_name_key_set(&source->name, key);
     const bool has_rows = source->name.bytes[0] == WARM_SOURCE_ROWS;
-    int error = has_rows ? row_enter(source, view, behind) : block_enter(source, view, behind);
+    int error;
+    if (has_rows) {
+        error = row_enter(source, view, behind);
+    } else {
+        error = block_enter(source, view, behind);
+    }
     while (error == TIERS_CORRUPT && view->passes_damage && !has_rows) {
         const MDB_val from = warm_name_key(&source->name),
                       last = warm_key_plain(&source->block_name);

@@ -33,9 +33,10 @@ int warm_source_enter(struct warm_source *source, struct warm_view *view, const 
 
 static inline int warm_source_next(struct warm_source *source, struct warm_view *view)
 {
-    return warm_block_is_at_end(&source->block)
-               ? warm_source_enter(source, view, &source->entry.key, true)
-               : warm_block_next(&source->block, &source->name, &source->entry);
+    if (warm_block_is_at_end(&source->block)) {
+        return warm_source_enter(source, view, &source->entry.key, true);
+    }
+    return warm_block_next(&source->block, &source->name, &source->entry);
 }
 
 /* Returns a bit for each source that is at the lowest key, or 0 if all sources are done. */

@@ -39,12 +39,18 @@ static int pages_spill(struct warm_write *write)
     MDB_val key = warm_val(WARM_USER_TREE, strlen(WARM_USER_TREE));
     MDB_val data = {.mv_size = HUGE_VALUE_PAGES * warm->page_bytes};
     int rc = mdb_put(write->view.txn, warm->main, &key, &data, MDB_RESERVE);
+    if (rc == 0) {
+        return TIERS_CORRUPT;
+    }
     if (rc != MDB_INCOMPATIBLE) {
-        return rc != 0 ? warm_write_error(write, rc) : TIERS_CORRUPT;
+        return warm_write_error(write, rc);
     }
     mdb_filehandle_t fd;
     rc = mdb_env_get_fd(warm->env, &fd);
-    return warm_write_error(write, rc == 0 && file_write_back(fd) != 0 ? errno : rc);
+    if (rc == 0 && file_write_back(fd) != 0) {
+        rc = errno;
+    }
+    return warm_write_error(write, rc);
 }
 
 int warm_spill_if_due(struct warm_write *write)

@@ -35,7 +35,9 @@ int warm_dictionary_train(struct warm *warm, unsigned *ret_saved_percent)
     struct cold_dictionary *dictionary = NULL;
     int error =
         warm_encoder_train(&warm->encoder, &warm->dictionaries, &dictionary, ret_saved_percent);
-    error = error == 0 ? warm_dictionary_add(warm, dictionary) : error;
+    if (error == 0) {
+        error = warm_dictionary_add(warm, dictionary);
+    }
     cold_dictionary_release(dictionary);
     return error;
 }
@@ -145,9 +147,11 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
         item->frame = NULL;
         item->dictionary = 0;
     }
-    return warm_encode(&warm->encoder, &warm->dictionaries, key, value, item) || must_change
-               ? warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item)
-               : 0;
+    const bool has_shrunk = warm_encode(&warm->encoder, &warm->dictionaries, key, value, item);
+    if (!has_shrunk && !must_change) {
+        return 0;
+    }
+    return warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item);
 }
 
 /* Sweeps about STEP_BYTES of items. Ends the pass after the last key. */
@@ -166,8 +170,11 @@ static int pass_continue(struct warm_write *write)
         struct warm_item item;
         error = warm_next_readable(sweep.read, TIERS_SPACE_USER, census->hand, census->hand_len,
                                    &key, &key_len, &item);
+        if (error) {
+            break;
+        }
         const MDB_val found = warm_val(key, key_len);
-        error = error ? error : item_sweep(&sweep, &found, &item);
+        error = item_sweep(&sweep, &found, &item);
     }
     warm_read_close(sweep.read);
     if (error == TIERS_NOT_FOUND) {
@@ -185,7 +192,9 @@ int warm_sweep_step(struct warm *warm)
     if (error) {
         return error;
     }
-    error = write->census.passes > 0 ? pass_continue(write) : 0;
+    if (write->census.passes > 0) {
+        error = pass_continue(write);
+    }
     if (error) {
         warm_write_abort(write);
         return error;

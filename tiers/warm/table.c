@@ -19,8 +19,12 @@ static inline int cursor_prepare(struct warm_view *view, enum warm_tree tree)
     if (view->is_fresh[tree]) {
         return 0;
     }
-    const int rc = *cursor == NULL ? mdb_cursor_open(view->txn, view->warm->trees[tree], cursor)
-                                   : mdb_cursor_renew(view->txn, *cursor);
+    int rc;
+    if (*cursor == NULL) {
+        rc = mdb_cursor_open(view->txn, view->warm->trees[tree], cursor);
+    } else {
+        rc = mdb_cursor_renew(view->txn, *cursor);
+    }
     view->is_fresh[tree] = rc == 0;
     return rc;
 }
@@ -34,7 +38,10 @@ int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *k
     }
     MDB_val wanted = *key;
     const int rc = cursor_prepare(view, tree);
-    return rc != 0 ? rc : warm_cursor_get(view->cursors[tree], &wanted, ret_data, MDB_SET);
+    if (rc != 0) {
+        return rc;
+    }
+    return warm_cursor_get(view->cursors[tree], &wanted, ret_data, MDB_SET);
 }
 
 int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_key,
@@ -50,14 +57,21 @@ static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, 
     behind |= from.mv_size < key->mv_size;
     *key = from;
     int rc = cursor_prepare(view, tree);
-    if (rc == 0) {
-        rc = warm_cursor_get(view->cursors[tree], key, ret_data,
-                             from.mv_size > 0 ? MDB_SET_RANGE : MDB_FIRST);
+    if (rc != 0) {
+        return rc;
     }
-    if (rc == 0 && behind && warm_val_compare(key, &from) == 0) {
+    rc = warm_cursor_get(view->cursors[tree], key, ret_data,
+                         from.mv_size > 0 ? MDB_SET_RANGE : MDB_FIRST);
+    if (rc != 0) {
+        return rc;
+    }
+    if (behind && warm_val_compare(key, &from) == 0) {
         rc = warm_table_step(view, tree, key, ret_data);
+        if (rc != 0) {
+            return rc;
+        }
     }
-    return rc == 0 && key->mv_size == 0 ? MDB_CORRUPTED : rc;
+    return key->mv_size == 0 ? MDB_CORRUPTED : 0;
 }
 
 int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
@@ -104,5 +118,8 @@ int warm_table_delete(struct warm_view *view, enum warm_tree tree, const MDB_val
     }
     MDB_val data;
     const int rc = warm_table_get(view, tree, key, &data);
-    return rc != 0 ? rc : mdb_cursor_del(view->cursors[tree], 0);
+    if (rc != 0) {
+        return rc;
+    }
+    return mdb_cursor_del(view->cursors[tree], 0);
 }

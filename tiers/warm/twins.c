@@ -120,9 +120,12 @@ static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val
 {
     MDB_val row;
     const int rc = warm_table_get(&write->view, tree, key, &row);
-    void *bytes = rc == 0 ? calloc(1, number_most(row.mv_size, WARM_BLOCK_PADDED_BYTES)) : NULL;
+    if (rc != 0) {
+        return TIERS_CORRUPT;
+    }
+    void *bytes = calloc(1, number_most(row.mv_size, WARM_BLOCK_PADDED_BYTES));
     if (bytes == NULL) {
-        return rc != 0 ? TIERS_CORRUPT : TIERS_NO_MEMORY;
+        return TIERS_NO_MEMORY;
     }
     *ret_copy = warm_val(memcpy(bytes, row.mv_data, row.mv_size), row.mv_size);
     return 0;
@@ -160,7 +163,10 @@ static int value_twin_add(struct warm_write *write, const MDB_val *id)
         return 0;
     }
     int error = row_copy(write, WARM_TREE_VALUES, id, &copy);
-    error = error ? error : twin_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
+    if (error) {
+        return error;
+    }
+    error = twin_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
     free(copy.mv_data);
     return error;
 }
@@ -183,7 +189,10 @@ int warm_twins_doubt(struct warm_write *write, bool *ret_were_all)
     if (ret_were_all != NULL) {
         *ret_were_all = rc == 0;
     }
-    return rc == MDB_NOTFOUND ? 0 : warm_write_error(write, rc);
+    if (rc == MDB_NOTFOUND) {
+        return 0;
+    }
+    return warm_write_error(write, rc);
 }
 
 int warm_twins_add(struct warm_write *write, const MDB_val *name)
@@ -203,7 +212,10 @@ int warm_twins_add(struct warm_write *write, const MDB_val *name)
         return 0;
     }
     int error = row_copy(write, WARM_TREE_BLOCKS, name, &copy);
-    if (error == 0 && warm_block_open(name, &copy, &block) == 0) {
+    if (error) {
+        return error;
+    }
+    if (warm_block_open(name, &copy, &block) == 0) {
         copy.mv_size = number_most(copy.mv_size, WARM_BLOCK_PADDED_BYTES);
         const uint64_t check = warm_block_name(&twin_name, &copy);
         error = twin_put(write, WARM_TREE_BLOCKS, &twin_name, &copy, check);
@@ -223,8 +235,14 @@ static int block_delete(struct warm_write *write, const MDB_val *name)
     struct warm_block block;
     MDB_val data;
     int error = warm_error(warm_table_get(&write->view, WARM_TREE_BLOCKS, name, &data));
-    error = error ? error : warm_block_open(name, &data, &block);
-    return error ? error : warm_row_delete(write, WARM_TREE_BLOCKS, name, block.check);
+    if (error) {
+        return error;
+    }
+    error = warm_block_open(name, &data, &block);
+    if (error) {
+        return error;
+    }
+    return warm_row_delete(write, WARM_TREE_BLOCKS, name, block.check);
 }
 
 int warm_twins_delete(struct warm_write *write, const MDB_val *name)
@@ -253,7 +271,10 @@ static int value_delete(struct warm_write *write, uint64_t id)
 int warm_twins_delete_value(struct warm_write *write, uint64_t id)
 {
     const int error = value_delete(write, id);
-    return error ? error : value_delete(write, id | WARM_TWIN_VALUE);
+    if (error) {
+        return error;
+    }
+    return value_delete(write, id | WARM_TWIN_VALUE);
 }
 
 /* ---- The pass that adds missing duplicates ---- */
@@ -300,7 +321,9 @@ int warm_twins_step(struct warm *warm, uint64_t bytes)
         MDB_val key = warm_val(WARM_META_TWINS, strlen(WARM_META_TWINS)), row = warm_val("", 0);
         const int rc = mdb_put(write->view.txn, warm->meta, &key, &row, MDB_NOOVERWRITE);
         write->changed_bytes += rc == 0;
-        error = rc == MDB_KEYEXIST ? 0 : warm_write_error(write, rc);
+        if (rc != MDB_KEYEXIST) {
+            error = warm_write_error(write, rc);
+        }
     }
     if (error || (write->changed_bytes == 0 && !warm->dictionaries_due)) {
         warm_write_abort(write);

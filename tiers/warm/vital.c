@@ -176,11 +176,14 @@ static size_t page_enter(struct vital *vital, uint64_t number, unsigned char *re
         return 0;
     }
     const bool is_branch = number_get(ret_page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH;
-    return warm_page_check(&vital->pages, number, ret_page, is_branch, &n) == 0 &&
-                   page_want(vital, number, number_get(ret_page, PAGE_LOWER_AT, 2),
-                             number_get(ret_page, PAGE_UPPER_AT, 2))
-               ? n
-               : 0;
+    if (warm_page_check(&vital->pages, number, ret_page, is_branch, &n) != 0) {
+        return 0;
+    }
+    if (!page_want(vital, number, number_get(ret_page, PAGE_LOWER_AT, 2),
+                   number_get(ret_page, PAGE_UPPER_AT, 2))) {
+        return 0;
+    }
+    return n;
 }
 
 static void overflow_want(struct vital *vital, const struct warm_node *node)
@@ -200,8 +203,14 @@ static void tree_want(struct vital *vital, const struct part *part, uint64_t num
 {
     const MDB_val from = warm_val(part->from.bytes, part->from.len),
                   to = warm_val(part->to.bytes, part->to.len);
-    unsigned char *page = level < WARM_PAGES_DEPTH_MAX ? malloc(vital->list.page_bytes) : NULL;
-    for (size_t i = page != NULL ? page_enter(vital, number, page) : 0; i-- > 0;) {
+    if (level >= WARM_PAGES_DEPTH_MAX) {
+        return;
+    }
+    unsigned char *page = malloc(vital->list.page_bytes);
+    if (page == NULL) {
+        return;
+    }
+    for (size_t i = page_enter(vital, number, page); i-- > 0;) {
         const bool is_branch = number_get(page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH;
         const struct warm_node node = warm_page_node(&vital->pages, page, i, is_branch);
         const MDB_val key = warm_val(node.key.mv_data, is_branch && i == 0 ? 0 : node.key.mv_size);
@@ -389,22 +398,39 @@ static int pages_restore(struct vital *vital, size_t *n_pages)
             ++*n_pages;
         }
     }
-    return *n_pages > 0 && file_sync_data(vital->pages.fd) != 0 ? warm_error(errno) : 0;
+    if (*n_pages > 0 && file_sync_data(vital->pages.fd) != 0) {
+        return warm_error(errno);
+    }
+    return 0;
 }
 
 int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages)
 {
     struct vital *vital = calloc(1, sizeof(*vital));
-    int error = vital != NULL ? 0 : TIERS_NO_MEMORY, lock_fd = -1;
+    int error = 0, lock_fd = -1;
     *ret_n_pages = 0;
-    if (error == 0 && (vital->fd = named_open(warm_dir, WARM_VITAL_FILE, O_RDONLY)) >= 0) {
-        error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
-        if (error == 0 && list_read(vital) &&
-            (vital->pages.fd = named_open(warm_dir, "data.mdb", O_RDWR)) >= 0) {
-            vital->pages.meta.page_bytes = (uint32_t)vital->list.page_bytes;
-            error = vital_fits(vital) ? pages_restore(vital, ret_n_pages) : 0;
-            (void)close(vital->pages.fd);
-        }
+    if (vital == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    vital->fd = named_open(warm_dir, WARM_VITAL_FILE, O_RDONLY);
+    if (vital->fd < 0) {
+        goto done;
+    }
+    error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
+    if (error || !list_read(vital)) {
+        goto done;
+    }
+    vital->pages.fd = named_open(warm_dir, "data.mdb", O_RDWR);
+    if (vital->pages.fd < 0) {
+        goto done;
+    }
+    vital->pages.meta.page_bytes = (uint32_t)vital->list.page_bytes;
+    if (vital_fits(vital)) {
+        error = pages_restore(vital, ret_n_pages);
+    }
+    (void)close(vital->pages.fd);
+done:
+    if (vital->fd >= 0) {
         (void)close(vital->fd);
     }
     if (lock_fd >= 0) {

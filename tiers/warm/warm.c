@@ -117,8 +117,10 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
         warm->meta, warm->trees[WARM_TREE_VALUES]};
     const size_t n_trees = sizeof(trees) / sizeof(*trees) - (runs->n == 0);
     usage->block_bytes = 0;
-    int error =
-        runs->n > 0 ? tree_bytes_add(view, warm->trees[WARM_TREE_BLOCKS], &usage->block_bytes) : 0;
+    int error = 0;
+    if (runs->n > 0) {
+        error = tree_bytes_add(view, warm->trees[WARM_TREE_BLOCKS], &usage->block_bytes);
+    }
     usage->used_bytes = usage->block_bytes;
     for (size_t i = 0; i < n_trees && error == 0; i++) {
         error = tree_bytes_add(view, trees[i], &usage->used_bytes);
@@ -281,7 +283,10 @@ static int environment_make(const char *directory)
         rc = mdb_env_sync(env, 1);
     }
     mdb_env_close(env);
-    return rc != 0 || file_rename(AT_FDCWD, new_path, path) == 0 ? rc : errno;
+    if (rc != 0) {
+        return rc;
+    }
+    return file_rename(AT_FDCWD, new_path, path) == 0 ? 0 : errno;
 }
 
 static bool address_space_has(uint64_t bytes)
@@ -307,7 +312,9 @@ static int environment_open(struct warm *warm, const char *directory, uint64_t m
 {
     int rc = environment_make(directory);
     if (rc == 0) {
-        map_bytes = map_bytes != 0 ? map_bytes : map_bytes_fitting();
+        if (map_bytes == 0) {
+            map_bytes = map_bytes_fitting();
+        }
         rc = environment_create(warm, directory, map_bytes);
     }
     if (rc == ENOMEM) {
@@ -343,10 +350,11 @@ static int file_check(struct warm *warm, const char *directory, uint64_t bytes_m
         return 0; /* environment_make reports that the path is too long */
     }
     warm->is_checked = access(path, F_OK) != 0 && errno == ENOENT;
-    return warm->is_checked
-               ? 0
-               : warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT, is_lenient,
-                            &warm->is_checked, error_text, error_text_size);
+    if (warm->is_checked) {
+        return 0;
+    }
+    return warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT, is_lenient,
+                      &warm->is_checked, error_text, error_text_size);
 }
 
 /* Opens the trees. The very first transaction creates all of them. If one is missing later, its
@@ -378,8 +386,10 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
 {
     const int rc = mdb_dbi_open(txn, WARM_BLOCKS_TREE, flags, &warm->trees[WARM_TREE_BLOCKS]);
-    return rc != 0 ? rc
-                   : mdb_dbi_open(txn, WARM_VALUES_TREE, flags, &warm->trees[WARM_TREE_VALUES]);
+    if (rc != 0) {
+        return rc;
+    }
+    return mdb_dbi_open(txn, WARM_VALUES_TREE, flags, &warm->trees[WARM_TREE_VALUES]);
 }
 
 uint64_t warm_format_with(uint64_t format, size_t key_len, const struct warm_item *item)
@@ -448,7 +458,10 @@ static int rows_total(struct warm *warm, MDB_txn *txn)
     if (rc != (warm->format == WARM_FORMAT_LONG_KEYS ? 0 : MDB_NOTFOUND)) {
         return rc == 0 || rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
     }
-    const int error = rc == 0 ? warm_number_decode(&key, &row, &totals->long_keys) : 0;
+    int error = 0;
+    if (rc == 0) {
+        error = warm_number_decode(&key, &row, &totals->long_keys);
+    }
     totals->system_keys = rows_count(txn, warm->trees[WARM_TREE_SYSTEM]);
     totals->keys =
         rows_count(txn, warm->trees[WARM_TREE_USER]) + totals->system_keys + totals->long_keys;
@@ -480,8 +493,12 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
     MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     MDB_val found;
     int rc = mdb_get(txn, warm->meta, &key, &found);
-    if (rc == 0 ? warm_position_decode(&found, &warm->position) != 0
-                : rc != MDB_NOTFOUND || warm->runs->totals.keys > 0) {
+    if (rc == 0) {
+        const int error = warm_position_decode(&found, &warm->position);
+        if (error) {
+            return error;
+        }
+    } else if (rc != MDB_NOTFOUND || warm->runs->totals.keys > 0) {
         return TIERS_CORRUPT;
     }
     if (warm->format < WARM_FORMAT_RUNS) {
@@ -492,10 +509,13 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
     warm->next_segment = 1;
     key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
     rc = mdb_get(txn, warm->meta, &key, &found);
-    return (rc == 0 ? warm_next_segment_decode(&found, &warm->next_segment) != 0
-                    : rc != MDB_NOTFOUND || rows_count(txn, warm->segments) > 0)
-               ? TIERS_CORRUPT
-               : 0;
+    if (rc == 0) {
+        return warm_next_segment_decode(&found, &warm->next_segment);
+    }
+    if (rc != MDB_NOTFOUND || rows_count(txn, warm->segments) > 0) {
+        return TIERS_CORRUPT;
+    }
+    return 0;
 }
 
 /* Makes the file names durable: LMDB syncs only the files. Every opening does it, since the one
@@ -573,6 +593,43 @@ static int usage_load(struct warm *warm, MDB_txn *txn)
     return warm_usage_measure(&view, &warm->usage);
 }
 
+/* Opens or creates the trees, and loads everything except the dictionaries and the filters. Sets
+ * *ret_made if the index is new. */
+static int trees_load(struct warm *warm, MDB_txn *txn, bool *ret_made)
+{
+    int error = databases_open(warm, txn, ret_made);
+    if (error) {
+        return error;
+    }
+    if (*ret_made) {
+        error = warm_error(warm_format_put(warm, txn, WARM_FORMAT));
+        if (error) {
+            return error;
+        }
+    }
+    error = warm_format_get(warm, txn, &warm->format);
+    if (error) {
+        return error;
+    }
+    error = runs_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    error = meta_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    error = warm_kept_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    error = cold_usage_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    return usage_load(warm, txn);
+}
+
 /* Runs step 4 of the list at the top of this file, in one write transaction. */
 static int contents_load(struct warm *warm, const char *directory, char *error_text,
                          size_t error_text_size)
@@ -581,21 +638,24 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
     bool made = false;
     const char *part = "";
     int error = warm_error(mdb_txn_begin(warm->env, NULL, 0, &txn));
-    if (error == 0 && (error = databases_open(warm, txn, &made)) == 0 &&
-        (error = made ? warm_error(warm_format_put(warm, txn, WARM_FORMAT)) : 0) == 0 &&
-        (error = warm_format_get(warm, txn, &warm->format)) == 0 &&
-        (error = runs_load(warm, txn)) == 0 && (error = meta_load(warm, txn)) == 0 &&
-        (error = warm_kept_load(warm, txn)) == 0 && (error = cold_usage_load(warm, txn)) == 0 &&
-        (error = usage_load(warm, txn)) == 0 && (error = dictionaries_load(warm, txn)) != 0) {
+    if (error) {
+        goto done;
+    }
+    error = trees_load(warm, txn, &made);
+    if (error) {
+        goto done;
+    }
+    error = dictionaries_load(warm, txn);
+    if (error) {
         part = "the dictionaries of ";
+        goto done;
     }
-    if (error == 0) {
-        /* A transaction that changes nothing does not advance LMDB's id. */
-        warm->runs->transaction = mdb_txn_id(txn) - !made;
-        warm_filter_files_load(warm, txn, directory, warm->runs->transaction);
-        error = warm_error(mdb_txn_commit(txn));
-        txn = NULL;
-    }
+    /* A transaction that changes nothing does not advance LMDB's id. */
+    warm->runs->transaction = mdb_txn_id(txn) - !made;
+    warm_filter_files_load(warm, txn, directory, warm->runs->transaction);
+    error = warm_error(mdb_txn_commit(txn));
+    txn = NULL;
+done:
     if (txn != NULL) {
         mdb_txn_abort(txn);
     }
@@ -618,22 +678,45 @@ static int digests_add(struct warm_read *read, enum tiers_space space, uint64_t 
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
+/* Adds the digests of all user and system keys to *digests. */
+static int all_digests_add(struct warm *warm, uint64_t *digests)
+{
+    struct warm_read *read = NULL;
+    int error = warm_read_open(warm, &read);
+    if (error) {
+        return error;
+    }
+    error = warm_read_begin(read);
+    if (error) {
+        goto done;
+    }
+    error = digests_add(read, TIERS_SPACE_USER, digests);
+    if (error) {
+        goto done;
+    }
+    error = digests_add(read, TIERS_SPACE_SYSTEM, digests);
+done:
+    warm_read_close(read);
+    return error;
+}
+
 /* Runs step 5 of the list at the top of this file. Reading all items through LMDB is safe only
  * after all pages have been checked. */
 static int items_load(struct warm *warm, const char *directory, char *error_text,
                       size_t error_text_size)
 {
-    struct warm_read *read = NULL;
     uint64_t digests = 0;
-    int error = warm_filters_due(warm) ? warm_filters_step(warm, FILTERED_BYTES) : 0;
+    int error = 0;
+    if (warm_filters_due(warm)) {
+        error = warm_filters_step(warm, FILTERED_BYTES);
+    }
     /* In an unchecked file, ignore damage here: a run can be read without its filter, and the mover
      * will report the damage. */
-    error = error == TIERS_CORRUPT && !warm->is_checked ? 0 : error;
-    if (error == 0 && warm->is_checked && (error = warm_read_open(warm, &read)) == 0) {
-        error = warm_read_begin(read);
-        error = error ? error : digests_add(read, TIERS_SPACE_USER, &digests);
-        error = error ? error : digests_add(read, TIERS_SPACE_SYSTEM, &digests);
-        warm_read_close(read);
+    if (error == TIERS_CORRUPT && !warm->is_checked) {
+        error = 0;
+    }
+    if (error == 0 && warm->is_checked) {
+        error = all_digests_add(warm, &digests);
     }
     warm->adds_up = !warm->is_checked || warm->is_inexact || digests == warm->position.state_hash;
     if (error) {
@@ -663,14 +746,72 @@ static int pages_endure(struct warm *warm, bool *ret_has_damaged_blocks, char *e
     *ret_has_damaged_blocks = piece.index_damaged || warm->is_inexact;
     const bool is_endured =
         piece.index_damaged ? warm->runs->totals.rows == 0 : !warm->has_damaged_pages;
-    return error != TIERS_NOT_FOUND ? error : is_endured ? 0 : TIERS_CORRUPT;
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
+    return is_endured ? 0 : TIERS_CORRUPT;
 }
 
 /* How much damage an opening accepts: none; damaged blocks and items; or the same, without reading
  * any block. */
 enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
 
-/* Opens the index by the steps at the top of this file. */
+/* Accepts an index with damaged blocks or items. Returns TIERS_CORRUPT if it still has rows of an
+ * earlier format, or if a damaged page makes it unsafe to change. */
+static int damage_accept(struct warm *warm)
+{
+    warm->adds_up = true;
+    if (warm->runs->totals.rows > 0) {
+        return TIERS_CORRUPT;
+    }
+    if (!warm->has_damaged_pages) {
+        return 0;
+    }
+    return pages_endure(warm, &(bool){false}, NULL, 0);
+}
+
+/* Runs the steps at the top of this file. After a failure the caller closes `warm`. */
+static int index_load(struct warm *warm, const char *directory, uint64_t map_bytes,
+                      uint64_t check_bytes_max, enum opening opening, char *error_text,
+                      size_t error_text_size)
+{
+    int error = warm_directory_lock(directory, &warm->lock_fd, error_text, error_text_size);
+    if (error) {
+        return error;
+    }
+    error = reader_table_allocate(directory, error_text, error_text_size);
+    if (error) {
+        return error;
+    }
+    error = file_check(warm, directory, check_bytes_max, false, error_text, error_text_size);
+    if (error == TIERS_CORRUPT && opening != OPEN_SOUND) {
+        warm->has_damaged_pages = true;
+        error = file_check(warm, directory, check_bytes_max, true, error_text, error_text_size);
+    }
+    if (error) {
+        return error;
+    }
+    error = environment_open(warm, directory, map_bytes, error_text, error_text_size);
+    if (error) {
+        return error;
+    }
+    error = contents_load(warm, directory, error_text, error_text_size);
+    if (error) {
+        return error;
+    }
+    if (opening != OPEN_UNREAD) {
+        error = items_load(warm, directory, error_text, error_text_size);
+        if (opening == OPEN_ENDURED && (error == 0 || error == TIERS_CORRUPT)) {
+            error = damage_accept(warm);
+        }
+        if (error) {
+            return error;
+        }
+    }
+    return names_sync(directory, error_text, error_text_size);
+}
+
+/* Allocates the state of an index, and opens it. Frees everything after a failure. */
 static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
                       enum opening opening, struct warm **ret_warm, char *error_text,
                       size_t error_text_size)
@@ -685,35 +826,8 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     warm->has_vital = warm_vital_exists(directory);
     warm->direct_fd = WARM_NOT_OPENED;
     pthread_mutex_init(&warm->mutex, NULL);
-    int error = warm_directory_lock(directory, &warm->lock_fd, error_text, error_text_size);
-    if (error == 0) {
-        error = reader_table_allocate(directory, error_text, error_text_size);
-    }
-    if (error == 0) {
-        error = file_check(warm, directory, check_bytes_max, false, error_text, error_text_size);
-    }
-    if (error == TIERS_CORRUPT && opening != OPEN_SOUND) {
-        warm->has_damaged_pages = true;
-        error = file_check(warm, directory, check_bytes_max, true, error_text, error_text_size);
-    }
-    if (error == 0) {
-        error = environment_open(warm, directory, map_bytes, error_text, error_text_size);
-    }
-    if (error == 0) {
-        error = contents_load(warm, directory, error_text, error_text_size);
-    }
-    if (error == 0 && opening != OPEN_UNREAD) {
-        error = items_load(warm, directory, error_text, error_text_size);
-        if (opening == OPEN_ENDURED && (error == 0 || error == TIERS_CORRUPT)) {
-            warm->adds_up = true;
-            error = warm->runs->totals.rows > 0 ? TIERS_CORRUPT
-                    : warm->has_damaged_pages   ? pages_endure(warm, &(bool){false}, NULL, 0)
-                                                : 0;
-        }
-    }
-    if (error == 0) {
-        error = names_sync(directory, error_text, error_text_size);
-    }
+    const int error = index_load(warm, directory, map_bytes, check_bytes_max, opening, error_text,
+                                 error_text_size);
     if (error) {
         warm_close(warm);
         return error;

@@ -84,9 +84,10 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
 {
     struct warm_write *write = calloc(1, sizeof(*write));
     struct warm_runs *runs = warm_runs_copy(warm->runs);
-    const int error = write != NULL && runs != NULL
-                          ? warm_error(mdb_txn_begin(warm->env, NULL, 0, &write->view.txn))
-                          : TIERS_NO_MEMORY;
+    int error = TIERS_NO_MEMORY;
+    if (write != NULL && runs != NULL) {
+        error = warm_error(mdb_txn_begin(warm->env, NULL, 0, &write->view.txn));
+    }
     if (error) {
         warm_runs_release(runs);
         free(write);
@@ -134,15 +135,23 @@ static int trees_add(struct warm *warm)
 
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
 {
-    int error =
-        warm->format < WARM_FORMAT_RUNS && atomic_load(&warm->may_have_runs) ? trees_add(warm) : 0;
-    error = error ? error : write_open(warm, ret_write);
-    if (error == 0 && warm->format >= WARM_FORMAT_RUNS && warm->runs->n == 0) {
+    int error;
+    if (warm->format < WARM_FORMAT_RUNS && atomic_load(&warm->may_have_runs)) {
+        error = trees_add(warm);
+        if (error) {
+            return error;
+        }
+    }
+    error = write_open(warm, ret_write);
+    if (error) {
+        return error;
+    }
+    if (warm->format >= WARM_FORMAT_RUNS && warm->runs->n == 0) {
         warm_runs_insert((*ret_write)->view.runs, 0, &(struct warm_run){0});
         (*ret_write)->run.id = 1;
         warm_appender_begin(&(*ret_write)->appender, &(*ret_write)->run);
     }
-    return error;
+    return 0;
 }
 
 int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
@@ -150,7 +159,9 @@ int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
     int error = 0;
     while (error == 0 && warm->runs->n >= WARM_RUNS_URGENT) {
         error = warm_minor_step(warm, 0, WARM_MERGE_BYTES);
-        error = error == TIERS_CORRUPT && warm->may_overwrite && warm_runs_freeze(warm) ? 0 : error;
+        if (error == TIERS_CORRUPT && warm->may_overwrite && warm_runs_freeze(warm)) {
+            error = 0;
+        }
     }
     /* If the merge has found the disk full, still begin, provided that one place in the list stays
      * free for the target of a merge. */
@@ -175,7 +186,7 @@ void warm_write_abort(struct warm_write *write)
     write_free(write);
 }
 
-/* Writes the rows of "meta" that follow from the other changes. */
+/* Writes the rows of "meta" that follow from the other changes. Returns an error of LMDB. */
 static int meta_rows_put(struct warm_write *write)
 {
     const struct warm *warm = write->view.warm;
@@ -184,30 +195,72 @@ static int meta_rows_put(struct warm_write *write)
         write->format = WARM_FORMAT_FRAMES;
     }
     bool is_new = write->format != warm->format;
-    int rc = is_new ? warm_format_put(warm, txn, write->format) : 0;
-    if (rc == 0 && write->format >= WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
+    int rc;
+    if (is_new) {
+        rc = warm_format_put(warm, txn, write->format);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    if (write->format >= WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
         rc = warm_dictionaries_put(&warm->dictionaries,
                                    warm_is_alone(warm) && write->format >= WARM_FORMAT_KEPT, txn,
                                    warm->meta);
+        if (rc != 0) {
+            return rc;
+        }
     }
-    if (rc == 0 && write->format == WARM_FORMAT_LONG_KEYS) {
+    if (write->format == WARM_FORMAT_LONG_KEYS) {
         rc = warm_long_count_put(warm, txn, write->view.runs->totals.long_keys);
+        if (rc != 0) {
+            return rc;
+        }
     }
-    if (rc == 0 && write->format >= WARM_FORMAT_KEPT &&
+    if (write->format >= WARM_FORMAT_KEPT &&
         (is_new || memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0)) {
         rc = warm_kept_put(write);
+        if (rc != 0) {
+            return rc;
+        }
     }
-    if (rc == 0 && warm->is_inexact) {
+    if (warm->is_inexact) {
         MDB_val key = warm_val(WARM_META_INEXACT, strlen(WARM_META_INEXACT)), row = warm_val("", 0);
         rc = mdb_put(txn, warm->meta, &key, &row, 0);
+        if (rc != 0) {
+            return rc;
+        }
     }
-    if (rc == 0 && write->format >= WARM_FORMAT_RUNS) {
+    if (write->format >= WARM_FORMAT_RUNS) {
         warm_runs_tidy(write->view.runs);
         rc = warm_runs_put(write->view.runs, txn, warm->meta);
-        rc = rc != 0 ? rc : warm_filter_files_name(&write->view);
+        if (rc != 0) {
+            return rc;
+        }
+        rc = warm_filter_files_name(&write->view);
+        if (rc != 0) {
+            return rc;
+        }
     }
     write->usage.sums = write->census.sums;
-    return warm_write_error(write, rc != 0 ? rc : warm_census_put(&write->census, txn, warm->meta));
+    return warm_census_put(&write->census, txn, warm->meta);
+}
+
+/* Writes everything that the transaction still holds in memory, and measures its new usage. */
+static int commit_prepare(struct warm_write *write)
+{
+    int error = warm_run_end(write);
+    if (error) {
+        return error;
+    }
+    error = warm_segment_changes_put(write);
+    if (error) {
+        return error;
+    }
+    error = warm_write_error(write, meta_rows_put(write));
+    if (error) {
+        return error;
+    }
+    return warm_usage_measure(&write->view, &write->usage);
 }
 
 int warm_write_commit(struct warm_write *write)
@@ -215,10 +268,7 @@ int warm_write_commit(struct warm_write *write)
     struct warm *warm = write->view.warm;
     struct warm_runs *runs = write->view.runs;
     const uint64_t used_bytes = warm->usage.used_bytes;
-    int error = warm_run_end(write);
-    error = error ? error : warm_segment_changes_put(write);
-    error = error ? error : meta_rows_put(write);
-    error = error ? error : warm_usage_measure(&write->view, &write->usage);
+    int error = commit_prepare(write);
     if (error) {
         warm_write_abort(write);
         return error;
