@@ -1,9 +1,15 @@
-/* Copies the history that this node lacks from the other members, in the background: see sharing.h and history/copy.h.
+/* Copies the part of the history that this node lacks from the other members, in the background.
+ * sharing.h describes the messages, and history/copy.h the pieces of a copy.
  *
- * It takes the member that reaches furthest back, and fetches one piece at a time. Another member follows only if it
- * reaches further still. The copy ends when no member has more; one that does not answer may have.
+ * 1. Choose as the source the member whose history reaches furthest back.
+ * 2. Fetch one piece from the source and store it. Repeat until the last piece is stored.
+ * 3. If another member's history reaches even further back, copy from that member too.
+ * 4. End the copy when no member has more. A member that does not answer may have more, so it can
+ *    delay the end.
  *
- * Failure: the copy begins again after a pause, which grows. It then prefers another member. */
+ * Failure: the copy starts again after a pause, which doubles with each failure. The retry prefers
+ * another member.
+ */
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
@@ -11,10 +17,11 @@
 #include <stdlib.h>
 
 #define PIECE_BYTES (256u << 10)
-/* Of transfer_bytes_per_second_max. Nobody waits for this copy, and it uses the hard disks. */
+/* The copy uses only 1 / RATE_SHARE of transfer_bytes_per_second_max, because nobody waits for it
+ * and it loads the hard disks. */
 #define RATE_SHARE   8
 #define PATIENCE_MS  15000
-#define REPEATS_MAX  3 /* Of one piece, for a member that is busy */
+#define REPEATS_MAX  3 /* Retries of one piece while the source is busy */
 #define PAUSE_MS_MIN 500
 #define PAUSE_MS_MAX 60000
 
@@ -31,6 +38,8 @@ static void piece_drop(struct history_copier *copier)
     copier->lookup.operation = NULL;
 }
 
+/* Logs that the copy from the current source has failed, and schedules a retry. `where` names the
+ * side that failed, for the log. */
 static void copy_fail(struct replica *replica, const char *where, int status)
 {
     struct history_copier *copier = &replica->sharing.copier;
@@ -51,7 +60,7 @@ static void copy_fail(struct replica *replica, const char *where, int status)
     copier->after_ms = replica_now_ms(replica) + copier->pause_ms;
 }
 
-/* ---- A piece ---- */
+/* ---- Fetching and storing one piece ---- */
 
 struct history_moment history_moment_now(const struct replica *replica)
 {
@@ -60,7 +69,7 @@ struct history_moment history_moment_now(const struct replica *replica)
     return (struct history_moment){applied.index, applied.revision};
 }
 
-/* A pause of the loop's timer is made up for, a longer one is not. */
+/* Idle time counts as credit for the rate limit, but only up to one tick of the loop's timer. */
 void history_piece_pay(const struct replica *replica, size_t bytes, uint64_t *after_ms)
 {
     const uint64_t rate = replica->options.transfer_bytes_per_second_max;
@@ -116,6 +125,8 @@ static void piece_fetch(struct replica *replica)
     }
 }
 
+/* Callback for a piece that the local history has stored or refused. Moves on to the next piece, or
+ * finishes with this source. */
 static void piece_stored(struct history_lookup *lookup)
 {
     struct replica *replica = lookup->replica;
@@ -150,8 +161,10 @@ static void piece_store(struct replica *replica)
     }
 }
 
-/* ---- The source ---- */
+/* ---- Choosing the member to copy from ---- */
 
+/* Whether `one` is a better source than `other`. The member that failed last is the worst.
+ * Otherwise the longer history wins, and then one without a gap. */
 static bool is_better(const struct history_copier *copier, const struct history_reach *one,
                       const struct history_reach *other)
 {
@@ -175,7 +188,12 @@ static void copy_begin(struct replica *replica, const struct history_reach *sour
     piece_fetch(replica);
 }
 
-/* The first source need not reach further than this node: it may have the last versions of quiet keys. */
+/* Starts a copy from the best member, or ends the copying if no member has more. Does nothing while
+ * a member's report is still awaited.
+ *
+ * The first source need not reach further back than this node, because it may still have the last
+ * versions of rarely changed keys.
+ */
 static void source_choose(struct replica *replica, const struct history_status *own)
 {
     struct history_sharing *sharing = &replica->sharing;
@@ -207,14 +225,16 @@ static void source_choose(struct replica *replica, const struct history_status *
     }
 }
 
-/* Only a member that has caught up knows who the others are. */
+/* Whether this node may start a copy. It must be a member that has caught up with the log, because
+ * only then does it know who the other members are. */
 static bool may_copy(const struct replica *replica)
 {
     return history_sharing_is_possible(replica) && own_member_is_registered(replica) &&
            atomic_load(&replica->catch_up.current_ms) != 0;
 }
 
-/* Only with a member that could give one: without a copy, the history is better off as it is. */
+/* Tells the history to set its data aside and request a new copy, but only if some member has a
+ * history to copy from. Without a source, it is better to keep the history as it is. */
 static void copy_again(struct replica *replica)
 {
     history_reach_survey(replica);
@@ -261,7 +281,9 @@ void history_copier_tick(struct replica *replica)
     if (own.wanted == 0 || own.failing || replica_now_ms(replica) < copier->after_ms) {
         return;
     }
-    if (copier->has_ended) { /* A failure of the disk may have lost that news */
+    if (copier->has_ended) {
+        /* Repeat the call, because a disk failure may have kept the history from storing the end.
+         */
         history_copy_end(replica->history_feed.history, own.wanted);
     } else if (may_copy(replica)) {
         source_choose(replica, &own);

@@ -1,8 +1,11 @@
-/* Takes an operation to this node's history, and back to the Raft loop: see sharing.h. */
+/* Runs an operation as a query on the thread of this node's history, and brings the result back to
+ * the Raft loop. sharing.h has the interface. */
 #include "cluster/replica/replica_private.h"
 
 #include <errno.h>
 
+/* Callback for a finished query, on the history's thread. Stores the result in the operation, and
+ * passes the lookup to the Raft loop unless its owner takes it here. */
 static void answered(struct history_query *query, int error)
 {
     struct history_lookup *lookup = (struct history_lookup *)query;
@@ -22,6 +25,7 @@ static void answered(struct history_query *query, int error)
     }
 }
 
+/* Fills in the query from the operation. The query covers no change after `revision`. */
 static void query_set(struct history_query *query, const struct replica_operation *operation,
                       uint64_t revision)
 {
@@ -37,7 +41,8 @@ static void query_set(struct history_query *query, const struct replica_operatio
     const struct replica_history *wanted = operation->history;
     query->key = wanted->key;
     query->key_len = wanted->key_len;
-    /* After a crash the history may be ahead of the state. */
+    /* Limit the query to the applied revision, because after a crash the history may be ahead of
+     * the state. */
     query->before = wanted->before <= revision ? wanted->before : revision + 1;
     query->gaps = wanted->gaps;
     query->asks_engine = wanted->asks_engine;

@@ -1,14 +1,17 @@
-/* See memory.h. */
+/* Answers requests for recent changes from memory, so that they need not wait for the history's
+ * disk. A "former" is the previous value of a key, which a change has replaced. */
 #include "cluster/replica/history/memory.h"
 
 #include "cluster/replica/recent.h"
 #include "cluster/replica/replica_private.h"
 #include "tiers/replaced.h"
 
-/* After a read has needed replaced values, the engine brings them into memory for so long. */
+/* How long the engine keeps loading replaced values into memory after a read has needed them. */
 #define FORMERS_MS 60000
 
-/* Reading a replaced value costs each overwrite of a warm key. So the engine does it only on demand. */
+/* Tells the engine whether to load the values that writes replace. This costs a read for each
+ * overwrite of a warm key, so it is enabled only on demand. `asked` is the current request, or NULL
+ * on a timer tick. */
 static void formers_want(struct replica *replica, const struct history_changes *asked)
 {
     struct history_memory *memory = &replica->history_memory;
@@ -22,7 +25,9 @@ static void formers_want(struct replica *replica, const struct history_changes *
                                  replica_now_ms(replica) < memory->formers_until_ms);
 }
 
-/* Memory answers first. Of the past it tells no more than the history may; without one, only to watchers. */
+/* Memory may always answer a request that serves a read of the current state. For other requests it
+ * reveals only the revisions that the history covers. Without a history, it answers such requests
+ * only for watchers. */
 void history_memory_take(struct replica *replica, struct replica_operation *operation)
 {
     struct history_changes *changes = operation->changes;

@@ -1,33 +1,43 @@
-/* Answers this node's clients: see sharing.h. The own history comes first. While the answer is incomplete (answers.h),
- * the members that may know more are asked one after the other, the one that reaches furthest back first.
+/* Answers the history requests of this node's clients, with the help of other members if needed
+ * (see sharing.h). An "inquiry" is one such request in progress.
  *
- * Failure: a version counts as gone if no member that answers has it. But if a member is alive, reaches back far
- * enough, and has not answered in time, the operation returns as REPLICA_BUSY. */
+ * 1. Query the local history.
+ * 2. While the answer is incomplete (answers.h), ask the members that may know more, one at a time,
+ *    and merge their answers. The member whose history reaches furthest back is asked first.
+ *
+ * Failure: a version counts as gone if no member that answers has it. But if a member is alive,
+ * reaches back far enough, and has not answered in time, the operation returns as REPLICA_BUSY.
+ */
 #include "cluster/replica/history/answers.h"
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
 
-#define ASKING_MAX  4    /* Inquiries with a question under way. The others wait */
-#define WAITING_MAX 1024 /* Beyond it, or after WAITING_MS_MAX: REPLICA_BUSY */
-#define MEMBERS_MAX 4    /* That one inquiry asks */
+/* At most this many inquiries have a request in flight. The others wait in a queue. */
+#define ASKING_MAX 4
+/* An inquiry fails with REPLICA_BUSY if this many are already queued, or after it has waited for
+ * WAITING_MS_MAX. */
+#define WAITING_MAX 1024
+#define MEMBERS_MAX 4 /* One inquiry asks at most this many members. */
 
 #define WAITING_MS_MAX 8000
 #define PATIENCE_MS    3000
-/* A member that was late is left alone for this long: if it surely has the answer, and if it only may. */
+/* How long a member is not asked again after a timeout. SPARE_SURE_MS applies if the member
+ * certainly has the answer, and SPARE_MAYBE_MS if it only might have it. */
 #define SPARE_SURE_MS  2000
 #define SPARE_MAYBE_MS 10000
 
 struct history_inquiry {
-    struct history_lookup lookup; /* First. Its operation has the best answer so far */
+    /* Must be the first field. lookup.operation holds the best answer so far. */
+    struct history_lookup lookup;
     struct history_asking asking;
     struct history_inquiry *next;
     struct history_moment moment;
     uint64_t began_ms;
     raft_id asked[MEMBERS_MAX];
     size_t n_asked;
-    bool is_sure;   /* That the member which is being asked has the answer */
-    bool is_missed; /* Such a member has not answered */
+    bool is_sure;   /* The member being asked certainly has the answer */
+    bool is_missed; /* A member that certainly has the answer did not deliver it */
 };
 
 static void inquiry_end(struct replica *replica, struct history_inquiry *inquiry, int status)
@@ -45,8 +55,10 @@ static void inquiry_queue(struct history_sharing *sharing, struct history_inquir
     sharing->is_due = true;
 }
 
-/* ---- Other members ---- */
+/* ---- Asking other members ---- */
 
+/* Callback for a member's answer or failure. Merges the answer into the operation. If the result is
+ * still incomplete, queues the inquiry again so that it asks the next member. */
 static void member_answered(struct replica *replica, struct history_asking *asking, int status,
                             struct replica_operation *answer)
 {
@@ -66,7 +78,8 @@ static void member_answered(struct replica *replica, struct history_asking *aski
         return;
     }
     sharing->last_waiting = sharing->waiting != NULL ? sharing->last_waiting : inquiry;
-    inquiry->next = sharing->waiting; /* It is older than those that wait */
+    /* Put the inquiry at the front of the queue, because it is older than the queued ones. */
+    inquiry->next = sharing->waiting;
     sharing->waiting = inquiry;
 }
 
@@ -80,7 +93,8 @@ static bool was_asked(const struct history_inquiry *inquiry, raft_id id)
     return false;
 }
 
-/* A member that wants a copy has a gap, and may have anything before it. */
+/* Estimates whether the member can add to the operation's answer. A member that wants a copy has a
+ * gap in its history, and may have any version from before that gap. */
 static enum history_promise promise_of(const struct history_reach *reach,
                                        const struct replica_operation *operation)
 {
@@ -91,7 +105,9 @@ static enum history_promise promise_of(const struct history_reach *reach,
     return promise == HISTORY_PROMISE_NONE && reach->wanted != 0 ? HISTORY_PROMISE_MAYBE : promise;
 }
 
-/* NULL: none is known. *ret_awaits: the reach of a member is yet to come. */
+/* Returns the member to ask next: among those that may know more, the one whose history reaches
+ * furthest back. Returns NULL if no such member is known. Sets *ret_awaits if some member has yet
+ * to report its reach. */
 static const struct history_reach *member_choose(const struct replica *replica,
                                                  struct history_inquiry *inquiry, bool *ret_awaits)
 {
@@ -118,7 +134,13 @@ static const struct history_reach *member_choose(const struct replica *replica,
     return best;
 }
 
-/* No member is left to ask. A leader that hears from none owes its quorum to one that rebuilds, and answers later. */
+/* Ends an inquiry that has no member left to ask. The operation returns with the best answer so
+ * far, or with REPLICA_BUSY if a retry may get a better one.
+ *
+ * A retry may help if a member that has the answer did not deliver it. It may also help if this
+ * node leads, still lacks history, and hears from no member. Its quorum then depends on a member
+ * that is rebuilding its state, and that member will answer later.
+ */
 static void inquiry_settle(struct replica *replica, struct history_inquiry *inquiry)
 {
     struct replica_operation *operation = inquiry->lookup.operation;
@@ -137,7 +159,8 @@ static void inquiry_settle(struct replica *replica, struct history_inquiry *inqu
                 inquiry->is_missed || is_early ? REPLICA_BUSY : operation->status);
 }
 
-/* False: it has to wait. */
+/* Sends the inquiry to the next member, or ends it if no member is left. Returns false if the
+ * inquiry has to wait. */
 static bool inquiry_advance(struct replica *replica, struct history_inquiry *inquiry)
 {
     struct history_asking *asking = &inquiry->asking;
@@ -195,9 +218,10 @@ void history_query_turn(struct replica *replica)
     sharing->is_due = false;
 }
 
-/* ---- The own history ---- */
+/* ---- Querying the local history ---- */
 
-/* On the history's thread. */
+/* Callback for the local answer, on the history's thread. If no other member is to be asked,
+ * completes the operation, frees the inquiry and returns true. */
 static bool own_answered(struct history_lookup *lookup)
 {
     struct replica_operation *operation = lookup->operation;
@@ -210,6 +234,8 @@ static bool own_answered(struct history_lookup *lookup)
     return true;
 }
 
+/* Continues on the Raft loop after an incomplete or failed local answer. Queues the inquiry to ask
+ * other members, if that is possible. */
 static void own_landed(struct history_lookup *lookup)
 {
     struct history_inquiry *inquiry = (struct history_inquiry *)lookup;
@@ -244,7 +270,8 @@ void history_query_take(struct replica *replica, struct replica_operation *opera
     }
 }
 
-/* The first revision after which these changes can be told. An import tells none of its own. */
+/* Returns the lowest value of changes->after that can be answered, or 0 if there is no limit. The
+ * limit exists because an import from another store reports none of its changes. */
 static uint64_t changes_floor(const struct replica *replica, const struct history_changes *changes,
                               uint64_t applied)
 {

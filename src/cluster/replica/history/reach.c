@@ -1,7 +1,10 @@
-/* How far back the other members reach: see sharing.h.
+/* Tracks the "reach" of each other member: how far back its history goes. sharing.h has the
+ * interface.
  *
- * They are asked only when this node needs to know. So a thousand questions for revisions that no member has cost each
- * member one small message a second. A silent member is waited for once, and then asked in the background. */
+ * Members are asked only when this node needs to know, and their reports are cached for a second.
+ * So a thousand requests for revisions that no member has cost each member one small message a
+ * second. Requests wait for a silent member only once. After that it is polled in the background.
+ */
 #include "cluster/replica/replica_private.h"
 
 #define FRESH_MS  1000

@@ -1,12 +1,18 @@
-/* Fetches patches for the changes that are damaged in this node's history: see sharing.h and history/patches.h.
+/* Repairs damage in this node's history with data from other members. A "hole" is a range of
+ * revisions whose changes are damaged, and "patches" are another member's copies of them. See
+ * sharing.h and history/patches.h.
  *
- * For each hole it asks one member after the other, until one has sent all of it. One piece is under way at a time, at the
- * pace of a copy. Failure: the next member is asked. The history tries again later if holes are left. */
+ * For each hole, the repairer asks one member after another, until one has sent the whole range.
+ * One piece is in flight at a time, with the same rate limit as in copier.c.
+ *
+ * Failure: the next member is asked. The history tries again later if holes are left.
+ */
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
 
-/* The next question is the first for that hole and that member. */
+/* Selects a hole and a member by their indexes, and prepares the request for the first piece of
+ * that hole. */
 static void place_set(struct history_repairer *repairer, size_t hole, size_t member)
 {
     repairer->state = REPAIRER_WANTS;
@@ -19,6 +25,8 @@ static void place_set(struct history_repairer *repairer, size_t hole, size_t mem
     }
 }
 
+/* Frees the current piece and chooses the next step: the next piece from the same member, the next
+ * hole if this one is filled, or else the next member. */
 static void piece_end(struct history_repairer *repairer, int status)
 {
     struct replica_operation *operation = repairer->lookup.operation;
@@ -78,7 +86,8 @@ void history_repairer_turn(struct replica *replica)
         if (reach->state == REACH_AWAITED) {
             return;
         }
-        /* Each hole would wait for a member that has fallen silent. */
+        /* Skip a member that is silent or has timed out during this repair. Otherwise each hole
+         * would wait for its timeout. */
         const bool may_answer = reach->state == REACH_KNOWN && reach->oldest != 0 &&
                                 reach->late_ms < repairer->began_ms;
         repairer->asking.done = piece_fetched;

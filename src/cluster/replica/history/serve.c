@@ -1,27 +1,35 @@
-/* Answers the questions of other members from this node's own history: see sharing.h.
+/* Answers the history requests of other members from the local history (see sharing.h). An "errand"
+ * is one such request in progress.
  *
- * A question waits until this node has applied all that the asker had, and so knows each erasure that the asker knows.
- * The history gets one at a time. The answer is kept until its last part has left, or the asker falls silent. */
+ * 1. The request waits until this node has applied as much of the log as the requester had. This
+ *    node then knows every erasure that the requester knows.
+ * 2. The local history looks up the answer, for one request at a time.
+ * 3. The requester fetches the answer in parts. The answer is kept until its last part is sent, or
+ *    until the requester has been silent for FORGET_MS.
+ */
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
 
-#define ERRANDS_MAX 64 /* Beyond it: REPLICA_BUSY */
-/* Of answers that are being fetched. Beyond it, questions wait. */
+#define ERRANDS_MAX 64 /* Further requests are refused with REPLICA_BUSY */
+/* Limit on the total size of the answers that members are still fetching. Above it, new requests
+ * wait. */
 #define HELD_BYTES_MAX (32u << 20)
 #define FORGET_MS      4000
 
 struct history_errand {
-    struct history_lookup lookup; /* First */
+    struct history_lookup lookup; /* Must be the first field */
     struct history_errand *next;
     enum { ERRAND_WAITS, ERRAND_LOOKS, ERRAND_ANSWERS, ERRAND_OVER } state;
     raft_id from;
     uint64_t run, number, stamp;
     struct history_moment moment;
-    uint64_t asked_ms; /* Last */
+    uint64_t asked_ms; /* When the member last asked for a part */
     size_t part_bytes_max;
     bool is_sealed;
-    unsigned char *answer; /* The history's thread writes these two, while it looks */
+    /* The encoded answer. During ERRAND_LOOKS, the history's thread writes this field and
+     * answer_bytes. */
+    unsigned char *answer;
     size_t answer_bytes;
 };
 
@@ -48,7 +56,7 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
     errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
 }
 
-/* On the history's thread. */
+/* Encodes the answer, and appends a checksum if is_sealed is set. Runs on the history's thread. */
 static bool answered(struct history_lookup *lookup)
 {
     struct history_errand *errand = (struct history_errand *)lookup;
@@ -74,7 +82,8 @@ static void landed(struct history_lookup *lookup)
     }
 }
 
-/* NULL: the question is damaged, or memory is short. */
+/* Allocates an errand for an encoded request. Returns NULL if the request is malformed or memory
+ * runs out. */
 static struct history_errand *errand_new(const void *question, size_t bytes)
 {
     struct history_errand *errand = calloc(1, sizeof(*errand));
@@ -127,7 +136,7 @@ void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, 
     }
 }
 
-/* Frees those that are over. Returns whether the history may get another one. */
+/* Frees the errands that are finished or abandoned. Returns whether another lookup may start. */
 static bool errands_sweep(struct replica *replica)
 {
     struct history_errand **link = &replica->sharing.errands;

@@ -1,4 +1,5 @@
-/* See sharing.h. */
+/* Connects the sharing of histories between members (sharing.h) to the Raft loop. Sends frames, and
+ * dispatches received frames, loop turns and timer ticks to the other files of this folder. */
 #include "cluster/replica/history/sharing.h"
 
 #include "cluster/replica/replica_private.h"

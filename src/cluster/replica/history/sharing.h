@@ -1,15 +1,23 @@
-/* The history belongs to the cluster: members answer each other's questions, and copy what they lack.
+/* Shares the history between the members of a cluster. Members answer each other's queries, and
+ * copy the parts that they lack.
  *
- * Nothing is sent while this node's own history answers completely. All messages need cluster version 3. Each is one
- * frame (forward/transport.h) of little-endian u64:
+ * Nothing is sent while this node's own history answers completely. All messages need cluster
+ * version 3. Each message is one frame (forward/transport.h) of little-endian u64 fields:
  *
  *   FORWARD_REACH_WANTED   zero
- *   FORWARD_REACH          oldest, wanted, whether the member is in trouble
- *   FORWARD_PART_WANTED    offset, largest size of the part, size of the question; at offset 0 the question (codec.h)
- *   FORWARD_PART           status (of REPLICA_ERRORS, positive), stamp and size of the answer, offset, size; the bytes
+ *   FORWARD_REACH          oldest, wanted, is_in_trouble (see struct history_reach)
+ *   FORWARD_PART_WANTED    offset, largest size of the part, size of the question;
+ *                          at offset 0 the encoded question follows (codec.h)
+ *   FORWARD_PART           status (one of REPLICA_ERRORS, as a positive number), stamp (an id
+ *                          of the answer), size of the answer, offset, size of the part;
+ *                          the bytes of the part follow
  *
- * The asker fetches an answer part by part, as its window allows. So log entries never wait behind a large answer.
- * From cluster version 4 on, an answer ends with its XXH3. A frame that is lost is asked for again. Raft loop, unless marked otherwise. */
+ * The requester fetches an answer part by part, as its flow-control window allows. So log entries
+ * never wait behind a large answer. From cluster version 4 on, an answer ends with its XXH3
+ * checksum. A lost frame is requested again.
+ *
+ * Everything runs on the Raft loop, unless marked otherwise.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_SHARING_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_SHARING_H
 
@@ -22,55 +30,69 @@
 
 /* ---- This node's own history: lookup.c ---- */
 
-/* Part of a larger struct. The owner sets the operation and the functions. */
+/* One query of the local history. The owner embeds this struct in its own, and sets `operation` and
+ * the two callbacks. */
 struct history_lookup {
-    struct history_query query; /* First */
+    struct history_query query; /* Must be the first field */
     struct inbox_item item;
     struct replica *replica;
-    struct replica_operation *operation; /* Gets the answer, and its status */
-    /* On the history's thread; may be NULL. True: it has taken over the lookup, and `landed` is not called. */
+    struct replica_operation *operation; /* Receives the answer and the status */
+    /* Called on the history's thread when the answer is ready; may be NULL. If it returns true, it
+     * has taken ownership of the lookup. Otherwise `landed` is then called on the Raft loop. */
     bool (*answered)(struct history_lookup *lookup);
     void (*landed)(struct history_lookup *lookup);
 };
 
-/* Answers as of that applied position. 0, or a REPLICA_ code and nothing is called. */
+/* Starts the lookup, which answers as of the applied position `moment`. Returns 0, or a REPLICA_
+ * code and then calls no callback. */
 int history_lookup_begin(struct replica *replica, struct history_lookup *lookup,
                          struct history_moment moment);
-/* Whether the cold disk would keep a lookup waiting, or is the reason why it fails. Needs a history. */
+/* Whether a lookup would hang or fail because of the cold disk. Call it only on a node that keeps a
+ * history. */
 bool history_lookup_is_hopeless(const struct replica *replica);
+/* Calls `landed` for each lookup that the history's thread has finished. */
 void history_lookups_land(struct replica *replica);
 
-/* ---- How far back the other members reach: reach.c ---- */
+/* ---- How far back the histories of the other members reach: reach.c ---- */
 
 struct history_reach {
     raft_id id;
     enum { REACH_AWAITED, REACH_KNOWN, REACH_SILENT } state;
-    /* While it is known */
-    uint64_t oldest; /* 0: it keeps no history, or is in trouble */
-    uint64_t wanted; /* See history_status */
+    /* The next three fields hold the member's last report, and are valid in REACH_KNOWN. */
+    uint64_t oldest; /* Its history is complete from this revision; 0: none, or in trouble */
+    uint64_t wanted; /* It wants a copy up to this revision; 0: it wants none */
     bool is_in_trouble;
 
     uint64_t told_ms;
-    uint64_t n_ticks; /* Since it was asked. So a pause of this process is not blamed on it */
-    uint64_t late_ms; /* When an answer last failed to come; 0: never */
+    /* Timer ticks since the member was asked. Ticks are counted instead of time, so that a pause of
+     * this process does not make the member look silent. */
+    uint64_t n_ticks;
+    uint64_t late_ms; /* When a request to the member last timed out; 0: never */
 };
 
-/* Lists the other voters and observers in sharing.reaches, and asks those whose last word is over a second old. */
+/* Lists the other voters and observers in sharing.reaches. Asks each of them for its reach if it is
+ * new, or if its last report is over a second old. */
 void history_reach_survey(struct replica *replica);
-/* An answer of that member has not come in time. */
+/* Records that a request to the member `id` has timed out. */
 void history_reach_doubt(struct replica *replica, raft_id id);
+/* Answers a FORWARD_REACH_WANTED frame with the reach of the local history. */
 void history_reach_tell(struct replica *replica, raft_id to, uint64_t run);
+/* Stores the report from a FORWARD_REACH frame. */
 void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame);
+/* Asks again those members that have not reported, and marks them as silent after a timeout. */
 void history_reach_tick(struct replica *replica);
 
 /* ---- A question to one member: ask.c ---- */
 
-/* Part of a larger struct. The owner sets the members above `next`. */
+/* One request to another member. The owner embeds this struct in its own, and sets the fields above
+ * `next`. */
 struct history_asking {
     unsigned char *question; /* From history_question_encode; borrowed */
     size_t question_bytes;
-    uint64_t patience_ms; /* Without progress. Then REPLICA_UNREACHABLE */
-    /* Called once. With status 0 it owns `answer`: an operation like the question's, with the member's results. */
+    /* Timeout: after this long without progress, the request fails with REPLICA_UNREACHABLE. */
+    uint64_t patience_ms;
+    /* Called once, when the request ends. With status 0, the callback owns `answer`: a copy of the
+     * requested operation that holds the member's results. */
     void (*done)(struct replica *replica, struct history_asking *asking, int status,
                  struct replica_operation *answer);
 
@@ -81,7 +103,8 @@ struct history_asking {
     size_t n, capacity, total;
 };
 
-/* `done` is called later. */
+/* Sends the question to the member `to`. asking->done is called later, never from within this call.
+ */
 void history_ask(struct replica *replica, struct history_asking *asking, raft_id to);
 void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
                          struct bytes_reader frame);
@@ -93,108 +116,133 @@ void history_ask_abandon(struct replica *replica);
 #define HISTORY_PART_BYTES_MAX   (1u << 20)
 #define HISTORY_ANSWER_BYTES_MAX (256u << 20)
 
+/* Handles a FORWARD_PART_WANTED frame: queues a new question, or sends the requested part of an
+ * answer that is ready. */
 void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
                            struct bytes_reader frame);
+/* Frees finished questions, and passes the next waiting one to the local history. */
 void history_serve_turn(struct replica *replica);
 
 /* ---- Questions of this node's clients: query.c ---- */
 
-/* Takes a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY. */
+/* Takes over a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY operation, and answers it
+ * as of `moment`. For the first two types, other members are asked if the local answer is
+ * incomplete. */
 void history_query_take(struct replica *replica, struct replica_operation *operation,
                         struct history_moment moment);
+/* Sends waiting queries to other members, and fails the queries that have waited too long. */
 void history_query_turn(struct replica *replica);
-/* Takes a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY. */
+/* Entry point for a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY operation. Answers at
+ * once if the state alone decides the result. Otherwise calls history_query_take() with the applied
+ * position. */
 void history_operation_take(struct replica *replica, struct replica_operation *operation);
 
-/* ---- The copy of what this node lacks: copier.c ---- */
+/* ---- Copying the history that this node lacks: copier.c ---- */
 
 struct history_copier {
-    /* IDLE: no source. WANTS, FETCHES, HOLDS and STORES a piece, in that order; after the last one or a failure IDLE */
+    /* In COPIER_IDLE no source is chosen. Each piece passes through WANTS, FETCHES, HOLDS and
+     * STORES, in that order. After the last piece or a failure, the state is IDLE again. */
     enum { COPIER_IDLE, COPIER_WANTS, COPIER_FETCHES, COPIER_HOLDS, COPIER_STORES } state;
-    uint64_t copied_bytes; /* Since the start */
-    uint64_t wanted;       /* The history_status.wanted for which the following hold */
-    uint64_t reached;      /* `oldest` of the last source that was copied to its end; 0: none was */
-    bool has_whole_source; /* One of those wanted no copy itself */
+    uint64_t copied_bytes; /* Total since the replica started */
+    /* The revision up to which the history wants a copy (history_status.wanted). When it changes,
+     * all fields below are reset. */
+    uint64_t wanted;
+    /* The oldest revision of the last source that was copied completely; 0 if there is none yet. */
+    uint64_t reached;
+    /* A source was copied completely, and that source wanted no copy itself. */
+    bool has_whole_source;
     bool has_ended;
-    uint64_t after_ms,
-        pause_ms; /* When the next step may begin; the pause after the last failure */
+    uint64_t after_ms, pause_ms; /* Earliest time for the next step; current backoff */
     raft_id source, failed;
     uint64_t source_oldest;
     bool is_source_whole;
     unsigned n_repeats;
     struct history_copy next;
     struct history_asking asking;
-    struct history_lookup lookup; /* Has the piece */
+    struct history_lookup lookup; /* lookup.operation holds the fetched piece */
 };
 
-/* For both kinds of pieces: this node's position, and the question to a member. False: no memory. */
+/* Returns the log index and the revision that this node has applied. */
 struct history_moment history_moment_now(const struct replica *replica);
+/* Asks the member `to` for the piece that `next` describes. The copier and the repairer both use
+ * this. Returns false if memory runs out. */
 bool history_piece_ask(struct replica *replica, struct history_asking *asking,
                        struct history_copy *next, raft_id to);
-/* Moves the time of the next piece by what these bytes cost. */
+/* Applies the rate limit: postpones *after_ms, the earliest time for the next piece, in proportion
+ * to `bytes`. */
 void history_piece_pay(const struct replica *replica, size_t bytes, uint64_t *after_ms);
+/* Fetches or stores the next piece, once the rate limit allows it. */
 void history_copier_turn(struct replica *replica);
+/* Checks whether the history wants a copy, and if so chooses a member to copy from. */
 void history_copier_tick(struct replica *replica);
 
-/* ---- Patches for the changes that are damaged here: repairer.c ---- */
+/* ---- Repairing damaged changes with the copies of other members: repairer.c ---- */
 
 struct history_repairer {
-    uint64_t number; /* Of the last holes that were taken up */
+    uint64_t number; /* Serial number of `holes`, the damaged ranges being repaired */
     struct history_holes holes;
     enum { REPAIRER_IDLE, REPAIRER_WANTS, REPAIRER_FETCHES, REPAIRER_STORES } state;
-    size_t hole, member; /* The present ones; the latter in sharing.reaches */
+    size_t hole, member; /* Current indexes into `holes` and sharing.reaches */
     uint64_t began_ms, after_ms;
     struct history_copy next;
     struct history_asking asking;
-    struct history_lookup lookup; /* Has the piece */
+    struct history_lookup lookup; /* lookup.operation holds the fetched piece */
 };
 
+/* Requests the next piece of a running repair, or ends the repair after the last damaged range. */
 void history_repairer_turn(struct replica *replica);
+/* Starts a repair if the history reports new damaged ranges. */
 void history_repairer_tick(struct replica *replica);
 
-/* ---- All together: sharing.c ---- */
+/* ---- Common state and entry points: sharing.c ---- */
 
-/* Zeros and history_sharing_open are a valid start. */
+/* The state of all parts above. To initialize it, zero it and call history_sharing_open(). */
 struct history_sharing {
     bool has_ended;
     struct forward_batch batch;
-    struct inbox *landing; /* lookup.c */
+    struct inbox *landing; /* Finished lookups on their way to the Raft loop (lookup.c) */
 
-    struct history_reach reaches[REPLICA_MEMBERS_MAX]; /* reach.c */
+    struct history_reach reaches[REPLICA_MEMBERS_MAX]; /* One for each other member (reach.c) */
     size_t n_reaches;
 
-    struct history_asking *askings; /* ask.c */
-    uint64_t number;                /* Of the last one */
+    struct history_asking *askings; /* List of the requests in flight (ask.c) */
+    uint64_t number;                /* Sequence number of the last request sent */
     struct window window;
-    uint64_t received_bytes; /* Of all parts */
+    uint64_t received_bytes; /* Total size of all answer parts received */
 
     struct history_copier copier;
     struct history_repairer repairer;
 
-    struct history_errand *errands; /* serve.c: the oldest first */
-    uint64_t stamp;                 /* Of the last one */
+    struct history_errand *errands; /* Requests from other members, oldest first (serve.c) */
+    uint64_t stamp;                 /* Counter that gives each answer its own stamp */
 
-    struct history_inquiry *waiting, *last_waiting; /* query.c: for a member to ask */
+    /* Queue of the clients' queries that wait to be sent to another member (query.c). */
+    struct history_inquiry *waiting, *last_waiting;
     size_t n_asking;
-    bool is_due; /* Something has happened for which they may wait. Each part sets it */
+    bool is_due; /* Set after any event that may let a query in `waiting` continue */
 };
 
-/* 0, or -1: no memory or descriptors. Call history_sharing_close in either case. */
+/* Creates the inbox for finished lookups. Returns 0, or -1 if memory or descriptors run out. Call
+ * history_sharing_close() in either case. */
 int history_sharing_open(struct history_sharing *sharing);
 void history_sharing_close(struct history_sharing *sharing);
-/* Whether members may be asked. */
+/* Whether this node may send history requests to other members. */
 bool history_sharing_is_possible(const struct replica *replica);
-/* Sends the words, and after them `n` bytes. They may get lost. */
+/* Sends one frame to the member `to`: first `words` as u64 fields, then the `n` bytes at `bytes`.
+ * The frame may be lost without notice. */
 void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
                           uint64_t number, const uint64_t *words, size_t n_words, const void *bytes,
                           size_t n);
-/* A frame of one of the four kinds. */
+/* Handles a received frame of one of the four kinds listed at the top of this file. */
 void history_sharing_receive(struct replica *replica, const struct forward_frame *frame);
-/* Once in each turn of the loop. */
+/* Advances all lookups, queries, copies and repairs. Call it once in each turn of the Raft loop. */
 void history_sharing_turn(struct replica *replica);
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Handles timeouts and retries, and starts copies and repairs. Call it every
+ * REPLICA_HOUSEKEEPING_MS. */
 void history_sharing_tick(struct replica *replica);
-/* For a node that ends. Returns all operations but those that the history has: call it again after history_feed_stop. */
+/* Ends all sharing when the node stops, and returns the waiting operations to their requesters.
+ * Operations that the history's thread still holds are left, so call it again after
+ * history_feed_stop(). */
 void history_sharing_abandon(struct replica *replica);
 
 #endif

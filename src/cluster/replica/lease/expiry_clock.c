@@ -1,12 +1,14 @@
-/* See expiry_clock.h. */
+/* The arithmetic of the cluster's clock, by which keys expire. expiry_clock.h explains the design.
+ */
 #include "cluster/replica/lease/expiry_clock.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-#define AGREES_MS   100 /* A wall clock that is so close tells the time */
-#define WRONG_MS    250 /* The Unix time is corrected when it is further off */
-#define DRIFT_MS    1   /* Of two machines' clocks, from one message of the leader to the next */
+#define AGREES_MS 100 /* The wall clock is used if it is within this of the cluster's clock */
+#define WRONG_MS  250 /* The offset to Unix time is corrected if its error is larger */
+/* Allowed drift between two machines' clocks, from one message of the leader to the next. */
+#define DRIFT_MS    1
 #define FOLLOWS_PER 16
 
 static int64_t clamp(int64_t ms, int64_t least_ms, int64_t most_ms)
@@ -52,7 +54,9 @@ static int ms_compare(const void *a, const void *b)
            (*(const int64_t *)a < *(const int64_t *)b);
 }
 
-/* How far n wall clocks are surely ahead of `unix_ms`, in ascending order. Unknown ones count as right. */
+/* Fills ret_ms with how far each of n wall clocks is ahead of `unix_ms`, in ascending order. One of
+ * the clocks is this node's. For a witness, the smallest difference within its bounds is used. The
+ * remaining clocks are unknown, and get 0. */
 static void walls_compare(struct expiry_reading now, uint64_t unix_ms,
                           const struct expiry_witness *witnesses, size_t n_witnesses, size_t n,
                           int64_t ret_ms[static STATE_MEMBERS_MAX])

@@ -1,5 +1,11 @@
-/* See leases.h. The leases lie in a hash table with open addressing. Each turn compares the time
- * with the first end, and looks through the table only when a lease may be over. */
+/* The leader's timers for leases and for keys with a TTL. leases.h explains the design.
+ *
+ * The leases are in a hash table with open addressing. Each turn compares the time with the
+ * earliest deadline, and scans the table only if a lease may have expired.
+ *
+ * A "note" is a COMMAND_LEASE_LEFT in the log. It records the remaining time of a lease for the
+ * next leader.
+ */
 #include "cluster/replica/lease/leases.h"
 
 #include "base/array.h"
@@ -12,26 +18,28 @@
 #include <string.h>
 
 #define CAPACITY_MIN 64
-/* Leases that last longer are noted. */
+/* Only leases with a TTL longer than this have their remaining time written to the Raft log. */
 #define NOTED_TTL_MS  120000
 #define NOTE_EVERY_MS 60000
-/* A new leader notes them soon. Otherwise leases would never end if leaders change often. */
+/* A new leader writes the remaining times to the Raft log after this short delay. Otherwise long
+ * leases would never expire if leaders change often. */
 #define NOTE_FIRST_MS 5000
-#define NOTE_LESS_MS  1000 /* A smaller difference is not worth a note */
+#define NOTE_LESS_MS  1000 /* A remaining time is logged only if it has shrunk by this much */
 #define ENDS_AT_ONCE  1024
-/* When a proposed end has not been applied by then, it is proposed again. */
+/* If the proposed end of a lease is not applied within this time, it is proposed again. */
 #define END_AGAIN_MS 1000
-/* A turn counts for as much time at most. */
+/* One turn advances leases.clock_ms by at most this much, so that a pause of the process does not
+ * count. */
 #define TURN_MS_MAX (UINT64_C(2) * REPLICA_HOUSEKEEPING_MS)
 
-/* ---- The table ---- */
+/* ---- The hash table ---- */
 
 static size_t place_of(const struct leases *leases, uint64_t id)
 {
     return (size_t)((id * UINT64_C(0x9E3779B97F4A7C15)) >> 32) & (leases->capacity - 1);
 }
 
-/* The lease's entry, or the free one where it would be. */
+/* Returns the lease's entry, or the free slot where it would be inserted. */
 static struct leases_entry *entry_find(const struct leases *leases, uint64_t id)
 {
     size_t i = place_of(leases, id);
@@ -81,7 +89,7 @@ static void entry_remove(struct leases *leases, struct leases_entry *entry)
     size_t gap = (size_t)(entry - leases->entries);
     leases->n--;
     for (size_t i = (gap + 1) & mask; leases->entries[i].id != 0; i = (i + 1) & mask) {
-        /* An entry may move into the gap if its own place does not lie behind the gap. */
+        /* Move an entry into the gap, unless the slot that it hashes to lies after the gap. */
         if (((i - place_of(leases, leases->entries[i].id)) & mask) >= ((i - gap) & mask)) {
             leases->entries[gap] = leases->entries[i];
             gap = i;
@@ -112,7 +120,7 @@ static void end_propose(struct replica *replica, uint64_t lease)
     command_propose(replica, COMMAND_LEASE_END, &op, 1);
 }
 
-/* Notes of several leases. */
+/* A COMMAND_LEASE_LEFT being built, with the remaining times of several leases. */
 struct notes {
     size_t n;
     struct command_op ops[COMMAND_OPS_MAX];
@@ -130,10 +138,11 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
                                         .flags = left_ms};
 }
 
-/* ---- Turns ---- */
+/* ---- Loading and expiring leases ---- */
 
-/* When a lease ends that gets this time now. The clock may be behind by a turn, and a former leader of an
- * earlier release may still renew the lease. */
+/* Returns the deadline of a lease that is to last `ms` from now. Two margins are added:
+ * leases.clock_ms may lag by one turn, and a former leader that runs an earlier release may still
+ * renew the lease. */
 static uint64_t end_after(const struct replica *replica, uint64_t ms)
 {
     return replica->leases.clock_ms + TURN_MS_MAX + driver_former_lease_ms(&replica->driver) + ms;
@@ -152,7 +161,8 @@ static int entry_load(void *context, const struct state_lease *lease)
             .ending = lease->left_ms == STATE_LEASE_ENDS});
 }
 
-/* Begins to measure time, if this node leads and has applied what earlier leaders have done. */
+/* Loads the leases from the state into the table, once this node leads and has applied the entries
+ * of earlier leaders. Returns whether the table is loaded. */
 static bool leases_begin(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
@@ -174,6 +184,7 @@ static bool leases_begin(struct replica *replica)
     return true;
 }
 
+/* Proposes the end of up to ENDS_AT_ONCE expired leases, and recomputes the earliest deadline. */
 static void leases_end(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
@@ -194,6 +205,7 @@ static void leases_end(struct replica *replica)
     }
 }
 
+/* Proposes a command that records the remaining times of long leases for the next leader. */
 static void leases_note(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
@@ -211,7 +223,7 @@ static void leases_note(struct replica *replica)
             note_add(notes, entry, left_ms);
         }
     }
-    /* If there are more, the next turn notes them. */
+    /* If the command is full, the next turn continues with the remaining leases. */
     leases->note_ms = notes->n < COMMAND_OPS_MAX ? now + NOTE_EVERY_MS : now;
     if (notes->n > 0) {
         command_propose(replica, COMMAND_LEASE_LEFT, notes->ops, notes->n);
@@ -219,13 +231,13 @@ static void leases_note(struct replica *replica)
     free(notes);
 }
 
-/* ---- Keys that end at a time ---- */
+/* ---- Keys with their own TTL ---- */
 
 struct expired {
     size_t n, used;
     struct command_op ops[COMMAND_OPS_MAX];
-    unsigned char
-        keys[COMMAND_OPS_MAX * TIERS_KEY_BYTES_MAX]; /* If full, the others wait for a turn */
+    /* Copies of the keys in `ops`. Keys that do not fit wait for a later turn. */
+    unsigned char keys[COMMAND_OPS_MAX * TIERS_KEY_BYTES_MAX];
 };
 
 static int expired_add(void *context, const void *key, size_t key_len, uint64_t mod_revision,
@@ -246,6 +258,8 @@ static int expired_add(void *context, const void *key, size_t key_len, uint64_t 
     return 0;
 }
 
+/* Proposes a COMMAND_EXPIRE for a batch of keys whose TTL has passed. Only one such command is in
+ * flight at a time. */
 static void keys_expire(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
@@ -272,7 +286,7 @@ static void keys_expire(struct replica *replica)
 
 /* ---- Renewals ---- */
 
-/* NULL: the lease is over, or unknown. */
+/* Returns the lease's entry, or NULL if the lease is unknown or is ending. */
 static struct leases_entry *entry_lasting(const struct leases *leases, uint64_t id)
 {
     struct leases_entry *entry = entry_find(leases, id);
@@ -294,13 +308,16 @@ bool leases_last(const struct replica *replica, uint64_t id)
     return replica->leases.entries == NULL || entry_find(&replica->leases, id)->id != 0;
 }
 
-/* The index tells a node that has asked for a client how far it must be. */
+/* Completes a lease operation. On success it carries the applied log index, which tells a node that
+ * forwarded the request how far it must apply the log. */
 static void lease_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     operation->index = status == 0 ? replica->driver.applied : 0;
     operation_return(replica, operation, status);
 }
 
+/* Gives a lease its full TTL again. If a shorter remaining time was logged, proposes the full TTL,
+ * and delays the response until that command is applied. */
 static void renew_take(struct replica *replica, struct replica_operation *operation)
 {
     struct leases *leases = &replica->leases;
@@ -324,7 +341,7 @@ static void renew_take(struct replica *replica, struct replica_operation *operat
     command_propose(replica, COMMAND_LEASE_LEFT, &op, 1);
 }
 
-/* Returns the renewals of this lease that wait (0: all). */
+/* Completes the waiting renewals of the lease `id` with `status`. An id of 0 selects all leases. */
 static void renewals_return(struct replica *replica, uint64_t id, int status)
 {
     struct operation_queue *renewing = &replica->leases.renewing;
@@ -367,6 +384,7 @@ static int text_copy(void *context, const struct state_lease *found)
     return 0;
 }
 
+/* Answers a REPLICA_LEASE_GET with the lease's TTL, remaining time, text and keys. */
 static void get_take(struct replica *replica, struct replica_operation *operation)
 {
     struct replica_lease *lease = operation->lease;
@@ -390,6 +408,7 @@ static void get_take(struct replica *replica, struct replica_operation *operatio
                                                               : REPLICA_STOPPED);
 }
 
+/* Answers the queued lease operations in order, until one has to wait for the SSD. */
 static void questions_answer(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
@@ -405,7 +424,8 @@ static void questions_answer(struct replica *replica)
     }
 }
 
-/* A renewal waits only for the table. */
+/* Answers a lease operation, or queues it until its data is in memory. A renewal needs only the
+ * hash table, so it bypasses the queue once the table is loaded. */
 static void question_answer(struct replica *replica, struct replica_operation *operation)
 {
     struct leases *leases = &replica->leases;
@@ -429,14 +449,16 @@ static void question_confirmed(void *owner, int status, raft_index index)
     }
 }
 
-/* Another leader may have granted or revoked the lease, so a majority first confirms this one. Only the answer that
- * there is no such lease also waits for the state. */
+/* Before the answer, a majority must confirm that this node still leads, because another leader may
+ * have granted or revoked the lease. If the lease is not found, the operation also waits until the
+ * committed entries are applied. */
 void leases_take(struct replica *replica, struct replica_operation *operation)
 {
     const uint64_t id = operation->lease->id;
     const bool lasts = leases_begin(replica) && entry_lasting(&replica->leases, id) != NULL;
     if (operation->type == REPLICA_LEASE_RENEW) {
-        (void)leases_renew(replica, id); /* It must not end during the wait */
+        /* Renew at once, so that the lease does not expire during the wait for the majority. */
+        (void)leases_renew(replica, id);
     }
     operation->replica_ = replica;
     const int rv = lasts ? driver_confirm(&replica->driver, question_confirmed, operation)
@@ -447,7 +469,7 @@ void leases_take(struct replica *replica, struct replica_operation *operation)
     }
 }
 
-/* ---- Called by others ---- */
+/* ---- Hooks for the Raft loop and the state machine ---- */
 
 void leases_changed(struct replica *replica, const struct state_lease *lease)
 {
@@ -471,7 +493,8 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
                                      .ttl_ms = lease->ttl_ms,
                                      .ends_ms = end_after(replica, lease->ttl_ms),
                                      .noted_ms = lease->ttl_ms};
-        if (entry_add(leases, &added) != 0) { /* Then the next turn loads all of them */
+        if (entry_add(leases, &added) != 0) {
+            /* If memory runs out, drop the table. The next turn loads all leases again. */
             leases_forget(replica, REPLICA_NO_MEMORY);
         }
     } else if (lease->left_ms == entry->ttl_ms) {
@@ -490,7 +513,8 @@ void leases_postponed(struct replica *replica, const struct replica_operation *w
         command.type != COMMAND_LEASE_END) {
         return;
     }
-    for (size_t i = 0; i < command.n_ops; i++) { /* The lease is the last one */
+    for (size_t i = 0; i < command.n_ops; i++) {
+        /* The last operation of the command names the lease. */
         command_view_next(&command, &op);
     }
     struct leases_entry *entry = entry_find(leases, command_id_decode(op.key));
@@ -518,7 +542,9 @@ void leases_turn(struct replica *replica)
     uint64_t now = replica_now_ms(replica);
     uint64_t since_ms = now - leases->turned_ms;
     leases->turned_ms = now;
-    if (!state_import(replica->state)->is_running) { /* Their clients still renew them elsewhere */
+    if (!state_import(replica->state)->is_running) {
+        /* Leases age only while no import runs. During an import, their clients still renew them at
+         * the source store. */
         leases->clock_ms += since_ms < TURN_MS_MAX ? since_ms : TURN_MS_MAX;
     }
     if (!leases_begin(replica)) {

@@ -1,17 +1,22 @@
-/* Time of leases, and of keys that end by themselves. Only the leader measures it.
+/* Expires leases, and keys that have a TTL. Only the leader measures their time.
  *
- * A renewal changes the leader's memory alone. When a lease is over, the leader proposes
- * COMMAND_LEASE_END; when keys are over, COMMAND_EXPIRE. A new leader knows from the state how long
- * each lease lasts. It adds an election timeout, since nobody could renew while there was no leader. A majority confirms
- * each renewal. A former leader of an earlier release asks none, and may renew until its own lease ends.
- * So no time to live begins before then (driver_former_lease_ms).
- * For the sake of long leases the leader notes once a minute how long they still last. Before it
- * renews such a lease, it takes the note back: a later leader would end the lease too early.
+ * - When a lease expires, the leader proposes COMMAND_LEASE_END. When keys expire, it proposes
+ *   COMMAND_EXPIRE.
+ * - A renewal normally changes only the leader's memory. A majority confirms the leader for each
+ *   renewal.
+ * - A new leader reads from the state how long each lease lasts. It adds an election timeout, since
+ *   nobody could renew while there was no leader.
+ * - A former leader that runs an earlier release asks no majority, and may accept renewals until
+ *   its leader lease ends. So no TTL starts to count before then (driver_former_lease_ms).
+ * - Once a minute, the leader logs the remaining time of long leases. Before it acknowledges the
+ *   renewal of such a lease, it logs the full TTL again. Otherwise a later leader would end the
+ *   lease too early.
  *
- * So a lease that is renewed in time never ends. Another one ends after its time to live, plus what
- * changes of the leader add. Time in which the leader's process stood still does not count.
+ * So a lease that is renewed in time never expires. Any other lease expires after its TTL, plus the
+ * time that failovers add. Time in which the leader's process was paused does not count.
  *
- * Without memory, a turn does nothing and the next one tries again. Raft loop. */
+ * If memory runs out, a turn does nothing, and the next turn tries again. Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_LEASE_LEASES_H
 #define TIERKV_CLUSTER_REPLICA_LEASE_LEASES_H
 
@@ -20,45 +25,57 @@
 struct state_lease;
 
 struct leases_entry {
-    uint64_t id; /* 0: this place is free */
+    uint64_t id; /* 0: this slot is free */
     uint64_t ttl_ms;
-    uint64_t ends_ms;  /* By leases.clock_ms */
-    uint64_t noted_ms; /* How long it still lasts for the next leader */
+    uint64_t ends_ms;  /* Deadline, on the clock leases.clock_ms */
+    uint64_t noted_ms; /* The remaining time in the log, from which the next leader would start */
     bool ending;       /* COMMAND_LEASE_END is proposed; it is proposed again at ends_ms */
 };
 
-/* Begins as zeros. Only leases.c writes it. */
+/* The leader's lease timers. Starts zeroed. Only leases.c writes it. */
 struct leases {
-    struct leases_entry *entries; /* By the hash of the id. NULL: this node does not lead */
+    /* Hash table by lease id. NULL until this node leads and has loaded the leases. */
+    struct leases_entry *entries;
     size_t n, capacity;
-    /* Time while the loop runs. Requests that wait for a loop that stands still must not find that
-     * their lease is over. Everything here is measured by it */
+    /* The clock for all lease deadlines. It advances only while the Raft loop runs, so a lease does
+     * not expire while its renewal waits for a stalled loop. */
     uint64_t clock_ms;
     uint64_t turned_ms; /* When leases_turn ran last, by the loop's clock */
-    uint64_t first_ms;  /* No lease ends before */
-    uint64_t note_ms;   /* When to note the next time */
+    uint64_t first_ms;  /* No lease expires before this time */
+    uint64_t note_ms;   /* When the remaining times are next written to the Raft log */
     uint64_t expiring;  /* Log index of the last COMMAND_EXPIRE */
-    bool
-        is_preloading; /* The next one waits for the SSD: call leases_turn when the engine is ready */
-    bool is_reading;   /* The same for the table, or for the first question */
-    struct operation_queue questions; /* Confirmed ones that wait for that */
-    struct operation_queue renewing;  /* Renewals that wait until a note is taken back */
+    /* The next COMMAND_EXPIRE waits for the SSD. Call leases_turn() when the engine is ready. */
+    bool is_preloading;
+    /* Like is_preloading, but the wait is for the table's data, or for the data of the first
+     * operation in `questions`. */
+    bool is_reading;
+    /* Lease operations that a majority has confirmed, and that wait for data from the SSD. */
+    struct operation_queue questions;
+    /* Renewals that wait until the full TTL of their lease is logged again. */
+    struct operation_queue renewing;
 };
 
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Advances the lease clock, and on the leader proposes the end of expired leases and keys. Call it
+ * every REPLICA_HOUSEKEEPING_MS. */
 void leases_turn(struct replica *replica);
-/* Takes a REPLICA_LEASE_RENEW or REPLICA_LEASE_GET operation. */
+/* Takes over a REPLICA_LEASE_RENEW or REPLICA_LEASE_GET operation, and answers it after a majority
+ * has confirmed the leader. */
 void leases_take(struct replica *replica, struct replica_operation *operation);
-/* For state_hooks.lease. */
+/* Updates the timers after an applied command has created, changed or ended a lease. Called from
+ * state_hooks.lease. */
 void leases_changed(struct replica *replica, const struct state_lease *lease);
-/* An entry has postponed this write. If it ends a lease, that end is not proposed a second time. */
+/* Call this when the state machine has postponed `write` to a later log entry. If the write ends a
+ * lease, its retry timer restarts, so that the end is not proposed twice. */
 void leases_postponed(struct replica *replica, const struct replica_operation *write);
-/* Forgets everything: this node does not lead, or ends. Waiting renewals return with the status. */
+/* Drops all timers, for example when this node loses leadership or stops. Waiting operations return
+ * with `status`. */
 void leases_forget(struct replica *replica, int status);
 
-/* Gives the lease its full time again. False: it is over, or this node measures no time. */
+/* Gives the lease its full TTL again. Returns false if the lease has expired, or if this node has
+ * no timers loaded. */
 bool leases_renew(struct replica *replica, uint64_t id);
-/* False: the lease has ended. */
+/* Whether the lease still exists. Also returns true if this node has no timers loaded, and so
+ * cannot tell. */
 bool leases_last(const struct replica *replica, uint64_t id);
 
 #endif

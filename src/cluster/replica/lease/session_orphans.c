@@ -1,5 +1,9 @@
-/* See session_orphans.h. A pass goes through all orphans, batch by batch. If it has met any, another
- * one follows. */
+/* Rewrites "orphans": keys whose record still names an ended session as the holder of their lock.
+ * See session_orphans.h.
+ *
+ * A pass goes through all orphans, batch by batch. If a pass finds any orphan, another pass
+ * follows.
+ */
 #include "cluster/replica/lease/session_orphans.h"
 
 #include "cluster/replica/replica_private.h"
@@ -14,11 +18,13 @@
 
 #define VERSION_OF_KEEP 2
 #define BATCH_KEYS_MAX  256
-#define BATCH_BYTES_MAX (4u << 20) /* Of values that memory has; the reader bounds the others */
+/* Limit on the values of one batch that are read at once from memory. The engine's reader limits
+ * the reads from disk. */
+#define BATCH_BYTES_MAX (4u << 20)
 #define PASS_AGAIN_MS   1000
 
 struct orphan {
-    struct tiers_read read; /* First */
+    struct tiers_read read; /* Must be the first field */
     unsigned char row[STORE_ROW_KEY_BYTES];
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len;
@@ -26,13 +32,16 @@ struct orphan {
 
 struct session_orphans_work {
     struct tiers_reader *reader;
-    struct orphan batch[BATCH_KEYS_MAX + 1]; /* The last one begins the next batch */
+    /* The extra element marks where the next batch begins. */
+    struct orphan batch[BATCH_KEYS_MAX + 1];
     size_t n, n_reading, bytes;
     bool goes_on; /* The pass has more rows, from `next` on */
     unsigned char next[STORE_ROW_KEY_BYTES];
     uint64_t proposed; /* Log index of the last write */
 };
 
+/* Proposes a transaction that writes the key again with the same value, flags, lease and expiry,
+ * provided that the key has not changed. */
 static void key_propose(struct replica *replica, const struct tiers_record *record)
 {
     struct session_orphans_work *work = replica->orphans.work;
@@ -60,7 +69,9 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
     work->proposed = write_own(replica, command, bytes);
 }
 
-/* Somebody may have written the key while it was read. It then has no holder, or one that lasts. */
+/* Callback for a finished read of an orphan. Proposes the rewrite if the ended session is still the
+ * key's holder. A client may have written the key during the read, and the key then has no holder
+ * or a live one. */
 static void key_read(struct tiers_read *read, int status, const struct tiers_record *record)
 {
     struct replica *replica = read->owner;
@@ -94,6 +105,8 @@ static int orphan_add(void *context, const struct tiers_row *row)
     return orphans->work->n > BATCH_KEYS_MAX;
 }
 
+/* Starts reading the keys of the batch, up to the limits, and records where the next batch begins.
+ */
 static void batch_read(struct replica *replica, struct session_orphans_work *work)
 {
     assert(work->n_reading == 0 && work->n <= BATCH_KEYS_MAX + 1);
@@ -120,7 +133,8 @@ static void rows_announce(void *from, struct tiers_preload *preload)
     session_orphan_rows_announce(preload, from, BATCH_KEYS_MAX + 1);
 }
 
-/* `from` NULL: a pass begins. Does nothing until the rows are in memory. */
+/* Collects a batch of orphans from the row `from` on, and starts reading their keys. A NULL `from`
+ * starts a new pass. Does nothing until the rows are in memory. */
 static void batch_begin(struct replica *replica, unsigned char *from)
 {
     struct session_orphans *orphans = &replica->orphans;

@@ -1,11 +1,15 @@
-/* Writes the keys anew whose session has ended: the orphans of state/machine/session.h. Each gets a new revision
- * without a holder, which wakes its watchers.
+/* Rewrites the keys that were locked by a session that has ended. state/machine/session.h calls
+ * them "orphans". Each gets a new revision without a lock holder, which wakes its watchers.
  *
- * The leader reads a batch of values from any tier, without waiting for a disk. It proposes each with a guard
- * that the key is unchanged, and takes the next batch when these are applied. The orphans are in the state, so
- * the next leader goes on where this one ends.
+ * 1. The leader reads a batch of values from any tier, asynchronously.
+ * 2. It proposes a write of each value, on the condition that the key is unchanged.
+ * 3. When these writes are applied, it takes the next batch.
  *
- * Failure: a key that cannot be read or written is tried again later. Its lock is free all the same. Raft loop. */
+ * The list of orphans is in the replicated state, so the next leader continues the work.
+ *
+ * Failure: a key that cannot be read or written is tried again later. Its lock is free in the
+ * meantime. Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_LEASE_SESSION_ORPHANS_H
 #define TIERKV_CLUSTER_REPLICA_LEASE_SESSION_ORPHANS_H
 
@@ -13,15 +17,17 @@
 
 struct replica;
 
-/* Begins as zeros. Only session_orphans.c writes it. */
+/* Progress of the rewriting. Starts zeroed. Only session_orphans.c writes it. */
 struct session_orphans {
     struct session_orphans_work *work; /* NULL until there is an orphan */
     uint64_t due_ms;                   /* When to look for orphans; UINT64_MAX: there are none */
 };
 
-/* A session has ended, and may have left orphans. May be called while an entry is applied. */
+/* Schedules a search for orphans, because a session has ended. May be called while an entry is
+ * applied. */
 void session_orphans_wake(struct session_orphans *orphans);
-/* In each turn of the loop. */
+/* Completes finished reads, and on the leader starts the next batch when it is due. Call it in each
+ * turn of the Raft loop. */
 void session_orphans_turn(struct replica *replica);
 void session_orphans_close(struct session_orphans *orphans);
 

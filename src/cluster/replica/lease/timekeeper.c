@@ -1,7 +1,12 @@
-/* See timekeeper.h. A frame's number is the leader's machine clock when it asked. Its payload, little-endian:
+/* Exchanges the cluster's time between the leader and the members, and records it in the log. Such
+ * a record, a COMMAND_CLOCK, is called a "note". timekeeper.h explains the design.
  *
- *   u64   the time; 0: the sender does not know it
- *   u64   only in an answer: the wall clock */
+ * A frame's number is the leader's monotonic clock at the time of the request. The payload is
+ * little-endian:
+ *
+ *   u64   the cluster's time; 0: the sender does not know it
+ *   u64   only in an answer: the sender's wall clock
+ */
 #include "cluster/replica/lease/timekeeper.h"
 
 #include "base/bytes.h"
@@ -22,10 +27,12 @@
 #define NOTE_AGAIN_MS    1000
 #define READING_MS       10
 #define READING_TRIES    8
-/* If all nodes start with clocks that are behind, the cluster goes on from the last note. */
+/* How often the time is written to the Raft log while keys have a TTL. If all nodes restart with
+ * wall clocks that are behind, the cluster continues from the last written time. */
 #define NOTE_EVERY_MS 60000
 
-/* CLOCK_BOOTTIME also counts while the machine sleeps. */
+/* Returns the machine's monotonic time. CLOCK_BOOTTIME also counts while the machine is suspended.
+ */
 static uint64_t machine_now_ms(void)
 {
     struct timespec now;
@@ -33,7 +40,8 @@ static uint64_t machine_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* A thread that is held up between the two clocks would take that for a step of the wall clock. */
+/* Reads the monotonic clock and the wall clock together. Retries if the thread was delayed between
+ * the two reads, because the delay would look like a jump of the wall clock. */
 static struct expiry_reading clocks_read(void)
 {
     struct expiry_reading now;
@@ -45,7 +53,8 @@ static struct expiry_reading clocks_read(void)
     return now;
 }
 
-/* 0: unknown. Clones of a virtual machine share the id of their boot, but not their clocks. */
+/* Returns an id for this boot of this machine, or 0 if it is unknown. The Raft id is mixed in,
+ * because clones of a virtual machine share their boot id but not their clocks. */
 static uint64_t machine_of(const struct replica *replica)
 {
     const uint64_t boot_id = replica->options.boot_id;
@@ -57,7 +66,7 @@ static bool is_shared(const struct replica *replica)
     return state_cluster_version(replica->state) >= VERSION_OF_CLOCK;
 }
 
-/* 0: this node does not know the time. */
+/* Returns the cluster's time, or 0 if this node does not know it. */
 static uint64_t time_of(struct replica *replica, struct expiry_reading now)
 {
     struct expiry_clock *clock = &replica->timekeeper.clock;
@@ -130,7 +139,8 @@ void timekeeper_tell(struct replica *replica, raft_id member)
     }
 }
 
-/* The member's last answer, or else the oldest. */
+/* Returns the slot with the member's last answer. If there is none, returns the oldest slot for
+ * reuse. */
 static struct timekeeper_answer *answer_place(struct timekeeper *timekeeper, raft_id from)
 {
     struct timekeeper_answer *place = timekeeper->answers;
@@ -170,7 +180,9 @@ void timekeeper_receive(struct replica *replica, const struct forward_frame *fra
 /* ---- The leader ---- */
 
 struct voters {
-    size_t n, n_witnesses; /* This node counts as a voter, and is no witness */
+    /* n counts all voters, including this node. n_witnesses counts the other voters that have
+     * recently reported their wall clock. */
+    size_t n, n_witnesses;
     struct expiry_witness witnesses[STATE_MEMBERS_MAX];
 };
 
@@ -192,6 +204,8 @@ static void voters_find(struct replica *replica, struct voters *ret_voters)
     }
 }
 
+/* Starts the clock for this leader's term, if the node knows the time or has enough wall clocks to
+ * estimate it. Otherwise a later turn tries again. */
 static void leading_begin(struct replica *replica, struct expiry_reading now,
                           const struct voters *voters)
 {
@@ -236,6 +250,8 @@ static raft_index note_propose(struct replica *replica, struct expiry_reading no
     return write_own(replica, command, bytes);
 }
 
+/* Proposes a COMMAND_CLOCK if the offset to Unix time must change, or if the last note is old or
+ * from another machine. Only one is in flight at a time. */
 static void note_if_due(struct replica *replica, struct expiry_reading now,
                         const struct voters *voters)
 {
@@ -264,6 +280,8 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
     timekeeper->noting = note_propose(replica, now, time_ms, ahead_ms);
 }
 
+/* Does the leader's periodic work: starts its clock, sends the time to the members, and logs the
+ * time when that is due. */
 static void leader_turn(struct replica *replica)
 {
     struct timekeeper *timekeeper = &replica->timekeeper;

@@ -1,13 +1,19 @@
-/* Keeps the cluster's clock (expiry_clock.h) on this node, and gives the leader's commands their time.
+/* Keeps the cluster's clock (expiry_clock.h) on this node, and puts timestamps on the leader's
+ * commands.
  *
- * Once a second the leader tells each member the time, and the member answers with its wall clock. A new leader
- * that does not know the time asks first: a member that has kept running knows it. If none does, the leader waits
- * for the wall clocks of all voters, or after an election timeout for those of a majority. Writes wait meanwhile.
+ * Once a second the leader sends the time to each member, and the member answers with its wall
+ * clock. A new leader that does not know the time asks first, since any member that has kept
+ * running knows it. If none does, the leader waits for the wall clocks of all voters. After an
+ * election timeout, those of a majority are enough. Writes wait meanwhile.
  *
- * The leader proposes COMMAND_CLOCK when the last note is from another machine or boot, when most wall clocks
- * were set, and once a minute while keys have an end.
+ * The leader records the time in the log with a COMMAND_CLOCK:
  *
- * Failure: lost messages and notes are repeated. Raft loop. */
+ * - when the last record is from another machine or boot;
+ * - when the wall clocks of most voters were changed;
+ * - once a minute while any key has a TTL.
+ *
+ * Failure: lost messages and commands are repeated. Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_LEASE_TIMEKEEPER_H
 #define TIERKV_CLUSTER_REPLICA_LEASE_TIMEKEEPER_H
 
@@ -23,42 +29,52 @@ struct timekeeper_answer {
     struct expiry_witness wall;
 };
 
-/* Begins as zeros. Only timekeeper.c writes it. Times are by the loop's clock. */
+/* Starts zeroed. Only timekeeper.c writes this struct. Its _ms fields use the Raft loop's clock. */
 struct timekeeper {
     struct expiry_clock clock;
-    raft_term term;   /* The last one in which this node was an established leader */
-    bool has_begun;   /* It has the time for that term */
-    uint64_t term_ms; /* When that term was established */
-    uint64_t turn_ms, tell_ms, note_ms; /* Not again before */
-    raft_index
-        noting; /* Of the last note, at least. So notes do not pile up behind writes that wait */
+    raft_term term;   /* The last term in which this node was an established leader */
+    bool has_begun;   /* The clock has been started for `term` */
+    uint64_t term_ms; /* When this node became the established leader of `term` */
+    /* The earliest times for the next turn, the next message to the members, and the next
+     * COMMAND_CLOCK. */
+    uint64_t turn_ms, tell_ms, note_ms;
+    /* Lower bound on the log index of the last COMMAND_CLOCK. The next one waits until this index
+     * is applied, so that they do not pile up behind waiting writes. */
+    raft_index noting;
     struct timekeeper_answer answers[STATE_MEMBERS_MAX];
     struct forward_batch batch;
 };
 
-/* The time at which a leader makes an entry. */
+/* The timestamp of a new log entry, by the cluster's clock and as a Unix time. */
 struct timekeeper_time {
     uint64_t time_ms, unix_ms;
 };
 
-/* Tells runtime/expiry_time.h. Each turn does so; call it once before the history opens. */
+/* Publishes the cluster's time to other threads, through runtime/expiry_time.h. timekeeper_turn()
+ * does this regularly. Also call it once before the history opens. */
 void timekeeper_publish(struct replica *replica);
 void timekeeper_close(struct timekeeper *timekeeper);
-/* Once in each turn of the loop. */
+/* Does the leader's periodic work when it is due, and publishes the time. Call it once in each turn
+ * of the Raft loop. */
 void timekeeper_turn(struct replica *replica);
-/* For a leader: tells a member that has just found it. Otherwise that member might lead next without the time. */
+/* On the leader, sends the time at once to a member that has just made contact. Otherwise that
+ * member might become the next leader without knowing the time. */
 void timekeeper_tell(struct replica *replica, raft_id member);
-/* A frame of the kind FORWARD_CLOCK. */
+/* Handles a FORWARD_CLOCK frame: either the leader's time, which it answers, or a member's answer.
+ */
 void timekeeper_receive(struct replica *replica, const struct forward_frame *frame);
-/* The same for a node without a state. It keeps no time, and answers with its wall clock. */
+/* Answers a FORWARD_CLOCK frame on a node that has no state (bare_voter.h). Such a node does not
+ * keep the cluster's time, and reports only its wall clock. */
 void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
                             const struct forward_frame *frame);
 
-/* Whether this node has the time as the leader of the present term. The next two need that. */
+/* Whether this node has started its clock as the leader of the current term. timekeeper_now() and
+ * timekeeper_stamp() require this. */
 bool timekeeper_is_ready(const struct replica *replica);
 struct timekeeper_time timekeeper_now(const struct replica *replica);
-/* Gives a valid command in an entry this time, whichever clock its requester had. A note changes *time for the
- * commands after it. */
+/* Overwrites the timestamp of a command, which must be valid, with *time. So the requester's clock
+ * does not matter. A COMMAND_CLOCK is left as it is, and instead updates *time for the commands
+ * after it. */
 void timekeeper_stamp(struct timekeeper *timekeeper, struct timekeeper_time *time, void *command,
                       size_t bytes);
 

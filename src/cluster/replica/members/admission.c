@@ -1,8 +1,10 @@
-/* Which peers may connect to this node, and which cluster it belongs to.
+/* Decides which peers may connect to this node, and which cluster the node belongs to. Each
+ * connection begins with a preamble, which names the cluster and both nodes.
  *
- * A node without a cluster joins the first one whose member calls it by its id. It stores the
- * cluster's id before it accepts the connection. From then on it refuses connections from other
- * clusters. Otherwise a moved directory or a reused address could mix two logs. */
+ * A node without a cluster joins the first cluster whose member addresses it by its id. It stores
+ * the cluster's id before it accepts the connection. From then on it refuses connections from other
+ * clusters. Otherwise a moved directory or a reused address could mix two logs.
+ */
 #include "cluster/replica/members/admission.h"
 
 #include "cluster/replica/replica_private.h"
@@ -16,16 +18,20 @@
 
 #define REFUSAL_LOG_MS 1000
 
-/* Joins the cluster, or follows this node's cluster to a new id. */
+/* Stores the cluster id in the identity file, when this node joins a cluster or its cluster gets a
+ * new id. A failure stops the node. */
 static void cluster_set(struct replica *replica, uint64_t cluster_id)
 {
     const char *path = replica->options.identity_path;
     struct identity *own = &replica->identity;
     enum identity_recovery recovery = own->recovery;
-    if (recovery == IDENTITY_RECOVERY_BEGUN) { /* A restore does not use up force_new_cluster */
+    if (recovery == IDENTITY_RECOVERY_BEGUN) {
+        /* Mark a forced recovery as done. After a restore from a backup the node had no cluster id,
+         * and force_new_cluster stays available. */
         recovery = own->cluster_id != 0 ? IDENTITY_RECOVERY_DONE : IDENTITY_RECOVERY_ARMED;
     }
-    /* At the next start, a log without a term means that the log was lost. */
+    /* Store a term in the log before the cluster id. The next start takes a member's log without a
+     * term for a lost log. */
     if (!replica->driver.failed && driver_mark_log(&replica->driver) == 0 &&
         identity_change(path, own, cluster_id, recovery) != 0) {
         driver_fail(&replica->driver, "%s: %s", path, strerror(errno));
@@ -65,15 +71,17 @@ const char *admission_refusal(const struct identity *own, const struct driver *d
     return NULL;
 }
 
-/* Whether this node founded its cluster, has no other members, and has never truncated its log. The log of
- * a restored state begins with a snapshot, at the index of its configuration. */
+/* Whether this node founded its cluster, has no other members, and has never truncated its log. The
+ * snapshot with which the log of a restored state begins does not count as a truncation. It lies at
+ * the index of the configuration. */
 static bool is_alone_and_new(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
     const struct raft_configuration *configuration = &driver->raft.configuration;
     const raft_index beginning =
         replica->options.restored_cluster_id != 0 ? driver->configuration_index : 0;
-    for (unsigned i = 0; i < configuration->n; i++) { /* A spare has only asked to join */
+    for (unsigned i = 0; i < configuration->n; i++) {
+        /* Ignore other servers that are spares, since they have only asked to join. */
         const struct raft_server *server = &configuration->servers[i];
         if ((server->id == replica->identity.raft_id) == (server->role == RAFT_SPARE)) {
             return false;
@@ -83,17 +91,21 @@ static bool is_alone_and_new(const struct replica *replica)
            driver->snapshot_index <= beginning;
 }
 
-/* Whether the peer is left over from the cluster whose backup this node has restored. If it leads, that
- * cluster still takes writes. */
+/* Whether the peer is left over from the cluster whose backup this node has restored. A peer that
+ * leads does not count as left over, because its cluster still takes writes. */
 static bool is_left_over(const struct replica *replica, const struct preamble *preamble)
 {
     return preamble->cluster_id == replica->options.restored_cluster_id &&
            preamble->confirmed_term == 0;
 }
 
-/* Another cluster knows this node as a member, but with another directory. So that directory was
- * lost, and the node then founded a cluster of its own. There it would answer for the old cluster.
- * A peer's word must not stop a node that has other members or was in use for long. */
+/* Whether another cluster knows this node as a member with a different data directory. This means
+ * that the node lost its directory and then founded a cluster of its own. It would now answer
+ * clients in place of the old cluster.
+ *
+ * Returns false for a node that has other members or was in use for long, because one peer's claim
+ * must not stop such a node.
+ */
 static bool is_known_elsewhere(const struct replica *replica, const struct preamble *preamble)
 {
     const struct identity *own = &replica->identity;
@@ -103,10 +115,13 @@ static bool is_known_elsewhere(const struct replica *replica, const struct pream
            !is_left_over(replica, preamble);
 }
 
-/* The leader says that this node has confirmed more entries than its log has. No later leader has
- * removed them, because the term here is not newer. So the directory comes from a backup or a copy.
- * Clients may have got answers because this node had the missing entries. Its vote could now elect
- * a node that lacks them too. */
+/* Whether this node's log lacks entries that, according to the leader, the node has confirmed. No
+ * later leader has removed them, because the term here is not newer. So the directory comes from a
+ * backup or a copy.
+ *
+ * Such a node is dangerous. Writes may have been acknowledged because it had the missing entries,
+ * and its vote could now elect a node that lacks them too.
+ */
 static bool is_rolled_back(const struct identity *own, const struct driver *driver,
                            const struct preamble *preamble)
 {
@@ -116,7 +131,7 @@ static bool is_rolled_back(const struct identity *own, const struct driver *driv
            preamble->confirmed_index > driver->log.last;
 }
 
-/* The reason has `n` bytes so far. */
+/* Appends advice for the operator to `reason`, which already holds `n` bytes. */
 static void advice_add(const struct replica_options *options, const struct identity *own,
                        char reason[ADMISSION_REASON_BYTES], int n)
 {
@@ -144,7 +159,8 @@ bool admission_finds_old_copy(const struct replica_options *options, const struc
     return true;
 }
 
-/* Stops the node for good if the peer shows that this directory is not the member's. */
+/* Stops the node permanently if the peer's preamble shows that the node runs on the wrong data
+ * directory. */
 static void data_judge(struct replica *replica, const struct preamble *preamble)
 {
     char reason[ADMISSION_REASON_BYTES];
@@ -163,7 +179,8 @@ static void data_judge(struct replica *replica, const struct preamble *preamble)
     driver_fail(&replica->driver, "%s", reason);
 }
 
-/* An empty node that is called as a member must not found a cluster: see cluster_found in node/joining.c. */
+/* Records a join refusal if this node is empty, but a peer addresses it as an existing member. Such
+ * a node must not found a cluster: see cluster_found in node/joining.c. */
 static void claim_note(struct replica *replica, const struct preamble *preamble)
 {
     const struct identity *own = &replica->identity;
@@ -192,7 +209,7 @@ bool admission_admit(void *context, const struct preamble *preamble)
     claim_note(replica, preamble);
     rival_called(replica, preamble);
     uint64_t now = replica_now_ms(replica);
-    /* The peer will soon try again, and others too. */
+    /* Log only the first refusal of a burst, because this peer and others will soon retry. */
     if (now - replica->admission.refusal_logged_ms >= REFUSAL_LOG_MS ||
         replica->admission.refusal_logged_ms == 0) {
         log_warning("peer connection refused", LOG_TEXT("reason", refusal),
@@ -215,10 +232,14 @@ static struct admission_row *row_of(struct replica *replica, raft_id id)
     return row;
 }
 
-/* Uses the newest row, committed or not. After a start this node does not know which entries are
- * committed, and the voters that could tell may have been replaced in them. A row that is never
- * committed does no harm: it is proposed only when the server that it replaces has no vote any
- * more. */
+/* Returns the incarnation (the id of the data directory) to expect from the member `id`, or 0 if it
+ * is unknown.
+ *
+ * Uses the member's newest row in the log, committed or not. After a start this node does not know
+ * which entries are committed, and the voters that could tell may have been replaced in those
+ * entries. A row that is never committed does no harm: it is proposed only when the server that it
+ * replaces has no vote any more.
+ */
 static uint64_t incarnation_of(struct replica *replica, raft_id id)
 {
     const struct log_cache *log = &replica->driver.log;
@@ -252,8 +273,9 @@ void admission_introduce(void *context, raft_id destination, struct preamble *pr
     preamble->cluster_id = replica->identity.cluster_id;
     raft_id leader = 0;
     const char *leader_address;
-    /* Trusts the leader of this term even if the local table does not know its directory. The
-     * leader may need this answer to send the missing entries. A leader receives only answers. */
+    /* Expect no particular incarnation from the current leader, because the local member table may
+     * be outdated. The leader may need this node's answer before it can send the missing entries. A
+     * leader receives only answers from this node. */
     raft_leader(&replica->driver.raft, &leader, &leader_address);
     preamble->incarnation = leader == destination ? 0 : incarnation_of(replica, destination);
     raft_index match = 0;

@@ -1,15 +1,16 @@
-/* Changes of the membership: join, removal, replacement, another role, transfer of leadership. Raft
- * loop.
+/* Carries out membership changes: join, removal, replacement, change of role, and transfer of
+ * leadership. Runs on the Raft loop.
  *
- * A change names a goal. Each look at it does the next missing step, as told by the committed
- * member table and Raft's configuration. So a repeated request continues where the last one ended,
- * even on another leader.
+ * A change names only a goal. In each turn of the loop, the leader compares the goal with the
+ * committed member table and Raft's configuration, and takes the next missing step. So a repeated
+ * request continues where the last one ended, even on another leader.
  *
- * The oldest change has its turn first. Catching up a server may take long. A removal does not wait
- * for it, and a join does not wait if that server makes no progress.
+ * The oldest change is served first. Bringing a new server up to date ("catching it up") may take
+ * long. A removal does not wait for that, and a join waits only while the server makes progress.
  *
  * Failure: if leadership is lost, the change returns and its requester is sent to the new leader. A
- * change that takes too long ends as REPLICA_UNREACHABLE, and may be repeated. */
+ * change that takes too long ends as REPLICA_UNREACHABLE, and may be repeated.
+ */
 #include "cluster/replica/members/change.h"
 
 #include "cluster/replica/replica_private.h"
@@ -21,9 +22,10 @@
 #include <string.h>
 
 #define CHANGE_MS_MAX 30000
-/* Other changes stop waiting for a server that confirms nothing for this long. */
+/* If a server that is catching up acknowledges no entry for this long, other changes stop waiting
+ * for it. */
 #define PROMOTION_STALL_MS 2000
-/* A transfer takes a round trip and an election. */
+/* Time limit for a transfer of leadership, which needs a round trip and an election. */
 #define TRANSFER_ELECTION_TIMEOUTS 3
 
 uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation)
@@ -65,8 +67,8 @@ void change_rows_changed(struct replica *replica)
     }
 }
 
-/* The name of the node that the operation is about. It tells whether two changes concern one
- * node. */
+/* Returns the name of the node that the operation is about. Used to tell whether two changes
+ * concern the same node. */
 static const char *subject_of(const struct replica_operation *operation)
 {
     return operation->type == REPLICA_JOIN ? operation->change->join.name : operation->change->name;
@@ -90,7 +92,8 @@ static const char *change_name(enum replica_operation_type type)
     }
 }
 
-/* If the log has a part of the change, the next leader may still commit it. */
+/* Returns the status to report to the requester. An interrupted change becomes REPLICA_UNKNOWN if a
+ * handover has begun or the log has a part of it, which the next leader may still commit. */
 static int status_told(const struct change *change, int status)
 {
     bool ended =
@@ -112,7 +115,8 @@ static void change_finish(struct replica *replica, struct change *change, int st
     mail_change_return(replica, operation, status_told(change, status));
 }
 
-/* The node that the change takes in, or gives a vote; NULL: none. */
+/* Returns the name of the node that the change adds or gives a vote to, or NULL if there is none.
+ */
 static const char *joiner_of(const struct replica_operation *operation)
 {
     switch (operation->type) {
@@ -126,7 +130,8 @@ static const char *joiner_of(const struct replica_operation *operation)
     }
 }
 
-/* Whether a later replacement names another new node. One without an incarnation is refused anyway. */
+/* Whether a later replacement request names a different new node than the earlier one. A request
+ * without an incarnation does not count, because it is refused anyway. */
 static bool corrects(const struct replica_join *later, const struct replica_join *earlier)
 {
     return later->incarnation != 0 && (later->incarnation != earlier->incarnation ||
@@ -134,15 +139,21 @@ static bool corrects(const struct replica_join *later, const struct replica_join
                                        strcmp(later->http_address, earlier->http_address) != 0);
 }
 
-/* Whether it is a join under the name of a member with another directory. It only waits to learn why it is refused. */
+/* Whether the change is a join under a member's name, but with a different data directory. Such a
+ * join will be refused. It only waits to learn whether the member is alive, which decides the error
+ * message. */
 static bool awaits_refusal(const struct change *change)
 {
     return change->operation->type == REPLICA_JOIN && change->asked_nonce != 0 && !change->logged;
 }
 
-/* Whether the removal ends this join of the same node. Otherwise the two would undo each other's
- * work for ever. A repeated replacement does not end itself, but a corrected one does. A node's own
- * request ends none that can succeed: it may come from another node with that name. */
+/* Whether `removal` cancels `change`, because `change` joins the node that is to be removed.
+ * Otherwise the two would undo each other's work for ever. There are two exceptions:
+ *
+ * - A repeated replacement cancels the earlier request only if it names a different new node.
+ * - A node's request for its own removal cancels no join that can succeed, because the request may
+ *   come from another node with the same name.
+ */
 static bool ends_join(const struct replica_operation *removal, const struct change *change)
 {
     const struct replica_operation *join = change->operation;
@@ -155,7 +166,8 @@ static bool ends_join(const struct replica_operation *removal, const struct chan
            corrects(&removal->change->join, &join->change->join);
 }
 
-/* The removal also takes back the row that the join has proposed, once the table shows it. */
+/* Fails all joins that `removal` cancels. If such a join has proposed a row for the member table,
+ * the removal waits until the row is applied, and then removes it. */
 static void joins_end(struct replica *replica, struct change *removal)
 {
     for (size_t i = 0; i < CHANGES_MAX; i++) {
@@ -177,7 +189,8 @@ static void joins_end(struct replica *replica, struct change *removal)
     }
 }
 
-/* Whether another change of the same node is under way, and does not end for this one. */
+/* Whether a change of another type is under way for the same node, and `operation` does not cancel
+ * it. */
 static bool contradicts_another(const struct replica *replica,
                                 const struct replica_operation *operation)
 {
@@ -237,7 +250,7 @@ void change_take(struct replica *replica, struct replica_operation *operation)
     change_advance(replica);
 }
 
-/* ---- Who is alive ---- */
+/* ---- Checking whether a member is alive ---- */
 
 static bool is_voter(const struct driver *driver, raft_id id)
 {
@@ -245,8 +258,9 @@ static bool is_voter(const struct driver *driver, raft_id id)
     return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* Asks with the numbered rounds of consistent reads. Answers from before the change do not count:
- * the member may have died since, and its successor may be the one that asks. */
+/* A voter is probed with the numbered rounds that confirm consistent reads. Answers from before the
+ * change do not count: the member may have died since, and the request may come from its successor.
+ */
 int change_ask_alive(struct replica *replica, struct change *change, raft_id id, bool *ret_alive)
 {
     struct driver *driver = &replica->driver;
@@ -270,7 +284,7 @@ int change_ask_alive(struct replica *replica, struct change *change, raft_id id,
         change->found_dead = true;
         return 0;
     }
-    /* The question or its answer may get lost. */
+    /* Repeat the probe at each heartbeat interval, because it or its answer may get lost. */
     if (change->asked_again_ms == 0 ||
         now - change->asked_again_ms >= driver->raft.heartbeat_timeout) {
         change->asked_again_ms = now;
@@ -279,8 +293,9 @@ int change_ask_alive(struct replica *replica, struct change *change, raft_id id,
     return CHANGE_WAITS;
 }
 
-/* Whether the member can be replaced without force. It must be dead, or the new node has its
- * address and so waits until it stops (join.c). 0, CHANGE_WAITS or REPLICA_CONFLICT. */
+/* Checks that the member `row` may be replaced. Unless the request is forced, the member must be
+ * dead, or the new node must claim its peer address; join.c then waits until the member stops.
+ * Returns 0, CHANGE_WAITS or REPLICA_CONFLICT. */
 static int may_be_replaced(struct replica *replica, struct change *change,
                            const struct command_member *row)
 {
@@ -303,9 +318,9 @@ static int may_be_replaced(struct replica *replica, struct change *change,
     return REPLICA_CONFLICT;
 }
 
-/* Joins the new node before it removes the old one, so that the cluster never gets smaller. Only a
- * node that returns under its own name leaves first: it has lost its log, and must not count as the
- * old voter. */
+/* Takes the next step of a replacement. The new node joins before the old one is removed, so that
+ * the cluster never gets smaller. But a node that returns under its own name is removed first: it
+ * has lost its log, and must not count as the old voter. */
 static int replace_step(struct replica *replica, struct change *change)
 {
     const struct replica_change *request = change->operation->change;
@@ -344,14 +359,14 @@ static int replace_step(struct replica *replica, struct change *change)
         return result;
     }
     result = removal_step(replica, change, request->name);
-    /* An earlier request has already removed it. */
+    /* A missing member counts as success: an earlier request has already removed it. */
     return result == REPLICA_NO_MEMBER ? 0 : result;
 }
 
 static int change_step(struct replica *replica, struct change *change)
 {
     const struct replica_operation *operation = change->operation;
-    /* A node that cannot take a member's place must not clear it. */
+    /* Do not remove a member to make room for a node whose release is too old to join. */
     const bool clears_place =
         operation->type == REPLICA_REPLACE ||
         (operation->change->is_own && operation->change->join.incarnation == 0);
@@ -375,7 +390,9 @@ static int change_step(struct replica *replica, struct change *change)
     }
 }
 
-/* Another leader may have changed the members. So "nothing to do" and "no such member" wait for a majority. */
+/* Takes the next step of a change on the leader. The results "nothing to do" and "no such member"
+ * wait until a majority has confirmed this leader, because a newer leader may have changed the
+ * members. */
 static int change_step_here(struct replica *replica, struct change *change)
 {
     const int result = change_step(replica, change);
@@ -384,8 +401,9 @@ static int change_step_here(struct replica *replica, struct change *change)
     return is_in_doubt ? CHANGE_WAITS : result;
 }
 
-/* For a node that does not lead. The requester is sent to the new leader once it is known. Only a
- * transfer continues: the loss of leadership is its goal. */
+/* Takes the next step of a change after this node has lost leadership. The requester is sent to the
+ * new leader once that is known. Only a transfer continues, because the loss of leadership is its
+ * goal. */
 static int change_step_elsewhere(struct replica *replica, struct change *change)
 {
     if (change->operation->type == REPLICA_TRANSFER) {
@@ -398,9 +416,10 @@ static int change_step_elsewhere(struct replica *replica, struct change *change)
     return replica_now_ms(replica) < change->deadline_ms ? CHANGE_WAITS : status;
 }
 
-/* ---- Catching up ---- */
+/* ---- Bringing a future voter up to date ---- */
 
-/* Notes the progress of the server that is being caught up. */
+/* Tracks the progress of the server that is catching up. Afterwards, restores the limit that
+ * change_promotion_give_up() has changed. */
 static void promotion_watch(struct replica *replica)
 {
     struct promotion *promotion = &replica->changes.promotion;
@@ -438,7 +457,8 @@ void change_promotion_give_up(struct replica *replica)
         return;
     }
     struct raft *raft = &replica->driver.raft;
-    /* The core ends a catching up only if a round takes longer than allowed. */
+    /* libraft aborts a catch-up only if a round takes longer than its limit, so set the limit to 0.
+     */
     promotion->round_ms_max = raft->max_catch_up_round_duration;
     raft_set_max_catch_up_round_duration(raft, 0);
     for (size_t i = 0; i < CHANGES_MAX; i++) {
@@ -450,9 +470,9 @@ void change_promotion_give_up(struct replica *replica)
     }
 }
 
-/* ---- Turns ---- */
+/* ---- Serving the changes in order ---- */
 
-/* The change with the next turn; NULL: all have had theirs. */
+/* Returns the change with the lowest turn number above `turn`, or NULL if there is none. */
 static struct change *next_change(struct replica *replica, uint64_t turn)
 {
     struct change *next = NULL;
@@ -498,7 +518,8 @@ void change_suspend(struct replica *replica)
     uint64_t deadline_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     for (size_t i = 0; i < CHANGES_MAX; i++) {
         struct change *change = &replica->changes.slots[i];
-        /* If this node leads again, the row is proposed again. */
+        /* Forget the proposal of the member's row, so that it is repeated if this node leads again.
+         */
         change->row_proposed = false;
         if (change->operation != NULL && change->operation->type != REPLICA_TRANSFER &&
             change->deadline_ms > deadline_ms) {

@@ -1,4 +1,6 @@
-/* Changes of the membership that are under way. Raft loop. */
+/* Tracks and advances the membership changes that are under way. A "row" is a member's record in
+ * the replicated member table, and a "server" is its record in Raft's configuration. Runs on the
+ * Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_CHANGE_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_CHANGE_H
 
@@ -14,107 +16,116 @@ struct replica_operation;
 
 #define CHANGES_MAX 16
 
-/* change.c writes it, except the members that belong to one kind of step. */
+/* One membership change in progress. change.c writes it, except for the fields that name another
+ * file. */
 struct change {
     struct replica_operation *operation; /* NULL: this slot is free */
     uint64_t turn;                       /* The change with the lowest turn is served first */
     uint64_t began_ms, deadline_ms;
-    uint64_t nonce;          /* First read round that began after the request came */
+    /* Number of the first round of leadership confirmation (as for consistent reads) that began
+     * after the request arrived. */
+    uint64_t nonce;
     bool row_proposed;       /* A row is proposed; false again once the table has changed */
     bool logged;             /* The log may contain a part of this change */
-    bool join_ended;         /* It has ended a join of the member to remove */
-    uint64_t asked_nonce;    /* First read round that asks whether a member is alive; 0: none */
-    uint64_t asked_ms;       /* When that round began */
-    uint64_t asked_again_ms; /* When the latest such round began */
-    bool found_dead;         /* The member did not answer them in time */
+    bool join_ended;         /* This removal has cancelled a join of the same member */
+    uint64_t asked_nonce;    /* First round that probes whether a member is alive; 0: none yet */
+    uint64_t asked_ms;       /* When the first probe began */
+    uint64_t asked_again_ms; /* When the latest probe began */
+    bool found_dead;         /* The member did not answer the probes in time */
     uint64_t probed_ms;      /* join.c: when the new node was last sent a probe; 0: never */
     bool found;              /* removal.c: the member to remove existed */
     bool observes;           /* join.c: a new member gets no vote */
     raft_id handover_to;     /* handover.c: the voter that was last offered leadership; 0: none */
 };
 
-/* The server that is being caught up, and its progress. */
+/* The server that is being brought up to date to become a voter, and its progress. */
 struct promotion {
-    raft_id id; /* 0: none */
+    raft_id id; /* 0: no server is catching up */
     raft_index match;
     uint64_t advanced_ms; /* When `match` last grew */
-    /* Not 0: the catching up is being ended. This is the core's limit for a round, to be restored
-     * afterwards. */
+    /* While the catch-up is being aborted, this saves libraft's time limit for a round, to be
+     * restored afterwards. Otherwise it is 0. */
     unsigned round_ms_max;
 };
 
-/* Only change.c writes it. */
+/* All membership changes in progress. Only change.c writes it. */
 struct changes {
     struct change slots[CHANGES_MAX];
-    uint64_t turns; /* Number of turns given so far */
+    uint64_t turns; /* The last value assigned to a change's `turn` */
     struct promotion promotion;
 };
 
+/* Takes over an operation that changes the membership, and starts the change. */
 void change_take(struct replica *replica, struct replica_operation *operation);
 /* Does the next step of each change. The loop calls it once per turn. */
 void change_advance(struct replica *replica);
-/* To be called when the member table has changed. */
+/* Lets the changes continue that wait for a proposed row. Call it when the member table has
+ * changed. */
 void change_rows_changed(struct replica *replica);
-/* For a loss of leadership. Changes wait briefly, so that their requesters can learn the new
- * leader. */
+/* Call this when leadership is lost. It shortens the deadlines of the changes to one election
+ * timeout, in which their requesters may still learn the new leader. */
 void change_suspend(struct replica *replica);
-/* Returns all changes. */
+/* Ends all changes, and returns their operations with `status`. */
 void change_abandon(struct replica *replica, int status);
 /* Whether any change of the membership has yet to end. */
 bool change_is_under_way(const struct replica *replica);
-/* How long a leader works on the change. */
+/* Returns how long a leader works on this change before it gives up. */
 uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation);
 
-/* ---- For the steps ---- */
+/* ---- Helpers for the step functions ---- */
 
-/* Result of one step of a change: 0 for done, a REPLICA_ code, or */
-#define CHANGE_WAITS 1 /* Something is under way */
+/* A step function returns 0 if the change is done, a REPLICA_ code if it has failed, or
+ * CHANGE_WAITS if the function must be called again later. */
+#define CHANGE_WAITS 1
 
 /* Stores the sentence that explains a refusal. */
 __attribute__((format(printf, 2, 3))) void change_explain(struct change *change, const char *format,
                                                           ...);
-/* Proposes a command that changes a row. Takes ownership of `command` (from malloc). NULL: out of
- * memory; the next step tries again. Returns CHANGE_WAITS. */
+/* Proposes a command that changes a row, and returns CHANGE_WAITS. Takes ownership of `command`,
+ * which is from malloc. If it is NULL because memory ran out, the next step tries again. */
 int change_propose_row(struct replica *replica, struct change *change, void *command, size_t bytes);
-/* The result of a step that has asked the driver to change the configuration. `rv`: the driver's
- * answer. */
+/* Converts `rv`, the driver's result for a change of the configuration, into the result of a step.
+ */
 int change_configuration_result(struct change *change, int rv);
-/* Whether this member is alive. Of a voter, only an answer to a question from after the start of the
- * change counts. CHANGE_WAITS, or 0 and *ret_alive. A voter found dead stays dead for this
- * change. */
+/* Finds out whether the member `id` is alive. Returns CHANGE_WAITS until that is known, and then 0
+ * with *ret_alive set. A voter counts as alive only if it answers a probe sent after the change
+ * began. A voter found dead stays dead for this change. */
 int change_ask_alive(struct replica *replica, struct change *change, raft_id id, bool *ret_alive);
 /* Whether the server that is being caught up has made no progress for a while. */
 bool change_promotion_stalls(const struct replica *replica);
-/* Makes the core end the current catching up at its next timeout. Changes that wait for it go on
- * once all others have had their turn. */
+/* Makes libraft abort the current catch-up at its next timeout. The changes that wait for that
+ * server move behind all other changes. */
 void change_promotion_give_up(struct replica *replica);
 
 /* ---- The next step of each kind of change, which change.c calls ---- */
 
-/* join.c: joins change->operation->change->join. */
+/* Makes the node in change->operation->change->join a member, or updates its addresses (join.c). */
 int join_step(struct replica *replica, struct change *change);
 /* Gives the member `name` a vote. */
 int promotion_step(struct replica *replica, struct change *change, const char *name);
-/* Whether all members know observers. Otherwise explains who does not. */
+/* Whether the releases of all members support observers. If not, stores an explanation that names
+ * the outdated member. */
 bool observers_known(const struct replica *replica, struct change *change);
-/* Whether the node's release cannot be a member. Then explains that. */
+/* Whether the joining node's release is too old for this cluster. If so, stores an explanation. */
 bool join_is_too_old(const struct replica *replica, struct change *change);
 bool join_row_equals(const struct replica *replica, const struct command_member *row,
                      const struct replica_join *join);
 
 /* removal.c: removes the member `name`. */
 int removal_step(struct replica *replica, struct change *change, const char *name);
-/* Removes its server only; the row stays. Never returns 0: the step is done when the server is
- * gone. */
+/* Removes the member from Raft's configuration, but keeps its row. Never returns 0: the step is
+ * done when the server is gone. */
 int removal_server_step(struct replica *replica, struct change *change,
                         const struct raft_server *server, const char *name);
-/* Makes the member `name` an observer. */
+/* Removes a member at its own request, if the rules for that allow it. */
 int leave_step(struct replica *replica, struct change *change);
+/* Makes the member `name` an observer. */
 int demotion_step(struct replica *replica, struct change *change, const char *name);
 
 /* handover.c: hands leadership to the voter `name`, or to any voter if it is empty. */
 int handover_step(struct replica *replica, struct change *change, const char *name);
-/* Hands leadership to a voter that can take writes, and returns its id. 0: there is none now. */
+/* Starts handing leadership to a voter that can take writes. Returns its id, or 0 if no handover
+ * can start now. */
 raft_id handover_to_healthy(struct replica *replica);
 
 #endif

@@ -1,4 +1,5 @@
-/* See claims.h. */
+/* Decides whether a joining node may have the network addresses that it claims, and takes them from
+ * their former owner. claims.h has the rules. */
 #include "cluster/replica/members/claims.h"
 
 #include "cluster/replica/replica_private.h"
@@ -8,10 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A node that is refused asks again well within this time. */
+/* How long a member counts as moving after it has asked for a new client address. A node that is
+ * refused asks again well within this time. */
 #define MOVER_MS 30000
 
-/* The addresses that a join gives its node anew. NULL: the node has that one already. */
+/* The new addresses that a joining node asks for. An address is NULL if the node has it already. */
 struct claim {
     raft_id id;
     const char *http_address, *raft_address;
@@ -24,8 +26,12 @@ static bool is_same(const char *claimed, const char *address)
 
 /* ---- Members that have left their client address ---- */
 
-/* Members that swap client addresses all answer, and no message of Raft tells that they have moved. But the
- * claim of each shows it to the next, even if that claim is refused. */
+/* Records whether the member `id` is moving away from its client address.
+ *
+ * If members swap client addresses, they all keep answering, and no Raft message shows that they
+ * have moved. But a member's request for a new address shows that its old one is free, even if that
+ * request is refused.
+ */
 static void mover_note(struct replica *replica, raft_id id, bool moves)
 {
     struct claims_mover *movers = replica->claims.movers, *place = movers;
@@ -51,7 +57,8 @@ static bool is_mover(const struct replica *replica, raft_id id)
 
 /* ---- Who uses an address ---- */
 
-/* Only an answer shows that messages reach the member at the address that it names. */
+/* Whether the peer has recently answered this leader, or the leader is too new to tell. Only an
+ * answer shows that messages reach the member at the address that it names. */
 static bool may_follow(const struct replica *replica, const struct driver_peer *peer)
 {
     return driver_newly_elected(&replica->driver) ||
@@ -59,6 +66,7 @@ static bool may_follow(const struct replica *replica, const struct driver_peer *
             replica_now_ms(replica) - peer->followed_ms < replica->options.election_timeout_ms);
 }
 
+/* Whether the member `row` is alive and still uses one of the claimed addresses. */
 static bool member_uses(struct replica *replica, const struct command_member *row,
                         const struct claim *claim)
 {
@@ -77,7 +85,8 @@ static bool member_uses(struct replica *replica, const struct command_member *ro
                    peer->moved_to[0] != '\0' ? peer->moved_to : server->address);
 }
 
-/* Two joins with one address would take it from each other for ever. So the earlier one keeps it. */
+/* Whether `other` is an earlier join of another node with one of the claimed addresses. The earlier
+ * join keeps the address, because otherwise the two would take it from each other for ever. */
 static bool earlier_join_uses(const struct change *other, const struct change *change,
                               const struct claim *claim)
 {
@@ -92,7 +101,8 @@ static bool earlier_join_uses(const struct change *other, const struct change *c
             is_same(claim->raft_address, join->raft_address));
 }
 
-/* The name of another node that uses one of the addresses; NULL: none. */
+/* Returns the name of another node that uses one of the claimed addresses, or NULL. The member
+ * `replaced` is ignored. */
 static const char *user_find(struct replica *replica, const struct change *change,
                              const struct claim *claim, raft_id replaced)
 {
@@ -114,7 +124,8 @@ static const char *user_find(struct replica *replica, const struct change *chang
     return NULL;
 }
 
-/* The member's slot, or else the oldest. */
+/* Returns the index of the member's slot in claims->returners. If it has none, returns a free slot
+ * or the oldest one. */
 static size_t returner_find(const struct claims *claims, raft_id id)
 {
     size_t oldest = 0;
@@ -155,7 +166,8 @@ int claims_judge(struct replica *replica, struct change *change, raft_id replace
     if (user == NULL) {
         return 0;
     }
-    /* A member that has just stopped counts as a user for this long. */
+    /* Wait one election timeout before refusing. A member that has just stopped seems to use its
+     * addresses for that long. */
     if (replica_now_ms(replica) - change->began_ms <= replica->options.election_timeout_ms) {
         return CHANGE_WAITS;
     }
@@ -192,7 +204,8 @@ int claims_vacate(struct replica *replica, const struct raft_server *server)
     const struct command_member *row = state_member_find(replica->state, server->id);
     log_info("a member's peer address passes to another node",
              LOG_TEXT("name", row != NULL ? row->name : "?"), LOG_TEXT("address", server->address));
-    /* Messages must still go where the member was found: this change may need its vote. */
+    /* Keep sending to the member's new address (moved_to) in place of the placeholder, because this
+     * change may need its vote. */
     struct driver_peer *peer =
         server->id != replica->identity.raft_id ? driver_peer(&replica->driver, server->id) : NULL;
     if (peer != NULL) {

@@ -1,4 +1,5 @@
-/* See cluster_version.h. */
+/* Raises the cluster version once all members run a release that supports it. Until then, refuses
+ * the writes that an older member would not understand. See cluster_version.h. */
 #include "cluster/replica/members/cluster_version.h"
 
 #include "cluster/replica/replica_private.h"
@@ -11,7 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define VERSION_OF_LONG_KEYS 2 /* Also of notes and `keep` */
+/* The first cluster version that allows long keys, COMMAND_OP_NOTE and COMMAND_KEEP_EXPIRY. */
+#define VERSION_OF_LONG_KEYS 2
 
 unsigned cluster_version_of_release(const char *release)
 {
@@ -26,8 +28,9 @@ const char *cluster_version_first_release(unsigned version)
     return releases[version < COMMAND_CLUSTER_VERSION_NOW ? version : COMMAND_CLUSTER_VERSION_NOW];
 }
 
-/* The highest cluster version that all members know, by their rows. Servers without a row are joining: their
- * release is not known yet. */
+/* Returns the highest cluster version that all members support, according to the member table. A
+ * server without a row is still joining. Its release is not known yet, so it counts as version 0.
+ */
 static unsigned version_of_all(const struct replica *replica)
 {
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
@@ -44,7 +47,8 @@ static unsigned version_of_all(const struct replica *replica)
     return lowest;
 }
 
-/* What the leader proposes from now on follows the command that raises the cluster version. */
+/* Returns the cluster version that applies to new proposals. This includes a raise that this leader
+ * has proposed but not yet applied, because new proposals follow it in the log. */
 static unsigned version_ahead(const struct replica *replica)
 {
     const bool raised = replica->cluster_version.proposed_term != 0 &&
@@ -64,6 +68,8 @@ static void version_propose(struct replica *replica, unsigned version)
     write_own(replica, command, bytes);
 }
 
+/* Calls on_upgraded once for each new cluster version, but not while this node's state is being
+ * replaced by a transfer. */
 static void upgrade_tell(struct replica *replica)
 {
     const struct replica_options *options = &replica->options;
@@ -75,8 +81,9 @@ static void upgrade_tell(struct replica *replica)
     }
 }
 
-/* An earlier release refuses the data only if the state on disk has the new cluster version. Otherwise it would
- * start, vote, and stop at the entry. */
+/* Requests a flush after a new cluster version is applied. An earlier release refuses the data only
+ * if the state on disk has the new version. Otherwise it would start, vote, and then stop at the
+ * entry that raises the version. */
 static void raise_store(struct replica *replica)
 {
     const unsigned version = state_cluster_version(replica->state);
@@ -86,7 +93,8 @@ static void raise_store(struct replica *replica)
     replica->cluster_version.applied = version;
 }
 
-/* Once a round, since the row changes only when the command is applied. */
+/* Proposes a corrected row for a member that runs an older release than its row says. Does so only
+ * once in each round of releases.h, because the row stays wrong until the command is applied. */
 static void row_correct(struct replica *replica, const struct command_member *row,
                         const char *release)
 {
@@ -103,7 +111,8 @@ static void row_correct(struct replica *replica, const struct command_member *ro
     write_own(replica, command, bytes);
 }
 
-/* Whether the member's running process confirms its row. One of a release before 0.4 cannot, so it is not asked. */
+/* Whether the member's running process has confirmed the release that its row lists. Corrects the
+ * row if the process is older. Releases before 0.4 cannot confirm, so they are not asked. */
 static bool row_is_confirmed(struct replica *replica, raft_id id)
 {
     const struct command_member *row = state_member_find(replica->state, id);
@@ -126,7 +135,8 @@ void cluster_version_turn(struct replica *replica)
         return;
     }
     const unsigned listed = version_of_all(replica);
-    /* Only answers from after the last member's upgrade count. */
+    /* Ask the members again when the version in the table changes. Only answers from after the last
+     * member's upgrade count. */
     if (listed != replica->cluster_version.listed) {
         replica->cluster_version.listed = listed;
         releases_forget(&replica->releases);
@@ -199,8 +209,13 @@ static bool has_long_key(const struct replica_operation *write)
     return false;
 }
 
-/* A follower leaves the decision to its leader, unless that may be too old to read the command. At
- * cluster version 0 it passes nothing on. */
+/* Returns the status for a write that needs the cluster version `version`, which is not reached
+ * yet. An established leader returns `refusal`.
+ *
+ * A follower returns 0 and leaves the decision to its leader, unless the leader may be too old to
+ * read the command. At cluster version 0 there is no such risk, because a follower forwards
+ * nothing.
+ */
 static int early_check(const struct replica *replica, unsigned version, int refusal)
 {
     if (!driver_is_leader(&replica->driver)) {
@@ -233,6 +248,7 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
         !driver_is_leader(&replica->driver)) {
         return 0;
     }
-    /* The cluster version may stand in an entry of an earlier leader, which is not yet applied. */
+    /* A new leader cannot refuse yet: an earlier leader may have raised the cluster version in an
+     * entry that is not applied. */
     return leadership_is_established(replica) ? REPLICA_TOO_EARLY : REPLICA_NO_LEADER;
 }

@@ -1,6 +1,6 @@
-/* The cluster version says which commands the cluster may use: see COMMAND_CLUSTER_VERSION. The leader raises it
- * once the running process of each member has said that it knows its commands (releases.h). Then no older release
- * can join. Raft loop. */
+/* The cluster version says which commands the cluster may use: see COMMAND_CLUSTER_VERSION. The
+ * leader raises the version once the running process of each member has reported a release that
+ * supports it (releases.h). After that, no older release can join. Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 
@@ -10,34 +10,40 @@
 struct replica;
 struct replica_operation;
 
-/* The cluster version that this release knows. 0 also if `release` is empty: not known yet. */
+/* Returns the highest cluster version that a release, such as "0.4.0", supports. Returns 0 for an
+ * empty string, which stands for an unknown release. */
 unsigned cluster_version_of_release(const char *release);
 /* The oldest release that knows this cluster version. */
 const char *cluster_version_first_release(unsigned version);
-/* Once in each turn of the loop. */
+/* Reports a newly applied cluster version, and on the leader raises the version when possible. Call
+ * it once in each turn of the Raft loop. */
 void cluster_version_turn(struct replica *replica);
-/* For a leader without other members: raises the cluster version to that of this program at once. */
+/* Proposes this program's cluster version at once, without asking the members. Call it only on a
+ * leader that has no other members. */
 void cluster_version_raise(struct replica *replica);
-/* Whether a node of that release must not join. One of an unknown release may: whoever asks for the join
- * need not know it, and the node tells it later. */
+/* Whether a node of this release is too old to join. An unknown (empty) release is accepted:
+ * whoever requests the join need not know it, and the node reports it later. */
 bool cluster_version_refuses(const struct replica *replica, const char *release);
-/* The oldest release that may join then. */
+/* Returns the oldest release that may join the cluster. */
 const char *cluster_version_release_needed(const struct replica *replica);
 
-/* Leaves out what a write can do without, if a member would not understand it: its signature. */
+/* Removes the signature (the author) from a write if some member is too old to understand it. */
 void cluster_version_adapt(struct replica *replica, struct replica_operation *write);
-/* Whether the leader may put this write into the log. 0; REPLICA_TOO_EARLY: a member would not understand
- * it, and would stop. REPLICA_KEY_TOO_EARLY: the same for the length of a key, also on a follower. */
+/* Checks whether the leader may put this write into the log, and returns 0 if so. Returns
+ * REPLICA_TOO_EARLY if a member would not understand the write, and would stop. Returns
+ * REPLICA_KEY_TOO_EARLY if the cause is the length of a key. A follower may refuse too, and a new
+ * leader that cannot tell yet returns REPLICA_NO_LEADER. */
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write);
 
-/* Only cluster_version.c writes it. */
+/* Progress of raising the cluster version. Only cluster_version.c writes it. */
 struct cluster_version {
     uint64_t proposed_term;
-    unsigned proposed;        /* In that term */
-    unsigned applied;         /* The state's at the last look */
-    unsigned listed;          /* What the rows allowed at the last look */
-    uint64_t corrected_round; /* The round of releases.h in which a row was last corrected */
-    unsigned told;            /* To on_upgraded */
+    unsigned proposed; /* The version that this node proposed in proposed_term */
+    unsigned applied;  /* The state's version at the last turn */
+    unsigned listed;   /* The version that the member table allowed at the last check */
+    /* The round of releases_ask() in which a member's listed release was last corrected. */
+    uint64_t corrected_round;
+    unsigned told; /* The last version passed to on_upgraded */
 };
 
 #endif

@@ -1,4 +1,6 @@
-/* See forming.h. */
+/* Keeps a new cluster from taking writes until enough voters have joined. Until then, Raft's
+ * configuration contains the "mark": a dummy server whose id encodes the number of voters needed.
+ * See forming.h. */
 #include "cluster/replica/members/forming.h"
 
 #include "cluster/replica/replica_private.h"
@@ -26,7 +28,7 @@ bool forming_is_mark(raft_id id)
     return id >= MARK_ID_BASE;
 }
 
-/* 0: there is none. */
+/* Returns the id of the mark, or 0 if the configuration has none. */
 static raft_id mark_find(const struct raft_configuration *configuration)
 {
     for (unsigned i = 0; i < configuration->n; i++) {
@@ -61,7 +63,8 @@ void forming_turn(struct replica *replica)
     const unsigned n_voters = voters_count(&driver->raft.configuration);
     const uint64_t n_needed = mark - MARK_ID_BASE;
     if (n_voters >= n_needed) {
-        /* The driver refuses this until the last voter is committed. */
+        /* Remove the mark. The driver refuses until the configuration with the last voter is
+         * committed. */
         if (driver->promoting == 0 && !driver_transferring(driver) &&
             driver_server_remove(driver, mark) == 0) {
             log_info("the cluster has formed, and takes writes", LOG_U64("voters", n_voters));

@@ -1,11 +1,14 @@
-/* A cluster of initial_cluster begins with one voter. It is "forming", and refuses the writes of clients, until
- * every quorum of its voters is as large as a majority of that list.
+/* A cluster that is founded with the setting initial_cluster begins with one voter. It is
+ * "forming", and refuses the writes of clients, until its quorum is as large as a majority of the
+ * nodes in that setting.
  *
- * The founder's first configuration has a mark: a spare that is no node, and whose id tells how many voters are
- * needed. The leader removes it once they are committed. So each later leader and each restart finds the mark, and
- * it never returns when the cluster shrinks. force_new_cluster replaces the configuration, and so drops it.
+ * The founder's first configuration contains the "mark": a dummy server without a vote, whose id
+ * encodes how many voters are needed. The leader removes the mark once these voters are committed.
+ * Until then, every later leader and every restart finds it. It never returns, even if the cluster
+ * shrinks. force_new_cluster replaces the configuration, and so drops the mark.
  *
- * Raft loop, or the thread that starts it. */
+ * Runs on the Raft loop, or on the thread that starts the loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_FORMING_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_FORMING_H
 
@@ -14,18 +17,20 @@
 
 struct replica;
 
-/* Only forming.c writes it. */
+/* Only forming.c writes this struct. */
 struct forming {
-    raft_term told_term; /* In which this leader has logged that it refuses writes */
+    raft_term told_term; /* The last term in which this leader warned that it refuses writes */
 };
 
-/* For a first configuration, which has only the founder. `n_voters`: see replica_options.initial_voters. Adds no
- * mark if the founder is enough. Returns libraft's code. */
+/* Adds the mark to a first configuration, which has only the founder. `n_voters` is the planned
+ * number of voters (replica_options.initial_voters). Adds nothing if the founder alone is enough.
+ * Returns 0 or a RAFT_ code. */
 int forming_mark_add(struct raft_configuration *configuration, unsigned n_voters);
-/* Whether this server is the mark, and so no member. Pure. */
+/* Whether the server id belongs to the mark, and not to a real member. */
 bool forming_is_mark(raft_id id);
 bool forming_is_under_way(const struct replica *replica);
-/* Once in each turn of the loop, before other changes of the configuration. */
+/* On the leader, removes the mark once enough voters have joined. Call it once in each turn of the
+ * Raft loop, before other changes of the configuration. */
 void forming_turn(struct replica *replica);
 
 #endif

@@ -1,13 +1,19 @@
-/* Hands leadership to another voter. Raft loop; see change.c.
+/* Hands leadership to another voter. change.c calls these steps on the Raft loop.
  *
- * The driver lets the log come to rest. Then the core sends TimeoutNow to the successor (Ongaro's
- * thesis, 3.10). Meanwhile writes wait in write/batch.c. If the successor does not take over in time,
- * they go on here; otherwise their requesters are sent to the new leader. The step is done once
- * another leader is known. Unless the request names a successor, it waits for no voter whose port is closed. */
+ * 1. Choose a successor, unless the request names one. Voters whose port is closed are not chosen
+ *    or waited for.
+ * 2. The driver waits until the successor has the whole log. Meanwhile new writes wait in
+ *    write/batch.c.
+ * 3. libraft sends TimeoutNow to the successor (Ongaro's thesis, 3.10).
+ * 4. The handover is done once another leader is known. The requesters of the waiting writes are
+ *    sent there.
+ *
+ * Failure: if the successor does not take over in time, the writes continue on this node.
+ */
 #include "cluster/replica/replica_private.h"
 
-/* Chooses among the voters that answer: one that can take writes, if possible, and then the one
- * with the longest confirmed log. 0: there is none. */
+/* Chooses a successor among the voters that answer, other than `except`. Prefers a voter that can
+ * take writes, and then the one with the longest confirmed log. Returns 0 if there is none. */
 static raft_id best_successor(const struct driver *driver, raft_id except)
 {
     raft_id best = 0;
@@ -44,6 +50,8 @@ static bool another_can_win(const struct driver *driver)
     return n_voters > 1 && n_open > n_voters / 2;
 }
 
+/* Checks the named successor, or chooses one if `name` is empty, and starts the transfer in the
+ * driver. */
 static int handover_begin(struct replica *replica, struct change *change, const char *name)
 {
     struct driver *driver = &replica->driver;
@@ -96,7 +104,8 @@ raft_id handover_to_healthy(struct replica *replica)
 int handover_step(struct replica *replica, struct change *change, const char *name)
 {
     const struct driver *driver = &replica->driver;
-    /* change.c ends the changes that only a leader can make. */
+    /* The handover is done once another node is known to lead. If it was part of a change that
+     * needs the leader, change.c ends that change. */
     if (!driver_is_leader(driver) && replica_not_leader_status(replica) == REPLICA_NOT_LEADER) {
         return 0;
     }

@@ -1,19 +1,23 @@
-/* Makes a node a voter or an observer, or changes a member's addresses. Raft loop; see change.c.
+/* Makes a node a voter or an observer, or changes a member's addresses. change.c calls join_step()
+ * on the Raft loop until the join is done. Each call takes the step for the first thing that is
+ * missing:
  *
  *   missing                         next step
- *   member's row                    propose MEMBER_SET
- *   its address free for it         take the address from the member that had it: claims.h
- *   server in the configuration     add it as a spare
- *   the server's address            change the configuration to one with it
- *   an answer from the server       send it a probe: a server out of reach cannot catch up
- *   vote                            catch it up; the driver then makes it a voter
- *   place as an observer            give it that role: it catches up on its own
+ *   its row in the member table     propose MEMBER_SET
+ *   a free peer address             take the address from the member that had it: claims.h
+ *   server in the configuration     add it as a spare, which has no vote and gets no entries
+ *   the server's new address        change the address in the configuration
+ *   an answer from the server       send it a probe: an unreachable server cannot catch up
+ *   vote                            bring it up to date; the driver then makes it a voter
+ *   role of an observer             give it that role: it catches up on its own
  *   nothing, change committed       done
  *
- * An observer that joins with an empty directory leaves first. It has no vote that could be lost.
+ * An observer that joins again with an empty directory is removed first. This is safe, because it
+ * has no vote that could be lost.
  *
- * A new node may have the address of the member that it replaces. The old member then leaves first,
- * unless it still answers. */
+ * A new node may have the address of the member that it replaces. The old member is then removed
+ * first, once it no longer answers.
+ */
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
@@ -21,8 +25,8 @@
 
 #include <string.h>
 
-/* Previous index of a probe: an AppendEntries that no log can continue. read_index.c confirms its
- * rounds in the same way, but never with this index. The server answers, and nothing changes. */
+/* The prev_log_index of a probe. A probe is an AppendEntries that matches no log, so the server
+ * answers it and changes nothing. read_index.c uses the same technique, but never this index. */
 #define PROBE_INDEX (UINT64_C(3) << 61)
 
 static void member_of(const struct replica_join *join, uint64_t raft_id,
@@ -34,7 +38,8 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
     memcpy(ret_member->raft_address, join->raft_address, sizeof(ret_member->raft_address));
     memcpy(ret_member->etcd_address, join->etcd_address, sizeof(ret_member->etcd_address));
     memcpy(ret_member->version, join->version, sizeof(ret_member->version));
-    /* The request may leave these out; then they stay as they are. */
+    /* The request may omit the incarnation and the version. The row then keeps its present values.
+     */
     if (present != NULL && join->incarnation == 0) {
         ret_member->incarnation = present->incarnation;
     }
@@ -44,8 +49,11 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
     }
 }
 
-/* Version 0.1.0 does not know this address. It would take a row that changes nothing else for the same row, and
- * its state would then differ. So that change waits until all members are newer. */
+/* Whether the row's etcd address needs no update now.
+ *
+ * Release 0.1.0 does not know this address. It would treat a row that changes nothing else as
+ * unchanged, and its state would then differ. So such an update waits until all members are newer.
+ */
 static bool etcd_address_fits(const struct replica *replica, const struct command_member *row,
                               const struct replica_join *join)
 {
@@ -63,16 +71,20 @@ bool join_row_equals(const struct replica *replica, const struct command_member 
            (join->incarnation == 0 || row->incarnation == join->incarnation);
 }
 
-/* The member that the node replaces, which may be itself; 0: none. */
+/* Returns the id of the member that the joining node replaces, which may be the node's own id.
+ * Returns 0 for a plain join. */
 static uint64_t replaced_by(const struct change *change)
 {
     const struct replica_operation *operation = change->operation;
     return operation->type == REPLICA_REPLACE ? identity_raft_id(operation->change->name) : 0;
 }
 
-/* A node joins under a member's name, but with another directory. Perhaps it lost its disk, and
- * with it its vote and its log. Then it must not count as the voter that it was. Or it is another
- * node without a name of its own; then the member is alive. */
+/* Refuses a node that joins under a member's name, but with a different data directory. First finds
+ * out whether the member is alive, to give the right advice.
+ *
+ * If the member is alive, another node is using its name. If not, the member has probably lost its
+ * disk, and with it its vote and its log. It must then not count as the voter that it was.
+ */
 static int name_is_taken(struct replica *replica, struct change *change,
                          const struct command_member *present)
 {
@@ -95,9 +107,14 @@ static int name_is_taken(struct replica *replica, struct change *change,
     return REPLICA_CONFLICT;
 }
 
-/* An observer lost its data and joins again. It has no vote, so that nothing depends on what it had
- * confirmed. It leaves first: the core then forgets how far its log was. Also for a member that has
- * left, except for its row. 0: the row can be replaced. */
+/* Handles a join under a member's name with a different data directory. Returns 0 once the member's
+ * row may be replaced.
+ *
+ * Such a join is allowed for an observer that has lost its data: it has no vote, so nothing depends
+ * on the entries that it had confirmed. It is first removed from the configuration, so that libraft
+ * forgets how long its log was. The join is also allowed if only the row of a former member is
+ * left.
+ */
 static int observer_return(struct replica *replica, struct change *change,
                            const struct command_member *present)
 {
@@ -115,7 +132,8 @@ static int observer_return(struct replica *replica, struct change *change,
                : removal_server_step(replica, change, server, present->name);
 }
 
-/* A leader of release 0.1 would make an observer a voter when it tells its new address. */
+/* Observers need release 0.2 on all members. A leader of release 0.1 would make an observer a voter
+ * when the observer announces a new address. */
 bool observers_known(const struct replica *replica, struct change *change)
 {
     size_t n;
@@ -176,6 +194,8 @@ static int row_step(struct replica *replica, struct change *change, uint64_t raf
     return change_propose_row(replica, change, command, bytes);
 }
 
+/* Removes the replaced member from the configuration, so that the new node can have its address.
+ * Waits while that member still answers. */
 static int leave_first(struct replica *replica, struct change *change,
                        const struct raft_server *server)
 {
@@ -188,7 +208,8 @@ static int leave_first(struct replica *replica, struct change *change,
     return removal_server_step(replica, change, server, request->name);
 }
 
-/* Makes a spare answer: the core sends it nothing before it catches it up. */
+/* Sends a probe to learn whether the server is reachable, at most once per heartbeat interval.
+ * libraft itself sends a spare nothing before its catch-up begins. */
 static void probe_send(struct driver *driver, struct change *change,
                        const struct raft_server *server)
 {
@@ -206,12 +227,15 @@ static void probe_send(struct driver *driver, struct change *change,
     driver_send_plain(driver, &message);
 }
 
-/* For a spare that answers, if the request does not name its release. An earlier release would get its vote
- * and then stop. 0: it may be caught up. */
+/* Asks a joining node for its release, for a request that does not name it. A release that is too
+ * old would get its vote and then stop. Returns 0 if the join may continue, or else CHANGE_WAITS or
+ * REPLICA_CONFLICT. */
 static int release_fits(struct replica *replica, struct change *change, uint64_t raft_id)
 {
     if (!cluster_version_refuses(replica, "0.3")) {
-        return 0; /* An earlier release may be right, and cannot tell which it is */
+        /* Do not ask: the cluster may accept a release before 0.4, and those cannot report their
+         * version. */
+        return 0;
     }
     const char *release = releases_ask(replica, raft_id);
     if (release == NULL) {
@@ -225,7 +249,8 @@ static int release_fits(struct replica *replica, struct change *change, uint64_t
     return REPLICA_CONFLICT;
 }
 
-/* Whether the change has to wait for another one of the configuration. */
+/* Whether another change of the configuration, or a transfer of leadership, is under way. If
+ * another server's catch-up has stalled, aborts it. */
 static bool configuration_busy(struct replica *replica, uint64_t raft_id)
 {
     const struct driver *driver = &replica->driver;
@@ -237,6 +262,8 @@ static bool configuration_busy(struct replica *replica, uint64_t raft_id)
            driver_transferring(driver);
 }
 
+/* Takes the next step of a join that concerns Raft's configuration. See the table at the top of
+ * this file. */
 static int server_step(struct replica *replica, struct change *change, uint64_t raft_id)
 {
     struct driver *driver = &replica->driver;

@@ -1,4 +1,5 @@
-/* See knock.h. */
+/* Probes a peer address with plain TCP connections, and tells from the reaction whether a node may
+ * be listening there. See knock.h. */
 #include "cluster/replica/members/knock.h"
 
 #include "runtime/resolver.h"
@@ -11,12 +12,14 @@
 
 #define WAIT_SECONDS 1
 
-/* Shorter than a preamble, so a node waits for the rest. Most other servers answer it, if only with an error. */
+/* The first probe. It is shorter than the preamble of a peer connection, so a node waits for the
+ * rest. Most other servers answer it, if only with an error. */
 static const char greeting[] = "GET / HTTP/1.0\r\n\r\n";
-/* A record of TLS with an empty ClientHello. A server of TLS answers it with an alert. */
+/* A TLS record with an empty ClientHello. A TLS server answers it with an alert. */
 static const unsigned char empty_hello[] = {22, 3, 1, 0, 4, 1, 0, 0, 0};
 
-/* Sends the bytes, if there are any, and sees what the other side does. */
+/* Sends the bytes, if there are any. Returns whether the other side answers (KNOCK_NO_NODE), closes
+ * the connection, or stays silent for wait_ms. */
 static enum knock_result reaction_await(int fd, const void *bytes, size_t n, int wait_ms)
 {
     struct pollfd readable = {.fd = fd, .events = POLLIN};
@@ -30,7 +33,8 @@ static enum knock_result reaction_await(int fd, const void *bytes, size_t n, int
     return recv(fd, &byte, 1, MSG_DONTWAIT) > 0 ? KNOCK_NO_NODE : KNOCK_HANGS_UP;
 }
 
-/* `listens_first`: whoever speaks or hangs up before the first byte is no node. */
+/* Connects to one address, sends the bytes, and returns the reaction. With `listens_first`, it
+ * waits a second before it sends: a server that writes or closes in that time is not a node. */
 static enum knock_result socket_knock(const struct addrinfo *address, bool listens_first,
                                       const void *bytes, size_t n, int wait_ms)
 {
@@ -49,7 +53,8 @@ static enum knock_result socket_knock(const struct addrinfo *address, bool liste
     return result;
 }
 
-/* The first result at an address of the host that may be a node's. */
+/* Resolves the host, and probes each of its addresses. Returns the first result other than
+ * KNOCK_NO_NODE, if there is one. */
 static enum knock_result host_knock(const char *raft_address, bool listens_first, const void *bytes,
                                     size_t n, int wait_ms)
 {

@@ -1,23 +1,28 @@
-/* Finds out from outside who listens at a peer address, and sends no message of Raft. For a node that is
- * starting. The calls block for a few seconds at most, for each address of the host. */
+/* Probes a peer address to find out who listens there, without sending a Raft message. A node uses
+ * this while it starts. Each call blocks for at most a few seconds for each IP address of the host.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_KNOCK_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_KNOCK_H
 
 #include "cluster/peer/preamble.h"
 
 enum knock_result {
-    /* Nobody, a proxy with nobody behind it, or a program that answers as no node does */
+    /* Nothing listens, or a proxy without a backend, or a program that does not behave like a node.
+     */
     KNOCK_NO_NODE,
-    /* It hangs up at plain bytes and answers those of TLS, as a node does that requires TLS */
+    /* The server closes the connection on plain text but not on TLS, like a node that requires TLS.
+     */
     KNOCK_HANGS_UP,
-    /* It waits for more, as a node does that takes plain connections, is starting, or hangs */
+    /* The server waits for more bytes, like a node that accepts plain connections, is starting, or
+     * hangs. */
     KNOCK_WAITS,
 };
 
-/* In both calls, the other side has `wait_ms` to answer or to hang up. */
+/* Classifies the server at the address. The server has `wait_ms` to answer or to close the
+ * connection. */
 enum knock_result knock(const char *raft_address, int wait_ms);
-/* Whether a connection that begins with this preamble is kept. A node that runs closes it, unless it is the
- * destination. */
+/* Sends the preamble, and returns whether the connection then stays open and silent for `wait_ms`.
+ * A running node closes it, unless that node is the preamble's destination. */
 bool knock_is_admitted(const char *raft_address, const struct preamble *preamble, int wait_ms);
 
 #endif

@@ -1,7 +1,9 @@
-/* Members that are found at another address than the configured one. If all members get new
- * addresses at once, nobody can be elected to change the configuration. So messages go to the
- * addresses where members were found, until the configuration changes or a member names another
- * address itself (moved_to in driver.h). */
+/* Redirects Raft's messages to members that were found at an address other than the configured one.
+ *
+ * If all members get new addresses at once, nobody can be elected to change the configuration. So
+ * messages go to the addresses where members were found, until the configuration changes or a
+ * member names another address itself (moved_to in driver.h).
+ */
 #include "cluster/replica/members/moved.h"
 
 #include "cluster/replica/replica_private.h"

@@ -1,4 +1,5 @@
-/* Members that are found at another address than the configured one. */
+/* Passes the new addresses of members that have moved to the Raft loop, from the thread that found
+ * them. */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_MOVED_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_MOVED_H
 
@@ -10,10 +11,10 @@
 
 struct replica;
 
-/* Only moved.c writes it. */
+/* The addresses that the Raft loop has yet to take. Only moved.c writes this struct. */
 struct moved {
-    _Atomic bool any;      /* There are new entries */
-    pthread_mutex_t mutex; /* Guards the members below */
+    _Atomic bool any;      /* `members` has new entries */
+    pthread_mutex_t mutex; /* Guards `members` */
     struct moved_member {
         raft_id id; /* 0: this slot is free */
         char address[DRIVER_ADDRESS_BYTES];
@@ -22,7 +23,8 @@ struct moved {
 
 void moved_open(struct moved *moved);
 void moved_close(struct moved *moved);
-/* Raft loop. From then on, messages go to the addresses where members were found. */
+/* Gives the new addresses to the driver, which sends its messages there from then on. Call it on
+ * the Raft loop. */
 void moved_take(struct replica *replica);
 
 #endif

@@ -1,8 +1,10 @@
-/* This node's own row in the member table: its addresses and its version. Raft loop.
+/* Keeps this node's own row in the member table up to date: its addresses and its version. Runs on
+ * the Raft loop.
  *
- * Once a term, a leader sets its own row, and the cluster's id if there is none. It asks for its addresses until
- * it has them. Other nodes join
- * again (node/joiner.c) until their row is up to date. */
+ * Once a term, a leader sets its own row, and the cluster's id if there is none. If it is refused
+ * its addresses, it retries until it has them. Other nodes repeat their join (node/joiner.c) until
+ * their row is up to date.
+ */
 #include "cluster/replica/members/own_member.h"
 
 #include "cluster/replica/replica_private.h"
@@ -34,7 +36,8 @@ bool own_member_is_only_voter(const struct raft_configuration *configuration, ra
     return true;
 }
 
-/* Of this node's newest row, in the state or in the loaded entries. 0: there is none. */
+/* Returns the incarnation in this node's newest row, from the loaded log entries or else from the
+ * state. Returns 0 if there is no row. */
 static uint64_t stored_incarnation(const struct replica *replica)
 {
     const struct backend_loaded *loaded = &replica->backend.loaded;
@@ -51,7 +54,8 @@ static uint64_t stored_incarnation(const struct replica *replica)
     return applied != NULL ? applied->incarnation : 0;
 }
 
-/* Beside other voters nothing proves that log and vote are this member's, and not a copy of another one's. */
+/* The identity is restored only for a sole voter. If there are other voters, nothing proves that
+ * the log and the vote are this member's, and not a copy of another member's. */
 int own_member_recall(struct replica *replica, char *error_text, size_t error_text_size)
 {
     struct identity *own = &replica->identity;
@@ -78,7 +82,8 @@ int own_member_recall(struct replica *replica, char *error_text, size_t error_te
     return 0;
 }
 
-/* Whether this entry of the log sets this node's row. *ret_row is the last one that it sets. */
+/* Whether the log entry at `index` sets this node's row. If so, *ret_row gets the last such row of
+ * the entry. */
 static bool logged_row(const struct replica *replica, raft_index index,
                        struct command_member *ret_row)
 {
@@ -88,7 +93,8 @@ static bool logged_row(const struct replica *replica, raft_index index,
                               replica->identity.raft_id, ret_row);
 }
 
-/* This node's newest row: a node that was stopped right after it joined has it only in the log. */
+/* Finds this node's newest row, and returns false if there is none. Also searches the unapplied log
+ * entries: a node that was stopped right after it joined has its row only there. */
 static bool newest_row(const struct replica *replica, struct command_member *ret_row)
 {
     const struct command_member *applied =
@@ -103,9 +109,13 @@ static bool newest_row(const struct replica *replica, struct command_member *ret
     return found;
 }
 
-/* A copied directory comes from a cloned machine or a backup, for example. If both copies run, two
- * nodes vote and confirm entries as one. Only a copy can have this incarnation here, since this
- * node does not answer clients yet. */
+/* Asks whether a node with the same incarnation (the id of the data directory) answers at this
+ * member's client address. Such a node must be a second copy, since this node does not answer
+ * clients yet.
+ *
+ * A copied directory comes from a cloned machine or a backup, for example. If both copies ran, two
+ * nodes would vote and confirm entries as one.
+ */
 int own_member_check_copy(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
@@ -128,7 +138,8 @@ int own_member_check_copy(struct replica *replica, char *error_text, size_t erro
     return -1;
 }
 
-/* Looks at the committed configuration: another leader may take back a newer one. */
+/* Returns this node's server in the committed configuration, or NULL. An uncommitted configuration
+ * is ignored, because another leader may discard it. */
 static const struct raft_server *own_server(const struct replica *replica)
 {
     const struct raft_configuration *configuration = &replica->driver.configuration;
@@ -156,7 +167,8 @@ static uint64_t new_cluster_id(const struct replica *replica)
     return (replica->identity.incarnation ^ (clock_wall_ms() << 20)) | 1;
 }
 
-/* Nobody waits for this operation. It is freed when it ends. */
+/* Starts an internal REPLICA_JOIN that updates this node's row. Nobody waits for the operation, and
+ * it is freed when it ends. */
 static void row_set(struct replica *replica)
 {
     struct replica_operation *operation =
@@ -167,6 +179,7 @@ static void row_set(struct replica *replica)
     }
 }
 
+/* Proposes this node's row directly, without the checks of a join. */
 static void row_propose(struct replica *replica)
 {
     const struct replica_join *join = &replica->own_member.row.join;
@@ -182,8 +195,12 @@ static void row_propose(struct replica *replica)
     write_own(replica, command, bytes);
 }
 
-/* A restored state has the members of another cluster. One of them may have this node's name, and
- * still run: so the row is not set by a join. Returns whether it was necessary to set it. */
+/* Proposes the reset to a new cluster, and this node's row if the table lacks it. Returns whether
+ * it proposed the row.
+ *
+ * The row is not set by a join, because a restored state lists the members of another cluster. One
+ * of them may have this node's name, and may still run.
+ */
 static bool cluster_recover(struct replica *replica)
 {
     const struct identity *own = &replica->identity;
@@ -193,14 +210,16 @@ static bool cluster_recover(struct replica *replica)
         row_propose(replica);
     }
     recovery_propose(replica, new_cluster_id(replica));
-    if (!has_row) { /* The table may have been full */
+    if (!has_row) {
+        /* Propose the row again, because the table may have been full before the reset. */
         row_propose(replica);
     }
     return !has_row;
 }
 
-/* The leader is refused an address that another member has yet to give up. Its joiner cannot ask again: the table
- * leads it to the former address. */
+/* Retries the update of the leader's own addresses, once per election timeout. The update is
+ * refused while another member still has one of them. The joiner (node/joiner.c) cannot do the
+ * retry, because the member table directs it to the leader's former address. */
 static void row_set_again(struct replica *replica)
 {
     struct own_member *own = &replica->own_member;
@@ -245,7 +264,7 @@ void own_member_register(struct replica *replica)
 bool own_member_is_known(struct replica *replica)
 {
     const struct identity *own = &replica->identity;
-    /* In no cluster yet, except one that this node is about to form. */
+    /* A node without a cluster id needs no row: at most, it is about to found its own cluster. */
     if (own->cluster_id == 0) {
         return true;
     }

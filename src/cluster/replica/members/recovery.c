@@ -1,16 +1,18 @@
-/* Goes on alone after the majority is lost for good: force_new_cluster. At the start, and on the
- * Raft loop.
+/* Implements the setting force_new_cluster: after the majority is lost permanently, this node
+ * continues as a new cluster of one. Runs at the start, and on the Raft loop.
  *
  * The setting often stays where it was written, for example in a unit file. It must not separate
- * the node again at each start. So DIR/node remembers how far the recovery has come:
+ * the node from its cluster again at each start. So the identity file DIR/node stores how far the
+ * recovery has come:
  *
- *   recovery   started with the setting            started without it
- *   armed      no other member answers: begun      -
- *   begun      the same                            goes on, or armed if nothing had happened yet
- *   done       only a warning                      armed
+ *   state   start with the setting              start without the setting
+ *   armed   -> begun, if no member answers      nothing happens
+ *   begun   as for armed                        continue; -> armed, if the log is unchanged
+ *   done    only log a warning                  -> armed
  *
- * After `begun`, the log gets a configuration of this node alone. Once the node leads, the state
- * gets the id of a new cluster. The recovery is done when that is applied. */
+ * In the state `begun`, the log gets a configuration of this node alone. Once the node leads, it
+ * proposes the id of a new cluster. The recovery is done when that id is applied.
+ */
 #include "cluster/replica/members/recovery.h"
 
 #include "cluster/replica/replica_private.h"
@@ -34,7 +36,8 @@ static int recovery_store(struct replica *replica, uint64_t cluster_id,
     return 0;
 }
 
-/* Earlier programs did not store this. But the state knows whether a new cluster was formed. */
+/* Whether a recovery has been completed. Earlier releases did not store this in the identity file.
+ * For their files, the state's former cluster id shows that a new cluster was formed. */
 static bool is_done(const struct replica *replica)
 {
     return replica->identity.recovery == IDENTITY_RECOVERY_DONE ||
@@ -45,7 +48,8 @@ static bool is_done(const struct replica *replica)
 int recovery_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct identity *own = &replica->identity;
-    /* The last run formed a new cluster, but ended before it stored the new id. */
+    /* Store the new cluster id now, if the last run formed a new cluster but ended before storing
+     * it. */
     if (own->cluster_id != 0 && own->cluster_id == state_cluster_id_before(replica->state) &&
         recovery_store(replica, state_cluster_id(replica->state), IDENTITY_RECOVERY_DONE,
                        error_text, error_text_size) != 0) {
@@ -94,8 +98,8 @@ int recovery_resume(struct replica *replica, char *error_text, size_t error_text
     }
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     const unsigned n_members = configuration->n - (forming_is_under_way(replica) ? 1 : 0);
-    /* The log has the configuration of this node alone, but the state still has the old cluster's
-     * id. */
+    /* Continue an interrupted recovery: the log has the configuration of this node alone, but the
+     * state still has the old cluster's id. */
     if (n_members == 1 && configuration->servers[0].id == own->raft_id) {
         replica->recovery.due = true;
         return 0;
@@ -126,7 +130,8 @@ void recovery_propose(struct replica *replica, uint64_t cluster_id)
                                           clock_wall_ms(), &bytes);
     replica->recovery.due = false;
     write_own(replica, command, bytes);
-    /* Keeps out earlier releases, which cannot apply that command */
+    /* Raise the cluster version to keep out earlier releases, which cannot apply the reset command.
+     */
     cluster_version_raise(replica);
     log_warning("this node forms a new cluster alone: never start a member of the old cluster "
                 "with its old data directory");

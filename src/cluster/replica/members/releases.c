@@ -1,4 +1,5 @@
-/* See releases.h. */
+/* Asks the other members which release of the program they run, and answers such requests.
+ * releases.h describes the protocol. */
 #include "cluster/replica/members/releases.h"
 
 #include "cluster/replica/replica_private.h"
@@ -7,8 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Both kinds of frame have the sender's release. A lost one delays the answer by a round. `address` is for a
- * node that joins, and has no configuration yet. */
+/* Sends a request or an answer. Both carry this node's release. A lost frame delays the answer by
+ * one round. `address` may be NULL; a joining node needs it to answer, because it has no
+ * configuration yet. */
 static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to,
                        const char *address, uint64_t run, uint64_t round)
 {
@@ -57,7 +59,8 @@ const char *releases_ask(struct replica *replica, raft_id id)
     return asked != NULL && asked->release[0] != '\0' ? asked->release : NULL;
 }
 
-/* The oldest release that could be a member, among those that reject the question. */
+/* Returns the release to assume for a member that rejects the request: the oldest release before
+ * 0.4 that could be a member of this cluster. */
 static const char *release_that_rejects(const struct replica *replica)
 {
     const unsigned version = state_cluster_version(replica->state);

@@ -1,11 +1,13 @@
-/* Which release each member runs at this moment. Its row cannot tell: a node may have gone back to an earlier
- * release, which does not correct the row.
+/* Finds out which release each member runs at this moment. The member table cannot tell: a node may
+ * have gone back to an earlier release, which does not correct its row.
  *
- * So the leader asks the running process: FORWARD_RELEASE_WANTED, with the number of a round. FORWARD_RELEASE
- * has the same number, and the release as text. A release before 0.4 rejects the question as an outdated
- * message of Raft, and that is its answer. A round lasts one election timeout, and its answers end with it.
+ * So the leader asks the running process with FORWARD_RELEASE_WANTED, which carries the number of a
+ * round. The answer, FORWARD_RELEASE, has the same number and the release as a string. A release
+ * before 0.4 rejects the request as an outdated Raft message, and the rejection counts as its
+ * answer. A round lasts one election timeout, and then its answers are discarded.
  *
- * Raft loop. */
+ * Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_RELEASES_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_RELEASES_H
 
@@ -17,7 +19,7 @@
 
 struct replica;
 
-/* Only releases.c writes it. */
+/* The current round and its answers. Only releases.c writes it. */
 struct releases {
     uint64_t round, until_ms;
     size_t n_asked;
@@ -27,15 +29,19 @@ struct releases {
     } asked[STATE_MEMBERS_MAX];
 };
 
-/* For a leader. The member's answer in this round, valid until the next call. NULL: there is none yet. Asks
- * once in each round. For a release before 0.4, the answer is the oldest one that could be a member. */
+/* Returns the release that the member `id` has reported in this round, or NULL if it has not
+ * answered yet. Sends the request once in each round. The string is valid until the next call. For
+ * a release before 0.4, the result is the oldest release that could be a member. Call it only on
+ * the leader. */
 const char *releases_ask(struct replica *replica, raft_id id);
-/* Ends the round. */
+/* Ends the current round, so that releases_ask() asks all members again. */
 void releases_forget(struct releases *releases);
-/* Frames of the kinds FORWARD_RELEASE_WANTED and FORWARD_RELEASE. */
+/* Answers a FORWARD_RELEASE_WANTED frame with this node's release. */
 void releases_question_receive(struct replica *replica, const struct forward_frame *frame);
+/* Stores the release from a FORWARD_RELEASE frame, if the frame belongs to the current round. */
 void releases_answer_receive(struct replica *replica, const struct forward_frame *frame);
-/* That member has rejected a question, since its release does not know the kind. */
+/* Records that the member `by` has rejected the request, which means that its release is older than
+ * 0.4. */
 void releases_rejected(struct replica *replica, raft_id by);
 
 #endif

@@ -1,20 +1,25 @@
-/* Takes a member out of the cluster, or takes its vote. Raft loop; see change.c.
+/* Takes a member out of the cluster, or takes its vote. change.c calls the step functions on the
+ * Raft loop until the change is done. Each call acts on the first case that applies:
  *
- *   found                           next step
- *   it is this node, the leader     hand leadership over; the new leader continues
- *   server in the configuration     change the configuration to one without it, or without its vote
- *   its row                         propose MEMBER_REMOVE
+ *   case                            next step
+ *   the member is this leader       hand leadership over; the new leader continues
+ *   it is in the configuration      remove it, or only its vote, from the configuration
+ *   it is in the member table       propose MEMBER_REMOVE
  *   neither, change committed       done
  *
- * Refuses to take a vote if no quorum of the remaining voters answers, unless forced. The change itself
- * might still find its majority, but no later entry would. */
+ * Unless the request is forced, a vote is taken only if a quorum of the remaining voters answers.
+ * Otherwise the change itself might still be committed, but no later entry would.
+ */
 #include "cluster/replica/replica_private.h"
 
 #include <string.h>
 
-/* Otherwise stopping all nodes would leave the data with the last of them. */
+/* Voters may leave at their own request only while there are more than this many. Otherwise
+ * stopping all nodes would leave the only copy of the data with the last one. */
 #define STAYING_VOTERS 3
 
+/* Whether a majority of the voters other than `leaving` answers. With `force`, it is enough that
+ * one voter remains. Stores an explanation if the result is false. */
 static bool quorum_survives(const struct driver *driver, struct change *change,
                             const struct raft_server *leaving, const char *name)
 {
@@ -42,8 +47,8 @@ static bool quorum_survives(const struct driver *driver, struct change *change,
     return false;
 }
 
-/* Prepares a change of the configuration that takes the server's vote, if it has one. 0: the
- * configuration can change now. */
+/* Prepares the removal or demotion of the server: checks the quorum, hands over leadership if the
+ * server leads, and waits for other changes. Returns 0 if the configuration can change now. */
 static int vote_release(struct replica *replica, struct change *change,
                         const struct raft_server *server, const char *name)
 {
@@ -52,11 +57,12 @@ static int vote_release(struct replica *replica, struct change *change,
         return driver_newly_elected(driver) ? CHANGE_WAITS : REPLICA_CONFLICT;
     }
     if (server->id == driver->raft.id) {
-        /* The requester is then sent to the new leader, and asks there again. */
+        /* The leader first hands over. The requester is then sent to the new leader, and asks there
+         * again. */
         int result = handover_step(replica, change, "");
         return result == 0 ? CHANGE_WAITS : result;
     }
-    /* The server that is being caught up can continue later. */
+    /* Abort another server's catch-up instead of waiting for it. It can continue later. */
     if (driver->promoting != 0) {
         change_promotion_give_up(replica);
     }
@@ -120,6 +126,8 @@ int removal_step(struct replica *replica, struct change *change, const char *nam
 
 /* ---- Nodes that leave by themselves ---- */
 
+/* Checks whether a member that still has its data may leave at its own request. Returns 0 or
+ * REPLICA_CONFLICT. */
 static int departure_permit(struct replica *replica, struct change *change,
                             const struct command_member *row)
 {
@@ -145,7 +153,9 @@ static int departure_permit(struct replica *replica, struct change *change,
     return 0;
 }
 
-/* Without the same addresses, two nodes with one name would take each other's place at every restart. */
+/* Checks whether a node that has lost its data may remove its former membership. The member must be
+ * dead, and must have the node's addresses. Otherwise two nodes with one name would take each
+ * other's place at every restart. Returns 0, CHANGE_WAITS or REPLICA_CONFLICT. */
 static int loss_permit(struct replica *replica, struct change *change,
                        const struct command_member *row)
 {
@@ -161,7 +171,8 @@ static int loss_permit(struct replica *replica, struct change *change,
     if (result != 0 || !alive) {
         return result;
     }
-    /* An observer counts as alive for an election timeout after its last answer. */
+    /* Wait before refusing, because an observer counts as alive for an election timeout after its
+     * last answer. */
     if (replica_now_ms(replica) - change->began_ms <= replica->options.election_timeout_ms) {
         return CHANGE_WAITS;
     }
@@ -177,6 +188,6 @@ int leave_step(struct replica *replica, struct change *change)
     const int result = row == NULL                      ? 0
                        : request->join.incarnation != 0 ? departure_permit(replica, change, row)
                                                         : loss_permit(replica, change, row);
-    change->found = true; /* A node that is no member has what it asks for */
+    change->found = true; /* Leaving succeeds even if the node is not a member */
     return result != 0 ? result : removal_step(replica, change, request->name);
 }

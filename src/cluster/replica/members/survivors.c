@@ -1,4 +1,5 @@
-/* See survivors.h. */
+/* Probes the known addresses of the other members, to make sure that none of them runs before
+ * force_new_cluster takes effect. survivors.h has the rules. */
 #include "cluster/replica/members/survivors.h"
 
 #include "cluster/replica/replica_private.h"
@@ -8,25 +9,28 @@
 #include <stdio.h>
 #include <string.h>
 
-/* For each member, one of the state and one of the log. */
+/* Each member may have two rows: one in the state, and a newer one in the log. */
 #define ROWS_MAX (2 * STATE_MEMBERS_MAX)
-/* This node's address, those of the configuration, and for each row its own and a stranger's. */
+/* Capacity of search.settled: this node's address, the addresses in the configuration, and two for
+ * each row. These two are the row's peer address, and that of an unrelated node found at its client
+ * address. */
 #define SETTLED_MAX (1 + STATE_MEMBERS_MAX + 2 * ROWS_MAX)
-/* A slower stranger counts as a member that hangs. That errs on the safe side. */
+/* Timeout of a probe. An unrelated server that reacts more slowly counts as a member that hangs,
+ * which errs on the safe side. */
 #define KNOCK_MS 1000
 
 struct search {
     const struct replica *replica;
     struct command_member rows[ROWS_MAX];
     size_t n_rows;
-    /* Peer addresses at which no other member is */
+    /* Peer addresses that need no further probe, because no other member is there. */
     char settled[SETTLED_MAX][PREAMBLE_ADDRESS_BYTES];
     size_t n_settled;
     char *text;
     size_t text_size;
 };
 
-/* False: it was settled before. */
+/* Adds the address to search->settled. Returns false if it was already there. */
 static bool settle(struct search *search, const char *raft_address)
 {
     for (size_t i = 0; i < search->n_settled; i++) {
@@ -49,7 +53,8 @@ static bool client_address_has_member(struct search *search, const char *http_ad
         return false;
     }
     bool is_member = node.cluster_id == search->replica->identity.cluster_id;
-    /* A member may have formed a new cluster already. */
+    /* Also compare the node with each member's row, because a member may have formed a new cluster
+     * with another id. */
     for (size_t i = 0; i < search->n_rows; i++) {
         const struct command_member *row = &search->rows[i];
         is_member |= node.incarnation != 0 ? node.incarnation == row->incarnation
@@ -98,7 +103,8 @@ static bool peer_address_has_member(struct search *search, const char *raft_addr
     return true;
 }
 
-/* The state may lack the last changes of the members. The log has them. */
+/* Collects the members' rows from the state, and adds those rows from the log that differ. The
+ * state may lack the last membership changes. */
 static void rows_collect(struct search *search, const struct raft_configuration *logged)
 {
     struct state *state = search->replica->state;

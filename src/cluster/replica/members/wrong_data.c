@@ -1,4 +1,5 @@
-/* See wrong_data.h. */
+/* Writes and reads the files node.wrong and node.differs, which keep a node with the wrong data
+ * from serving after a restart. See wrong_data.h. */
 #include "cluster/replica/members/wrong_data.h"
 
 #include "cluster/replica/replica_private.h"
@@ -50,7 +51,9 @@ void wrong_data_note_difference(const struct replica_options *options, const cha
 {
     char path[PATH_MAX];
     difference_path_make(options, path);
-    if (note_write(path, "")) { /* Otherwise `rejoin` would take the data for an old copy */
+    if (note_write(path, "")) {
+        /* Write node.wrong only once node.differs exists. Otherwise the setting `rejoin` would take
+         * the data for an old copy, and delete it. */
         wrong_data_note(options, reason);
     }
 }
@@ -68,7 +71,9 @@ int wrong_data_open(struct replica *replica, char *error_text, size_t error_text
         if (errno != ENOENT) {
             return file_explain("read", path, error_text, error_text_size);
         }
-        if (differs > 0) { /* The operator goes on with this data */
+        if (differs > 0) {
+            /* The operator has removed node.wrong to continue with this data, so remove
+             * node.differs too. */
             (void)file_unlink(AT_FDCWD, difference_path);
         }
         return 0;

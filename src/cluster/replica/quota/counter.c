@@ -1,4 +1,6 @@
-/* See counter.h. The loop has no handle for the reader: it looks at it less and less often. */
+/* Lists the keys under each quota's prefix in the background, one page at a time, so that the
+ * ledger can count them. See counter.h. The engine's reader does not wake the Raft loop, so the
+ * counter polls it at growing intervals. */
 #include "cluster/replica/quota/counter.h"
 
 #define PAGE_KEYS      8192
@@ -7,6 +9,8 @@
 #define PAUSE_MS_MAX   1000
 #define AFTER_ERROR_MS 200
 
+/* Callback for a finished page. Passes the page to the ledger, and schedules the next one after a
+ * pause. A failed page is read again, but damage in the index ends the count of its account. */
 static void page_done(struct tiers_range *page, int status)
 {
     struct quota_counter *counter = page->owner;
@@ -20,6 +24,7 @@ static void page_done(struct tiers_range *page, int status)
     counter->due_ms = counter->now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
 }
 
+/* Starts reading a page for the next account that is not counted yet. The accounts take turns. */
 static void page_begin(struct quota_counter *counter, struct tiers *tiers, struct ledger *ledger)
 {
     do {
@@ -45,7 +50,8 @@ void quota_counter_turn(struct quota_counter *counter, struct tiers *tiers, stru
                         uint64_t now_ms)
 {
     counter->now_ms = now_ms;
-    if (counter->reader != NULL) { /* Cancelled pages return, too */
+    if (counter->reader != NULL) {
+        /* Poll even if no page is being read, because cancelled pages must be completed too. */
         tiers_reader_complete(counter->reader);
     }
     if (ledger->n_uncounted == 0) {

@@ -1,5 +1,16 @@
-/* See ledger.h. Entries are applied while a page is read, and only the page's position tells which of them it has seen.
- * So the changes of that time are kept, and those that came too late for the page are added with it. */
+/* Tracks how many bytes and keys each quota uses. ledger.h explains the accounts.
+ *
+ * An account starts with a count of its keys, page by page in key order. Log entries are applied
+ * meanwhile, so a change of a key is handled in one of three ways:
+ *
+ * - If the count has passed the key, the change is added at once.
+ * - If a page of the account is being read, the change is saved as a "late change". Only the
+ *   finished page tells which log index it has seen. The late changes that it has missed are then
+ *   added.
+ * - Otherwise the change is ignored, because a later page will see the key.
+ *
+ * Failure: if the late changes do not fit into their buffer, the page is read again.
+ */
 #include "cluster/replica/quota/ledger.h"
 
 #include "base/array.h"
@@ -11,14 +22,15 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* The key follows. */
+/* A change that was applied while a page was being read. In the buffer ledger->late, the key's
+ * bytes follow this header. */
 struct late_change {
     uint64_t index;
     struct quota_amount growth;
     size_t key_len;
 };
 
-/* ---- The filter ---- */
+/* ---- A bit filter that quickly rules out keys without a quota ---- */
 
 static size_t filter_bit(const struct ledger *ledger, const void *key)
 {
@@ -55,6 +67,8 @@ bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_l
 
 /* ---- Accounts ---- */
 
+/* Copies from an account of the previous ledger: the usage if both rules cover the same keys, and
+ * the statistics and token buckets if they have the same name. */
 static void account_inherit(struct quota_account *account, const struct quota_account *old)
 {
     const struct rule *rule = account->rule;
@@ -143,7 +157,8 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
         const size_t n_real = places_find(ledger, (const char *)key + FORM_STAGE_BYTES,
                                           key_len - FORM_STAGE_BYTES, places);
         for (size_t i = 0; i < n_real; i++) {
-            /* A rule that covers the key itself counts it only once. */
+            /* Skip the rollout account if the rule's prefix also matches the whole key, so that the
+             * rule does not count the key twice. */
             if (!text_begins(key, key_len, ledger->rule_of[places[i]]->prefix)) {
                 ret_places[n++] = (uint16_t)(ledger->n + places[i]);
             }
@@ -196,7 +211,8 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
         quota_amount_add(&growth, -1, quota_amount_of(key_len, former_len));
         if (has_passed(account, key, key_len)) {
             quota_amount_add(&account->used, 1, growth);
-            /* A count that has met damage lacks keys: see counter.h. */
+            /* Keep the usage from going negative. A count that met damage has missed some keys: see
+             * counter.h. */
             for (size_t m = 0; m < QUOTA_MEASURES; m++) {
                 account->used.of[m] = account->used.of[m] > 0 ? account->used.of[m] : 0;
             }
@@ -230,7 +246,9 @@ void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
     range->to = end;
     range->to_len = len;
     if (len > 0) {
-        end[len - 1]++; /* UTF-8 has no byte 0xff */
+        /* The first key after the prefix. The byte cannot overflow, because prefixes are UTF-8,
+         * which has no 0xff. */
+        end[len - 1]++;
     }
 }
 

@@ -1,19 +1,25 @@
-/* How much room the keys of each rule take. Every member keeps a ledger, so a new leader knows it at once.
+/* The ledger tracks the usage of the quotas. Each rule with a quota has an "account": the number
+ * and size of the keys that it covers. Every member keeps a ledger, so a new leader knows the usage
+ * at once.
  *
- * The keys of a rule are counted once, page by page. Each change of a key that the count has passed is added when it is
- * applied. So the usage is exact from the last page on. Pure except for memory.
+ * The keys of a rule are counted once, page by page. Once the count has passed a key, each change
+ * of that key is added when it is applied. So the usage is exact from the last page on. The
+ * functions do no I/O.
  *
- * Each rule has a second account, for its keys below FORM_STAGE. So a rollout is bounded, but takes no room from the real keys.
- * That account is counted only when a write needs it. */
+ * Each rule has a second account, the "rollout account", for the copies of its keys under
+ * FORM_STAGE (".rollout/"). So a rollout is bounded, but does not use up the quota of the real
+ * keys. That account is counted only when a write needs it.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_QUOTA_LEDGER_H
 #define TIERKV_CLUSTER_REPLICA_QUOTA_LEDGER_H
 
 #include "state/rules/rules.h"
 #include "tiers/sizes.h"
 
-/* What the index takes for a key, beside the key itself. */
+/* The index overhead that is charged for each key, in addition to the key and its value. */
 #define QUOTA_INDEX_BYTES 36
-/* Of the changes that are kept while a page is read. If they need more, the page is read again. */
+/* Memory limit for the changes that are saved while a page is read. If they need more, the page is
+ * read again. */
 #define LEDGER_LATE_BYTES_MAX (4u << 20)
 #define LEDGER_FILTER_WORDS   256
 
@@ -23,7 +29,7 @@ struct quota_amount {
     int64_t of[QUOTA_MEASURES];
 };
 
-/* The length may be TIERS_ABSENT. */
+/* Returns the bytes and keys that one key counts for. Both are 0 if value_len is TIERS_ABSENT. */
 static inline struct quota_amount quota_amount_of(size_t key_len, size_t value_len)
 {
     return value_len == TIERS_ABSENT
@@ -37,77 +43,92 @@ static inline void quota_amount_add(struct quota_amount *sum, int sign, struct q
     sum->of[QUOTA_KEYS] += sign * amount.of[QUOTA_KEYS];
 }
 
-/* Locks have a bucket of their own, so that the debt of a large document stops none. */
+/* The rate limit has two token buckets: one for writes that take a lock, and one for all other
+ * writes. So a large document that overdraws its bucket does not block locks. */
 enum quota_flow { QUOTA_DOCUMENTS, QUOTA_LOCKS, QUOTA_FLOWS };
 
 struct quota_bucket {
-    uint64_t full_ns; /* When it is full again */
-    int last_class;   /* Of the size of the write that was charged last */
+    uint64_t full_ns; /* The time at which the token bucket will be full again */
+    int last_class;   /* Size class of the last write that took tokens */
 };
 
 struct quota_account {
     const struct rule *rule;
-    struct quota_account *real; /* NULL, unless this is the rule's second account */
-    bool is_dormant;            /* Its count has not begun */
-    struct quota_amount used;   /* Until it is counted: by the keys up to `last` */
+    struct quota_account *real; /* In a rollout account: the rule's main account. Else NULL */
+    bool is_dormant; /* This is a rollout account, and no write has needed its count yet. */
+    /* The usage. Until is_counted is set, it covers only the keys up to `last`. */
+    struct quota_amount used;
     bool is_counted;
-    size_t last_len; /* 0: the count has passed no key */
+    size_t last_len; /* Length of `last`, the last key counted; 0: none yet */
     unsigned char last[TIERS_LONG_KEY_BYTES_MAX];
 
-    /* For verdict.c */
-    struct quota_amount in_flight; /* The most that charged writes can add */
-    bool has_freeing_write;        /* One of them needs the room that it frees itself */
+    /* verdict.c writes the next three fields. */
+    struct quota_amount in_flight; /* The most that accepted, unapplied writes can add */
+    bool has_freeing_write;        /* One of these writes fits only because it also frees space. */
     struct quota_bucket buckets[QUOTA_FLOWS];
-    /* For quotas.c */
+    /* quotas.c writes the remaining fields. */
     uint64_t refusals[RULE_OVER_RATE + 1];
-    uint64_t refused_ms, logged_ms; /* The last refusal, and the last one in the log; 0: none */
+    /* When a write was last refused, and when a warning about that was last logged; 0: never. */
+    uint64_t refused_ms, logged_ms;
     size_t n_parked, parked_bytes;
-    bool has_parked_write; /* A write waits until nothing is in flight */
+    bool has_parked_write; /* A write waits for this account's writes in flight to finish */
 };
 
 struct ledger {
     const struct rules *rules;
-    bool has_changed;             /* Some usage, since the owner has cleared this */
-    size_t n_uncounted;           /* Accounts that are not dormant */
-    struct quota_account *paging; /* Whose page is being read; or NULL */
+    bool has_changed;   /* Some usage has changed since the owner cleared this flag */
+    size_t n_uncounted; /* Number of accounts still being counted, without the dormant ones. */
+    struct quota_account *paging; /* The account for which a page is being read, or NULL */
     unsigned char *late;          /* Changes that this page may have missed */
     size_t late_bytes, late_capacity;
     bool late_are_lost;
-    /* A bit for the first bytes of each prefix, as many as the shortest has */
+    /* A filter for ledger_may_match(). Each rule sets one bit, chosen by a hash of the first
+     * filter_len bytes of its prefix. filter_len is the length of the shortest prefix. */
     size_t filter_len;
     uint64_t filter[LEDGER_FILTER_WORDS];
     size_t n;
-    const struct rule *rule_of[RULES_MAX]; /* Those of the accounts, close together for a search */
-    struct quota_account accounts[]; /* `n` in the order of the rules, then their second ones */
+    /* The rule of each main account, in a compact array for fast searches. */
+    const struct rule *rule_of[RULES_MAX];
+    /* `n` main accounts in the order of the rules, followed by their `n` rollout accounts. */
+    struct quota_account accounts[];
 };
 
-/* Has an account for each rule about room, and a reference to `rules`. It takes over from `before`, which may be NULL,
- * the counts of the same prefix and suffix, and the buckets of unchanged rates. Nothing is in flight, and no page is
- * being read. NULL: out of memory. */
+/* Creates a ledger with accounts for each rule that has a quota, and takes a reference to `rules`.
+ * Returns NULL if memory runs out.
+ *
+ * From the previous ledger `before`, which may be NULL, it copies the counts of rules with the same
+ * prefix and suffix, and the token buckets of unchanged rates. The new ledger has no writes in
+ * flight, and no page being read.
+ */
 struct ledger *ledger_new(const struct rules *rules, const struct ledger *before);
-/* `ledger` may be NULL. */
+/* Frees the ledger, which may be NULL. */
 void ledger_free(struct ledger *ledger);
 
-/* Cheap. False: the key surely has no account. */
+/* Quickly tests whether a quota may cover the key. If it returns false, certainly none does. */
 bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_len);
-/* Returns how many accounts the key has, and their places. */
+/* Finds the accounts that cover the key. Returns their number, and puts their indexes into
+ * ret_places. */
 size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len,
                     uint16_t ret_places[static RULES_MAX]);
-/* The entry of that log index has changed a key. Either length may be TIERS_ABSENT. */
+/* Updates the usage after the log entry `index` has changed a key's value from former_len to
+ * value_len bytes. Either length may be TIERS_ABSENT. */
 void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size_t key_len,
                     size_t former_len, size_t value_len);
 
-/* Has the account counted, if it is dormant. */
+/* Requests the count of a dormant account. Does nothing for other accounts. */
 void ledger_wake(struct ledger *ledger, struct quota_account *account);
-/* Sets the bounds of the next page of an account that is not counted. They point into the account, its rule and `end`.
- * The page must have room for two keys. */
+/* Sets in `range` the bounds of the next page for an account that is not counted yet. The bounds
+ * point into the account and into the buffer `end`. The page must have room for at least two keys.
+ */
 void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
                        struct tiers_range *range,
                        unsigned char end[static TIERS_LONG_KEY_BYTES_MAX]);
-/* Takes its rows, `more` and `position`. NULL: the page could not be read. */
+/* Adds a finished page to the count, using the rows, `more` and `position` of `range`. Pass NULL if
+ * the page could not be read. */
 void ledger_page_end(struct ledger *ledger, const struct tiers_range *range);
 
-/* The larger of the used fractions of the two limits; 0 without any. */
+/* Returns the used fraction of the byte limit or of the key limit, whichever is larger. Returns 0
+ * if the rule has neither limit. */
 double quota_account_share(const struct quota_account *account);
 
 #endif

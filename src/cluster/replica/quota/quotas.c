@@ -1,4 +1,15 @@
-/* See quotas.h. */
+/* The quota stage of the write path (see quotas.h). verdict.c decides whether a write fits, and
+ * this file queues the writes that cannot be decided at once.
+ *
+ * 1. A write is first judged as if all its keys were new. Far from a limit it passes at once.
+ * 2. Otherwise it enters the queue `fresh`, and moves to `reading` while the present sizes of its
+ *    keys are loaded.
+ * 3. With these sizes it is judged again. It passes, is refused, or is "parked".
+ * 4. A parked write returns to step 2 when its quota's keys are counted, the writes in flight have
+ *    ended, or the rules or the leadership have changed.
+ *
+ * Failure: a write that cannot be parked any longer returns as REPLICA_BUSY or REPLICA_NO_LEADER.
+ */
 #include "cluster/replica/quota/quotas.h"
 
 #include "cluster/replica/operation_private.h"
@@ -13,8 +24,9 @@
 #include <stdlib.h>
 
 #define WAIT_TIMEOUTS 4
-#define LOG_PAUSE_MS  60000 /* For each rule */
-/* Beside 0 and the statuses of replica_not_leader_status(): it leads, but may lack entries or have been deposed. */
+#define LOG_PAUSE_MS  60000 /* Minimum time between two warnings about the same rule */
+/* A result of leader_status_of(): this node leads, but may not have applied all entries, or may
+ * have been deposed. */
 #define LEADER_UNCONFIRMED 1
 
 static_assert(RULES_MAX <= REPLICA_QUOTAS_MAX, "each rule may be about room");
@@ -59,14 +71,16 @@ static size_t held_count(const struct quotas *quotas)
     return quotas->fresh.n + quotas->reading.n + quotas->parked.n;
 }
 
-/* `account`, which it waits for, may be NULL. Returns STAGE_HOLD, or that status if it cannot wait. */
+/* Parks a write that waits for `account`, or for a confirmed leader if `account` is NULL. Returns
+ * STAGE_HOLD, or `status` if the write has timed out or too many writes wait. */
 static int write_park(struct replica *replica, struct replica_operation *operation,
                       struct quota_account *account, int status)
 {
     struct queue *queue = &replica->queue;
     struct operation_load own = {0};
     if (account != NULL) {
-        /* They count twice: a rule gets a quarter of the limit. */
+        /* Count the account's parked writes twice. limit_may_hold() allows half of the limit, so
+         * one rule gets a quarter. */
         own = (struct operation_load){2 * account->n_parked, 2 * account->parked_bytes};
     }
     if (replica_now_ms(replica) >= operation->until_ms ||
@@ -81,7 +95,8 @@ static int write_park(struct replica *replica, struct replica_operation *operati
     return STAGE_HOLD;
 }
 
-/* Parked writes go before those that have arrived since. */
+/* Moves all parked writes to the front of `fresh`, so that they are judged again before the newer
+ * writes. */
 static void parked_wake(struct quotas *quotas)
 {
     queue_join(&quotas->parked, &quotas->fresh);
@@ -96,7 +111,8 @@ static void parked_wake(struct quotas *quotas)
 
 /* ---- Verdicts ---- */
 
-/* 0: this node's state may refuse a write. */
+/* Returns 0 if this node is a confirmed leader, whose state is current enough to refuse a write.
+ * Otherwise returns LEADER_UNCONFIRMED, or the result of replica_not_leader_status(). */
 static int leader_status_of(struct replica *replica)
 {
     if (!driver_is_leader(&replica->driver)) {
@@ -123,7 +139,8 @@ static int write_refuse(struct replica *replica, struct replica_operation *opera
                         const struct quota_verdict *verdict)
 {
     const struct command_view command = command_of(operation);
-    /* Its first try was carried out, and may have used up the quota. It only fetches the result. */
+    /* Let the retry of a completed request pass, because it only fetches the stored result. Its
+     * first try may be what used up the quota. */
     if (!operation->is_dry && command_has_request(operation->command) &&
         state_is_repetition(replica->state, &command)) {
         return STAGE_PASS;
@@ -146,7 +163,8 @@ static void write_charge(struct replica *replica, struct replica_operation *oper
     operation->is_charged = true;
 }
 
-/* `behind`: it waits behind the parked writes of this account. NULL: it waits for the sizes of its keys. */
+/* Queues a write that cannot be judged yet, and sets its deadline. If `behind` is set, the write is
+ * parked behind the parked writes of that account. Otherwise it waits for the sizes of its keys. */
 static int write_delay(struct replica *replica, struct replica_operation *operation,
                        struct quota_account *behind)
 {
@@ -155,7 +173,8 @@ static int write_delay(struct replica *replica, struct replica_operation *operat
     if (behind != NULL) {
         return write_park(replica, operation, behind, REPLICA_BUSY);
     }
-    /* Unless the disk is being read, it waits only for the end of the turn. */
+    /* Limit the queue only while the disk is being read. Otherwise the write waits only until the
+     * end of this turn. */
     if (replica->quotas.preloads &&
         !queue_may_hold(&replica->queue, &replica->quotas.fresh, OPERATION_WAITS_FOR_QUOTA)) {
         return REPLICA_BUSY;
@@ -164,7 +183,8 @@ static int write_delay(struct replica *replica, struct replica_operation *operat
     return STAGE_HOLD;
 }
 
-/* Not inline, so that writes outside all rules do not pay for its frame. */
+/* Judges a write without the present sizes of its keys, and queues it if that does not decide. Not
+ * inlined, so that writes outside all quotas do not pay for its stack frame. */
 __attribute__((noinline)) static int write_judge_unsized(struct replica *replica,
                                                          struct replica_operation *operation)
 {
@@ -220,7 +240,8 @@ void quotas_carry(struct quotas *quotas, struct replica_operation *operation)
     operation->is_charged = true;
 }
 
-/* A key that cannot be looked up counts as new. */
+/* Returns the length of the key's present value, or TIERS_ABSENT. A key that cannot be looked up
+ * counts as absent. */
 static size_t size_find(void *tiers, const void *key, size_t key_len)
 {
     size_t value_len = TIERS_ABSENT;
@@ -228,6 +249,8 @@ static size_t size_find(void *tiers, const void *key, size_t key_len)
     return value_len;
 }
 
+/* Judges a write once the present sizes of its keys are in memory. Returns STAGE_PASS, STAGE_HOLD
+ * if the write was parked, or a REPLICA_ code. */
 static int write_judge(struct replica *replica, struct replica_operation *operation)
 {
     const struct command_view command = command_of(operation);
@@ -295,6 +318,8 @@ static void reading_end(struct replica *replica)
     }
 }
 
+/* Advances the queued writes: wakes the parked ones if that is due, loads the sizes of their keys,
+ * and judges those whose sizes are in memory. */
 static void writes_turn(struct replica *replica)
 {
     struct quotas *quotas = &replica->quotas;
@@ -305,7 +330,8 @@ static void writes_turn(struct replica *replica)
         parked_wake(quotas);
     }
     quotas->leader_status = leader_status;
-    if (leader_status != 0) { /* No size is needed */
+    if (leader_status != 0) {
+        /* Only a confirmed leader judges writes, so park or fail them without loading any sizes. */
         queue_join(&quotas->reading, &quotas->fresh);
         reading_end(replica);
     }
@@ -362,6 +388,7 @@ bool quotas_renew(struct replica *replica)
     return true;
 }
 
+/* Publishes the ledger's usage for other threads, which read it with replica_quotas(). */
 static void usage_show(struct quotas *quotas)
 {
     struct ledger *ledger = quotas->ledger;

@@ -1,11 +1,16 @@
-/* Enforces the rules about room. Every member keeps the ledger. The leader asks for a verdict on each write before it
- * is proposed, whichever node has sent it.
+/* Enforces the quotas of the rules: limits on bytes, keys and write rate. Every member tracks the
+ * usage in a ledger (ledger.h). The leader checks each write before it is proposed, whichever node
+ * has sent it.
  *
- * Most writes pass or return at once. Near a limit a write stays until the end of the turn, or until the sizes of its
- * keys are in memory. It is parked if it has to wait for a count, for writes in flight, or for a sure leader.
+ * Most writes pass or are refused at once. Near a limit, a write waits until the end of the loop's
+ * turn, or until the present sizes of its keys are in memory. It is "parked" if it has to wait
+ * longer: for the count of a quota's keys, for writes in flight, or for the confirmation of this
+ * leader.
  *
- * Failure: a write returns as REPLICA_BUSY after four election timeouts, and at once if too many wait (limit.h). Those of
- * one rule take a quarter of the limit at most. Raft loop. */
+ * Failure: a write returns as REPLICA_BUSY after four election timeouts, or at once if too many
+ * writes wait (limit.h). The parked writes of one rule may take a quarter of that limit. Runs on
+ * the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_QUOTA_QUOTAS_H
 #define TIERKV_CLUSTER_REPLICA_QUOTA_QUOTAS_H
 
@@ -15,48 +20,56 @@
 
 #include <pthread.h>
 
-/* Only quotas.c writes it. */
+/* State of the quota stage. Only quotas.c writes it. */
 struct quotas {
-    struct ledger *ledger; /* Never NULL once it is open */
-    bool are_in_force;     /* It has an account */
+    struct ledger *ledger; /* Never NULL after a successful quotas_open() */
+    bool are_in_force;     /* At least one rule has a quota */
     struct quota_counter counter;
     struct tiers_preload *preload;
-    bool preloads;     /* It waits for the disk */
-    uint64_t applying; /* The index of the entry that is applied, or was last */
-    /* Writes that have arrived, those whose keys are being read, and those that wait */
+    bool preloads;     /* `preload` is reading the sizes of keys from the disk */
+    uint64_t applying; /* Log index of the entry being applied, or of the last one applied */
+    /* The held writes: those that have just arrived, those whose keys' sizes are being read, and
+     * those that wait longer. */
     struct operation_queue fresh, reading, parked;
     bool parked_are_due;
-    int leader_status;     /* Of this node, when writes were judged last */
+    int leader_status;     /* Result of leader_status_of() when writes were last judged */
     pthread_mutex_t mutex; /* Guards `shown` */
     struct replica_quotas shown;
 };
 
-/* 0, or -1: out of memory. Call quotas_close in either case. */
+/* Initializes replica->quotas. Returns 0, or -1 if memory runs out. Call quotas_close() in either
+ * case. */
 int quotas_open(struct replica *replica);
 void quotas_close(struct replica *replica);
 
-/* The stage. A write that passes is charged, unless it has is_dry or no quota covers it. */
+/* Runs the quota stage for a write. Returns STAGE_PASS, STAGE_HOLD or a REPLICA_ code
+ * (write/stage.h). A write that passes is "charged": space is reserved for it, and it counts
+ * against the rate limit. A dry run, or a write that no quota covers, is not charged. */
 int quotas_take(struct replica *replica, struct replica_operation *operation);
-/* Ends the charge of a write that is no longer pending or in flight. `refunds`: it has changed nothing. */
+/* Releases the space reserved for a write that is no longer pending or in flight. Set `refunds` if
+ * the write has changed nothing, so that it does not count against the rate limit. */
 void quotas_settle(struct quotas *quotas, struct replica_operation *operation, bool refunds);
 
-/* Whether the state has other rules than the ledger. */
+/* Whether the rules in the state have changed since the ledger was created. */
 bool quotas_are_outdated(const struct replica *replica);
-/* Begins a ledger for those rules. No pending write may be charged, and the caller passes each write in flight to
- * quotas_carry. False: out of memory, and the old rules hold. */
+/* Replaces the ledger by one for the state's current rules. The caller must first settle all
+ * pending writes, and afterwards pass each write in flight to quotas_carry(). Returns false if
+ * memory runs out; the old rules then stay in force. */
 bool quotas_renew(struct replica *replica);
+/* Reserves space in a new ledger for a write that is already in the log. */
 void quotas_carry(struct quotas *quotas, struct replica_operation *operation);
 
-/* Before an entry is applied. */
+/* Records the log index of the entry that is about to be applied. */
 static inline void quotas_applying(struct quotas *quotas, uint64_t index)
 {
     quotas->applying = index;
 }
-/* In each turn of the loop, before writes are proposed. */
+/* Advances the counting and the held writes, and publishes the usage. Call it in each turn of the
+ * Raft loop, before writes are proposed. */
 void quotas_turn(struct replica *replica);
-/* When the next turn is needed; 0: at no certain time. */
+/* Returns the time by which quotas_turn() must run again, or 0 if there is no deadline. */
 uint64_t quotas_due_ms(const struct quotas *quotas);
-/* The loop ends: returns all writes. */
+/* Fails all held writes with `status`. Call it when the Raft loop ends. */
 void quotas_abandon(struct replica *replica, int status);
 
 #endif

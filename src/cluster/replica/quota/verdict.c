@@ -1,4 +1,12 @@
-/* See verdict.h. A bucket is the time at which it is full again, and a token the time that its byte takes. */
+/* Decides whether a write fits the quotas. verdict.h has the rules.
+ *
+ * 1. Sum up the write's "demand" on each account of the ledger, as if all its keys were new.
+ * 2. If the present sizes of its keys are given, compute how much each account really grows.
+ * 3. Check the limits on bytes and keys, and then the rate limit. The strictest result wins.
+ *
+ * A token bucket is stored as the time at which it will be full again. A write moves that time by
+ * as long as its bytes take at the allowed rate.
+ */
 #include "cluster/replica/quota/verdict.h"
 
 #include "base/key.h"
@@ -11,21 +19,25 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define BURST_NS  SECOND_NS
-/* A lock or a candidate with a longer value takes its tokens as a document does. */
+/* A write that takes a lock or stands in an election uses the token bucket for locks only if its
+ * value is at most this long. */
 #define LOCK_BYTES_MAX 512
-/* Of a rollout's plan, without the names of its keys. */
+/* Space allowed for the plan of a rollout, in addition to the key names in it. */
 #define PLAN_BYTES 4096
 
-/* What a write asks of one account. */
+/* How much one write would add to one quota account. */
 struct demand {
     struct quota_account *account;
-    struct quota_amount most; /* If all its keys are new */
-    /* With sizes: what its keys add, without and with those that shrink or go. Another write in flight may free the
-     * same room, so only the first is safe beside one */
+    struct quota_amount most; /* The growth if all keys of the write are new */
+    /* The real growth, known only with the present sizes. `gross` sums the keys that grow. `net`
+     * also subtracts the keys that shrink or are deleted. Only `gross` is safe while another write
+     * is in flight, because that write may free the same space. */
     struct quota_amount gross, net;
-    uint64_t flow_bytes[QUOTA_FLOWS];             /* The bytes of `most` */
-    bool puts;                                    /* Otherwise it only releases */
-    struct tiers_key key, grower[QUOTA_MEASURES]; /* Its first key, and the first ones that grow */
+    uint64_t flow_bytes[QUOTA_FLOWS]; /* The bytes of `most`, split by token bucket */
+    bool puts;                        /* False if the write only releases locks */
+    /* Keys to name in a refusal: the write's first key in this account, and for each measure the
+     * first key that grows. */
+    struct tiers_key key, grower[QUOTA_MEASURES];
 };
 
 struct demands {
@@ -33,14 +45,15 @@ struct demands {
     struct demand items[2 * RULES_MAX];
 };
 
-/* ---- Demands ---- */
+/* ---- How much a write adds to each account ---- */
 
 static bool is_charged(const struct command_op *op)
 {
     return command_op_puts(op) && (op->type != COMMAND_OP_UNLOCK || op->value_len > 0);
 }
 
-/* The key of etcd's mutex ends with its lease. Vault writes its name there once it has the lock. */
+/* Whether the operation writes the key of an etcd mutex, which ends with the id of its lease. Vault
+ * writes its name to that key once it has the lock. */
 static bool is_of_mutex(const struct command_op *op)
 {
     char end[sizeof("/") + 16];
@@ -59,14 +72,17 @@ static enum quota_flow flow_of(const struct command_op *op, bool is_guarded)
                : QUOTA_DOCUMENTS;
 }
 
-/* The steps of a rollout must not wait for the debt of its candidates. */
+/* Whether the operation writes the plan of a rollout: a leased key in a rollout account that is
+ * named like a prefix. Plans are exempt from the rate limit, so that the rollout's steps do not
+ * wait for the tokens that its new values have used. */
 static bool is_plan(const struct quota_account *account, const struct command_op *op)
 {
     return account->real != NULL && op->lease != 0 &&
            ispunct(((const unsigned char *)op->key)[op->key_len - 1]);
 }
 
-/* Without `adds`, NULL if the account has none. */
+/* Returns the demand on `account`. If there is none yet, adds one if `adds` is set, and otherwise
+ * returns NULL. */
 static struct demand *demand_of(struct demands *demands, struct quota_account *account,
                                 const struct command_op *op, bool adds)
 {
@@ -82,6 +98,7 @@ static struct demand *demand_of(struct demands *demands, struct quota_account *a
     return &demands->items[demands->n++];
 }
 
+/* Computes the command's demand on each account that it writes to, as if all its keys were new. */
 static void demands_find(struct ledger *ledger, struct command_view command,
                          struct demands *ret_demands)
 {
@@ -106,13 +123,13 @@ static void demands_find(struct ledger *ledger, struct command_view command,
     }
 }
 
-/* The last state of a key. */
+/* The value length that a put or a delete leaves a key with. */
 struct change {
     struct tiers_key key;
     size_t value_len;
 };
 
-/* By key, then by the place in the command. */
+/* Orders changes by key, and changes of the same key by their position in the command. */
 static int change_order(const void *left, const void *right)
 {
     const struct tiers_key *a = &((const struct change *)left)->key;
@@ -121,6 +138,7 @@ static int change_order(const void *left, const void *right)
     return order != 0 ? order : (a->bytes > b->bytes) - (a->bytes < b->bytes);
 }
 
+/* Adds the difference between a key's new and present size to the demands on its accounts. */
 static void growth_add(struct ledger *ledger, struct demands *demands, const struct change *change,
                        const struct verdict_sizes *sizes)
 {
@@ -145,7 +163,9 @@ static void growth_add(struct ledger *ledger, struct demands *demands, const str
     }
 }
 
-/* What a range deletes is not known, and frees no room for the same write. False: out of memory. */
+/* Computes `gross` and `net` of each demand from the last change of each key. Range deletes are
+ * ignored, because their keys are not known, so they free no space for the same write. Returns
+ * false if memory runs out. */
 static bool growth_find(struct ledger *ledger, struct command_view command,
                         const struct verdict_sizes *sizes, struct demands *demands)
 {
@@ -174,10 +194,14 @@ static bool growth_find(struct ledger *ledger, struct command_view command,
     return true;
 }
 
-/* ---- Bytes and keys ---- */
+/* ---- Limits on bytes and keys ---- */
 
-/* A change that fits the real keys must fit as a rollout, even if they are over their limit. Its plan names each candidate
- * again, and each key that it deletes. */
+/* Returns the account's limit on bytes or keys; 0 means no limit.
+ *
+ * A rollout account gets a larger limit. Any change that the real keys could take must also fit as
+ * a rollout, even if they are over their limit. And the rollout's plan repeats the name of each key
+ * that it writes or deletes.
+ */
 static uint64_t limit_of(const struct quota_account *account, enum quota_measure measure)
 {
     const uint64_t limit =
@@ -189,6 +213,7 @@ static uint64_t limit_of(const struct quota_account *account, enum quota_measure
     return 2 * (used > limit ? used : limit) + (measure == QUOTA_BYTES ? used + PLAN_BYTES : 0);
 }
 
+/* Judges a demand against one limit of its account: bytes or keys. */
 static enum verdict_kind room_judge(const struct demand *demand, enum quota_measure measure,
                                     bool has_sizes)
 {
@@ -200,8 +225,9 @@ static enum verdict_kind room_judge(const struct demand *demand, enum quota_meas
     if (limit == 0) {
         return VERDICT_FITS;
     }
-    if (growth ==
-        0) { /* This write may recreate a key that a write in flight deletes to make room */
+    if (growth == 0) {
+        /* A write that adds nothing fits. But it waits for a write in flight that deletes keys to
+         * make room, because it might recreate one of them. */
         return account->has_freeing_write ? VERDICT_WAITS_FOR_WRITES : VERDICT_FITS;
     }
     const bool fits = account->is_counted && (uint64_t)(used + in_flight + growth) <= limit;
@@ -237,22 +263,24 @@ static struct quota_verdict room_verdict(const struct demands *demands, bool has
     return verdict;
 }
 
-/* ---- The rate ---- */
+/* ---- The rate limit ---- */
 
-/* A command has 1 GiB at most, so this does not overflow. 0 without a rate. */
+/* Returns how long the demand's bytes take at the rule's rate, or 0 if the rule has no rate limit.
+ * A command has 1 GiB at most, so the product does not overflow. */
 static uint64_t cost_ns(const struct demand *demand, enum quota_flow flow)
 {
     const uint64_t rate = demand->account->rule->write_bytes_per_second;
     return rate != 0 ? demand->flow_bytes[flow] * SECOND_NS / rate : 0;
 }
 
-/* Sizes of one class differ by less than a factor of 4. */
+/* Returns the size class of a write. Sizes in one class differ by less than a factor of 4. */
 static int class_of(uint64_t bytes)
 {
     return __builtin_clzll(bytes) / 2;
 }
 
-/* 0 or less: none. */
+/* Returns how long the write must wait for the token bucket of `flow`. A result of 0 or less means
+ * no wait. */
 static int64_t wait_ns(const struct demand *demand, enum quota_flow flow, uint64_t now_ns)
 {
     const struct quota_bucket *bucket = &demand->account->buckets[flow];
@@ -264,7 +292,8 @@ static int64_t wait_ns(const struct demand *demand, enum quota_flow flow, uint64
     return (int64_t)bucket->full_ns - (int64_t)(now_ns + BURST_NS + credit_ns);
 }
 
-/* The longest wait decides, so that all buckets take the write after it. */
+/* Judges the demands against the rate limits. A refusal reports the longest wait, so that all
+ * buckets accept a retry after that time. */
 static struct quota_verdict rate_verdict(const struct demands *demands, bool has_sizes,
                                          uint64_t now_ns)
 {
@@ -320,7 +349,8 @@ struct quota_verdict verdict_find(struct ledger *ledger, const struct command_vi
     if (sizes != NULL && !growth_find(ledger, *command, sizes, &demands)) {
         return (struct quota_verdict){.kind = VERDICT_NO_MEMORY};
     }
-    /* The rate promises success after a wait, so a lack of room is told first. */
+    /* Report a lack of space first, because a refusal by the rate limit promises success after a
+     * wait. */
     const struct quota_verdict room = room_verdict(&demands, sizes != NULL);
     if (room.kind >= VERDICT_NEEDS_SIZES) {
         return room;

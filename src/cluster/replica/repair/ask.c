@@ -1,19 +1,28 @@
-/* Makes the attempts to repair this node's values: see repair.h.
+/* Fetches good copies of this node's damaged values from other members (see repair.h). An "attempt"
+ * is the work on one value.
  *
- * An attempt asks one member at a time, first the one that has answered last. It turns to the next one after a
- * refusal or a short wait, but still takes a late answer: all good copies have the same bytes. Members that have
- * not refused are asked again, in ever longer rounds. At last the attempt reads this node's own copy.
+ * An attempt asks one member at a time, starting with the member that delivered most recently. It
+ * moves to the next member after a refusal or a short wait. It still accepts a late answer, because
+ * all good copies have the same bytes. Members that have not refused are asked again, in rounds
+ * that grow longer. As a last resort, the attempt reads this node's own copy again.
  *
- *   DUE ──question──▶ ASKED ──the last part──▶ repaired
- *    ▲                  │ │
- *    └─a part, or the───┘ └─nobody is left──▶ OWN ──▶ repaired, lost, or postponed
- *      next member                             └──a member is ahead──▶ parked until this node has caught up
+ *   state   event                             next
+ *   DUE     a request is sent                 ASKED
+ *   ASKED   a part of the value arrives       DUE; after the last part the value is repaired
+ *   ASKED   a refusal, or a timeout           DUE for the next member; OWN if none is left
+ *   OWN     the own copy is good              the value is repaired
+ *   OWN     it is bad, a member is ahead      parked until this node has caught up
+ *   OWN     it is bad, no member is ahead     the value is lost, or the attempt is postponed
  *
- * A value is lost only if all members have refused. Else the attempt is postponed, which frees its place.
+ * A value is lost only if all members have refused. Otherwise the attempt is postponed, which makes
+ * room for another attempt.
  *
- * A member that is ahead has overwritten the key. This node will do so too, and then needs no copy.
+ * A member that is ahead in the log and has another version has overwritten the key. This node will
+ * do so too, and then needs no copy.
  *
- * Waits are counted in ticks, so that a pause of this process blames no member. */
+ * Waits are counted in timer ticks, so that a pause of this process does not make a member look
+ * silent.
+ */
 #include "base/number.h"
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
@@ -22,34 +31,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Further values stay in the engine's list, which also bounds parked ones. */
+/* Limit on concurrent attempts. Further values stay in the engine's list of damaged values, whose
+ * size also bounds the number of parked attempts. */
 #define ATTEMPTS_MAX   64
 #define PART_BYTES_MIN 1024
-/* The first round waits so long for each member. */
+/* How long the first round waits for each member before it asks the next. */
 #define SLOW_TICKS 3
-/* A member is given up after this long without a word, or after two election timeouts if that is longer. */
+/* A member counts as silent after this many ticks without an answer, or after two election timeouts
+ * if that is longer. */
 #define SILENT_TICKS_MIN 20
-/* All are given up after five times as long without a part. */
+/* An attempt stops asking if no part has arrived for this many times silent_ticks(). */
 #define STALLED_SILENCES 5
-/* Sooner at the start of a first attempt, so that its reader learns the cause before its request times out. */
+/* Replaces STALLED_SILENCES until a value's first attempt gets its first part. The shorter wait
+ * lets a waiting reader learn the cause before its request times out. */
 #define STALLED_SILENCES_FIRST 2
-/* The silence of a member that was not asked for so long proves nothing any more. */
+/* If a member was not asked for this long, its earlier silence is forgotten. */
 #define SILENCE_VALID_MS 5000
 
 struct repair_attempt {
     struct repair_attempt *next;
     enum { ATTEMPT_DUE, ATTEMPT_ASKED, ATTEMPT_OWN, ATTEMPT_OVER } state;
     uint64_t number;
-    bool is_awaited;      /* By a reader, as of the last tick */
-    uint64_t began_index; /* What this node had applied */
-    uint64_t ahead_index; /* The highest of a member with another version */
-    unsigned member;      /* Who is asked */
-    uint64_t asked;       /* Bits of members: in this round */
-    uint64_t refused;     /* For good */
+    bool is_awaited;      /* A reader waits for the value, as of the last tick */
+    uint64_t began_index; /* This node's applied log index when the attempt began */
+    uint64_t ahead_index; /* Highest applied index among members with another version */
+    unsigned member;      /* Index of the member being asked */
+    uint64_t asked;       /* Bit mask of the members asked in this round */
+    uint64_t refused;     /* Bit mask of the members that have refused; not asked again */
     unsigned round;
-    unsigned ticks, stalled_ticks; /* Since the last question; since the last part */
+    unsigned ticks, stalled_ticks; /* Ticks since the last request, and since the last part */
     uint64_t sent_ms;
-    unsigned char *parts; /* Of a value that has several, up to question.offset */
+    /* Collects a value that arrives in several parts. Filled up to question.offset. */
+    unsigned char *parts;
     struct repair_lookup lookup;
     struct repair_question question;
 };
@@ -61,6 +74,8 @@ static uint64_t bit(unsigned member)
 
 /* ---- Members ---- */
 
+/* Updates the members that may be asked from Raft's configuration. If an index now stands for
+ * another member, resets all that was known about it. */
 static void members_follow(struct repair *repair)
 {
     const struct replica *replica = repair->replica;
@@ -84,7 +99,9 @@ static void members_follow(struct repair *repair)
     }
 }
 
-/* The highest is asked first. Raft knows a little about those that were never asked. */
+/* Returns the priority of member `i`; the highest is asked first. Slow members come last, and the
+ * member that delivered most recently comes first. Among those never asked, members that Raft hears
+ * from are preferred. */
 static uint64_t member_rank(const struct repair *repair, unsigned i)
 {
     const struct repair_member *member = &repair->asking.members[i];
@@ -114,7 +131,8 @@ static bool all_are_silent(const struct repair *repair, uint64_t members)
 
 /* ---- One attempt ---- */
 
-/* Turns to the best member that this round has not asked. Without one it goes on waiting, if anybody may answer. */
+/* Selects the best member that this round has not asked. If there is none, the attempt keeps
+ * waiting while any member may still answer, and otherwise reads the local copy. */
 static void attempt_move_on(struct repair *repair, struct repair_attempt *attempt)
 {
     const uint64_t left = repair->asking.others & ~attempt->refused;
@@ -134,9 +152,12 @@ static bool goes_before(const struct repair_attempt *attempt, const struct repai
                                                     : attempt->number < other->number;
 }
 
-/* The size of the attempt's next part. 0: it has to wait. First parts share the window, so that no small value waits
- * for large ones. Further parts go to the attempts that readers wait for, then to the oldest: on a narrow link,
- * equal shares would all end last. */
+/* Returns the size of the part to request next, or 0 if the attempt has to wait.
+ *
+ * First parts share the flow-control window equally, so that no small value waits for large ones.
+ * Later parts go first to the attempts that readers wait for, and then to the oldest. With equal
+ * shares on a slow link, all values would finish late.
+ */
 static uint32_t part_bytes(const struct repair *repair, const struct repair_attempt *attempt)
 {
     const struct repair_asking *asking = &repair->asking;
@@ -153,6 +174,7 @@ static uint32_t part_bytes(const struct repair *repair, const struct repair_atte
     return taken <= window ? (uint32_t)further : 0;
 }
 
+/* Requests the next part from the selected member, if the flow-control window has room. */
 static void question_send(struct repair *repair, struct repair_attempt *attempt)
 {
     struct repair_asking *asking = &repair->asking;
@@ -179,7 +201,8 @@ static void question_send(struct repair *repair, struct repair_attempt *attempt)
     attempt->state = ATTEMPT_ASKED;
 }
 
-/* False: the part is of no use, and the attempt begins at offset 0 again. */
+/* Stores a received part, and after the last part gives the value to the engine. Returns false if
+ * the part or the value is unusable; the attempt then starts again at offset 0. */
 static bool part_take(struct repair *repair, struct repair_attempt *attempt,
                       const struct repair_answer *answer)
 {
@@ -212,6 +235,8 @@ static bool part_take(struct repair *repair, struct repair_attempt *attempt,
     return true;
 }
 
+/* Handles a member's answer: stores the part, or records the refusal and moves on to the next
+ * member. */
 static void answer_take(struct repair *repair, struct repair_attempt *attempt, unsigned member,
                         const struct repair_answer *answer)
 {
@@ -219,9 +244,11 @@ static void answer_take(struct repair *repair, struct repair_attempt *attempt, u
     bool refuses = answer->verdict != REPAIR_LATER;
     if (answer->verdict == REPAIR_PART) {
         if (answer->offset != attempt->question.offset) {
-            return; /* Another member was faster */
+            return; /* Another member has already delivered this part */
         }
-        if (answer->offset > 0) { /* The first part has waited for a disk */
+        if (answer->offset > 0) {
+            /* Only later parts measure the link, because the time of the first part includes the
+             * member's disk read. */
             window_arrived(&repair->asking.window, answer->part_bytes, now_ms - attempt->sent_ms,
                            now_ms);
         }
@@ -231,7 +258,8 @@ static void answer_take(struct repair *repair, struct repair_attempt *attempt, u
             return;
         }
     } else if (answer->verdict == REPAIR_OTHER) {
-        /* One that is behind gets a moment to apply this version. */
+        /* In the first round, a member that lags behind does not count as refusing. It gets some
+         * time to apply the wanted version. */
         refuses = answer->applied_index >= attempt->began_index || attempt->round > 0;
         if (answer->applied_index > attempt->ahead_index) {
             attempt->ahead_index = answer->applied_index;
@@ -264,6 +292,8 @@ void repair_ask_receive(struct repair *repair, raft_id from, uint64_t number,
     }
 }
 
+/* Checks the timeouts of an attempt that waits for an answer. Moves on to the next member or round,
+ * or stops asking. */
 static void attempt_tick(struct repair *repair, struct repair_attempt *attempt)
 {
     struct repair_asking *asking = &repair->asking;
@@ -287,6 +317,8 @@ static void attempt_tick(struct repair *repair, struct repair_attempt *attempt)
     }
 }
 
+/* Reports the value as lost if all members have refused. Otherwise postpones its repair, and names
+ * the members that have not answered. */
 static void attempt_give_up(struct repair *repair, const struct repair_attempt *attempt)
 {
     const struct replica_status *status = &repair->replica->status.published;
@@ -308,7 +340,8 @@ static void attempt_give_up(struct repair *repair, const struct repair_attempt *
                           names[0] != '\0' ? names : "a member");
 }
 
-/* True: the attempt is no longer under way. It is over, or is to be parked. */
+/* Takes the attempt's next step: sends a request that is due, or reads the local copy. Returns true
+ * if the attempt is over or is to be parked. */
 static bool attempt_run(struct repair *repair, struct repair_attempt *attempt)
 {
     struct tiers *tiers = repair->replica->tiers;
@@ -336,6 +369,7 @@ static bool attempt_run(struct repair *repair, struct repair_attempt *attempt)
 
 /* ---- All attempts ---- */
 
+/* Removes an attempt from the active list. Frees it if it is over, and otherwise parks it. */
 static void attempt_leave(struct repair *repair, struct repair_attempt **link)
 {
     struct repair_asking *asking = &repair->asking;
@@ -357,7 +391,9 @@ static void attempt_leave(struct repair *repair, struct repair_attempt **link)
     asking->parked = attempt;
 }
 
-/* The engine sees that their keys have newer versions, and calls nothing lost. */
+/* Ends the parked attempts that waited for a log index up to applied_index. They are reported as
+ * failed, but the engine sees that their keys have newer versions, and does not count the values as
+ * lost. */
 static void parked_end(struct repair *repair, uint64_t applied_index)
 {
     struct repair_asking *asking = &repair->asking;
@@ -377,7 +413,9 @@ static void parked_end(struct repair *repair, uint64_t applied_index)
     }
 }
 
-/* False: there is no room, or no value is due. The last quarter of the room is for values that readers wait for. */
+/* Takes a damaged value from the engine, and adds an attempt for it at *link. Returns false if a
+ * limit is reached or no value is due. The last quarter of the limits is reserved for values that
+ * readers wait for. */
 static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
 {
     struct repair_asking *asking = &repair->asking;
@@ -407,7 +445,9 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
     asking->n++;
     asking->held_bytes += value.value_len;
     attempt_move_on(repair, attempt);
-    if (attempt->state == ATTEMPT_OWN) { /* It asks nobody, and yet is work for this loop */
+    if (attempt->state == ATTEMPT_OWN) {
+        /* Charge the rate limit even though no member is asked, because the local read is also work
+         * for the loop. */
         asking->allowance_bytes -= REPAIR_QUESTION_COST_BYTES + value.value_len;
     }
     return true;
@@ -431,7 +471,8 @@ void repair_ask_turn(struct repair *repair)
         } else {
             link = &(*link)->next;
         }
-        if (is_new && ++n_begun > ATTEMPTS_MAX) { /* Messages and timers get their turn */
+        if (is_new && ++n_begun > ATTEMPTS_MAX) {
+            /* Yield, so that the loop can handle messages and timers. */
             replica_loop_wake(repair->replica);
             break;
         }

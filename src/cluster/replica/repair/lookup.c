@@ -1,5 +1,6 @@
-/* Reads this node's copy of a value, without waiting for a disk. The reader awaits no repair: two members with the
- * same damage would wait for each other. Its reads count as no access. */
+/* Reads this node's copy of a value asynchronously. The read never waits for a repair, because two
+ * members with the same damage would wait for each other. It does not count as an access for the
+ * placement of the value. */
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
@@ -7,7 +8,7 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 {
     (void)status;
     (void)events;
-    tiers_reader_complete(handle->data); /* A turn follows */
+    tiers_reader_complete(handle->data); /* The loop's next turn handles the results */
 }
 
 static int reader_open(struct repair *repair)

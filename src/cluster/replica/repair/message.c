@@ -1,4 +1,5 @@
-/* See message.h. */
+/* Encodes and decodes the requests and answers by which members exchange copies of damaged values.
+ * message.h has the format. */
 #include "cluster/replica/repair/message.h"
 
 #include "base/bytes.h"

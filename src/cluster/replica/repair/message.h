@@ -1,9 +1,12 @@
-/* The frames of a repair. Pure.
+/* The frames by which a node fetches a good copy of a damaged value from another member. Their
+ * fields, with sizes in bytes:
  *
- *   question   digest 8, revision 8, value's length 4, offset 4, part's limit 4, space 2, key's length 2, key
- *   answer     applied index 8, verdict 4, offset 4, part's length 4, part
+ *   question   digest 8, revision 8, value length 4, offset 4, largest part size 4,
+ *              key space 2, key length 2, key
+ *   answer     applied index 8, verdict 4, offset 4, part length 4, part
  *
- * Numbers are little-endian. Bytes after the end are ignored. */
+ * Numbers are little-endian. Bytes after the end are ignored. The functions do no I/O.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_REPAIR_MESSAGE_H
 #define TIERKV_CLUSTER_REPLICA_REPAIR_MESSAGE_H
 
@@ -13,23 +16,23 @@
 
 struct repair_question {
     struct tiers_damaged value;
-    uint32_t offset;         /* Within the value; 0 if that is empty */
+    uint32_t offset;         /* Where the wanted part begins in the value; 0 for an empty value */
     uint32_t part_bytes_max; /* 1 to REPAIR_PART_BYTES_MAX */
 };
 
 enum repair_verdict {
-    REPAIR_PART,       /* The member's copy fits the digest */
-    REPAIR_OTHER,      /* It has another version of the key, or none */
-    REPAIR_UNREADABLE, /* It cannot read the key */
-    REPAIR_LATER,      /* It is still reading, or has no room for the question */
+    REPAIR_PART,       /* The member's copy matches the digest; the answer has a part of it */
+    REPAIR_OTHER,      /* The member has another version of the key, or none */
+    REPAIR_UNREADABLE, /* The member cannot read the key */
+    REPAIR_LATER,      /* The member is still reading, or has too many requests */
     REPAIR_VERDICTS_N
 };
 
 struct repair_answer {
-    uint64_t applied_index; /* The member's, after its read */
+    uint64_t applied_index; /* The member's applied log index, after its read */
     enum repair_verdict verdict;
     uint32_t offset, part_bytes;
-    const void *part; /* Borrowed */
+    const void *part; /* The part's bytes; borrowed */
 };
 
 size_t repair_question_bytes(const struct repair_question *question);
@@ -37,7 +40,8 @@ void repair_question_encode(const struct repair_question *question, void *frame)
 size_t repair_answer_bytes(const struct repair_answer *answer);
 void repair_answer_encode(const struct repair_answer *answer, void *frame);
 
-/* False: the frame is cut off, or a field is out of its range. The result is then undefined. */
+/* These two functions decode a frame. They return false if it is truncated or a field is out of
+ * range, and the output is then undefined. */
 bool repair_question_decode(const void *frame, size_t bytes, struct repair_question *ret_question);
 bool repair_answer_decode(const void *frame, size_t bytes, struct repair_answer *ret_answer);
 

@@ -1,4 +1,5 @@
-/* What the files of repair/ share. Raft loop. */
+/* Types and functions that the files of repair/ share. The "asking" side fetches copies for this
+ * node, and the "serving" side answers other members. All of it runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_REPAIR_PRIVATE_H
 #define TIERKV_CLUSTER_REPLICA_REPAIR_PRIVATE_H
 
@@ -9,42 +10,46 @@
 #include <stdatomic.h>
 #include <uv.h>
 
-/* Each side gets this allowance with each tick, and saves up that of two. Work beyond it waits for the next
- * tick. A question costs its part and REPAIR_QUESTION_COST_BYTES: 80 MiB or 40,000 questions a second. */
+/* The rate limit. The asking and the serving side each get a budget of REPAIR_TICK_BYTES per tick,
+ * and can save up two ticks' worth. Work beyond the budget waits for the next tick. A request costs
+ * the size of its part plus REPAIR_QUESTION_COST_BYTES. This allows 80 MiB or 40,000 requests a
+ * second. */
 #define REPAIR_TICK_BYTES          (8 << 20)
 #define REPAIR_QUESTION_COST_BYTES 2048
-/* Each side takes on no further value while it holds so many bytes of them. */
+/* The asking and the serving side each start no further value while their current values have this
+ * total size. */
 #define REPAIR_HELD_BYTES_MAX (32u << 20)
-#define REPAIR_MEMBERS_MAX    64 /* The bits of a word */
+#define REPAIR_MEMBERS_MAX    64 /* Sets of members are 64-bit masks */
 
-/* A read of this node's copy. Begins as zeros. */
+/* An asynchronous read of this node's copy of a value. Starts zeroed. */
 struct repair_lookup {
-    struct tiers_read read; /* First */
+    struct tiers_read read; /* Must be the first field */
     enum { REPAIR_LOOKUP_WAITS, REPAIR_LOOKUP_READS, REPAIR_LOOKUP_DONE } state;
     const struct tiers_damaged *value;
-    enum repair_verdict verdict;       /* If done */
-    const struct tiers_record *record; /* With REPAIR_PART */
+    enum repair_verdict verdict;       /* The result, in REPAIR_LOOKUP_DONE */
+    const struct tiers_record *record; /* The good copy, if the verdict is REPAIR_PART */
 };
 
 struct repair_member {
     raft_id id;
     uint64_t asked_ms;
-    uint64_t answered_ms; /* 0: never, or it has since been too slow */
-    bool owes;            /* It has said nothing since a question */
-    unsigned quiet_ticks; /* For so long */
+    uint64_t answered_ms; /* When the member last sent a part; 0: never, or it was slow since */
+    bool owes;            /* The member has not answered since the last request */
+    unsigned quiet_ticks; /* Ticks for which the member has owed an answer */
 };
 
 struct repair_asking {
-    struct repair_attempt *attempts; /* Under way */
+    struct repair_attempt *attempts; /* List of the repairs in progress */
     size_t n, held_bytes;
-    struct repair_attempt *parked; /* They wait until this node has applied more */
-    uint64_t parked_index;         /* The lowest index that one of them waits for */
-    bool may_take;                 /* The engine may have a value that is due */
-    uint64_t number;               /* Of the last attempt */
+    /* Repairs that wait until this node has applied more of the log. */
+    struct repair_attempt *parked;
+    uint64_t parked_index; /* The lowest log index that a parked repair waits for */
+    bool may_take;         /* The engine may have another damaged value to repair */
+    uint64_t number;       /* Sequence number of the last attempt */
     int64_t allowance_bytes;
     struct window window;
-    struct repair_member members[REPAIR_MEMBERS_MAX]; /* In the order of the configuration */
-    uint64_t others;                                  /* A bit for each that may be asked */
+    struct repair_member members[REPAIR_MEMBERS_MAX]; /* In the order of Raft's configuration */
+    uint64_t others; /* Bit mask of the `members` that may be asked. */
     uint64_t n_received;
 };
 
@@ -68,14 +73,17 @@ struct repair {
     struct repair_serving serving;
 };
 
-/* Room for a frame, which leaves by the end of the turn. NULL: out of memory, so it is lost. */
+/* Adds a frame of `bytes` bytes for the member `to`, and returns its buffer for the caller to fill.
+ * The frame is sent by the end of the loop's turn. Returns NULL if memory runs out, and the frame
+ * is then lost. */
 unsigned char *repair_frame_add(struct repair *repair, enum forward_kind kind, raft_id to,
                                 uint64_t run, uint64_t number, size_t bytes);
 
-/* Begins the read, unless it has begun. Call it in each turn until it is done, and returns true. `value` must stay. */
+/* Starts reading the local copy of `value`, unless the read has begun. Call it in each turn until
+ * it returns true, which means that the read is done. `value` must stay valid until then. */
 bool repair_lookup_run(struct repair *repair, struct repair_lookup *lookup,
                        const struct tiers_damaged *value);
-/* In any state. */
+/* Cancels the read or releases its record, and resets the lookup. May be called in any state. */
 void repair_lookup_end(struct repair *repair, struct repair_lookup *lookup);
 void repair_lookups_close(struct repair *repair);
 

@@ -1,4 +1,5 @@
-/* See repair.h. */
+/* Connects the repair of damaged values (repair.h) to the Raft loop: dispatches frames to ask.c and
+ * serve.c, batches their outgoing frames, and refills their rate limits. */
 #include "cluster/replica/repair/repair.h"
 
 #include "cluster/replica/repair/private.h"
@@ -24,7 +25,8 @@ void repair_free(struct repair *repair)
     }
 }
 
-/* On the finder's thread. */
+/* The engine's callback for new damage. Runs on the thread that found the damage, and wakes the
+ * Raft loop. */
 static void damage_found(void *context)
 {
     struct repair *repair = context;
@@ -93,7 +95,9 @@ void repair_receive(struct replica *replica, const struct forward_frame *frame)
     }
 }
 
-/* A damaged index needs a resync. A single node goes on with the keys that it can read. */
+/* Reports a damaged index once through on_damaged, because only a rebuild of the state can fix it.
+ * If no other member could send a state, nothing is reported, and the node continues with the keys
+ * that it can read. */
 static void index_check(struct repair *repair)
 {
     const struct replica *replica = repair->replica;

@@ -1,8 +1,12 @@
-/* Repairs this node's damaged values (tiers/repair.h) with the copies of other members, and gives them its own.
+/* Repairs this node's damaged values (tiers/repair.h) with copies from other members, and serves
+ * this node's copies to them.
  *
- * A question names a key and the digest of its record, and asks for a part of the value: message.h. ask.c makes
- * the attempts, serve.c answers, and lookup.c reads for both. A repair needs no leader and no log entry, because
- * the digest proves a copy. Below COMMAND_VERSION_OF_REPAIR nobody is asked. Raft loop. */
+ * A request names a key and the digest (hash) of its record, and asks for a part of the value: see
+ * message.h. ask.c sends the requests, serve.c answers them, and lookup.c reads local values for
+ * both. A repair needs no leader and no log entry, because the digest proves that a copy is right.
+ * No member is asked while the cluster version is below COMMAND_VERSION_OF_REPAIR. Runs on the Raft
+ * loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_REPAIR_REPAIR_H
 #define TIERKV_CLUSTER_REPLICA_REPAIR_REPAIR_H
 
@@ -12,22 +16,25 @@ struct repair;
 struct replica;
 struct replica_status;
 
-/* NULL: out of memory. */
+/* Allocates the state for repairs. Returns NULL if memory runs out. */
 struct repair *repair_new(struct replica *replica);
-/* After the loop has ended. Accepts NULL. */
+/* Frees `repair`, which may be NULL. Call it after the Raft loop has ended. */
 void repair_free(struct repair *repair);
 
-/* Once the loop's handles are open. From now on readers wait for this node's attempts. */
+/* Starts taking damaged values from the engine. From then on, readers of a damaged value wait for
+ * its repair. Call it once the loop's handles are open. */
 void repair_start(struct repair *repair);
-/* Ends all attempts and answers, for good. */
+/* Permanently stops repairing values and answering other members. */
 void repair_abandon(struct repair *repair);
-/* The same, and closes its handle of the loop. */
+/* Calls repair_abandon(), and closes this module's reader and libuv handle. */
 void repair_close(struct repair *repair);
 
-/* A frame of the kind FORWARD_VALUE_WANTED or FORWARD_VALUE. */
+/* Handles a FORWARD_VALUE_WANTED or FORWARD_VALUE frame. */
 void repair_receive(struct replica *replica, const struct forward_frame *frame);
-/* In each turn of the loop, and with each housekeeping. */
+/* Advances all repairs and answers, and sends their frames. Call it in each turn of the Raft loop.
+ */
 void repair_turn(struct repair *repair);
+/* Refills the rate limits and checks the timeouts. Call it every REPLICA_HOUSEKEEPING_MS. */
 void repair_tick(struct repair *repair);
 void repair_status(const struct repair *repair, struct replica_status *status);
 

@@ -1,24 +1,27 @@
-/* Answers the questions of other members with this node's copies: see repair.h.
+/* Sends this node's copies of values to members whose own copies are damaged: see repair.h.
  *
- * A question becomes an errand, which reads the key. A copy that fits the digest is kept until its last part has
- * left, or the asker falls silent. Questions may come again, since frames get lost. */
+ * An "errand" is the work on one requested value. It reads the key, and keeps a copy that matches
+ * the digest until the last part is sent, or until the requester has been silent for FORGET_MS. A
+ * request may arrive twice, because members retry when frames get lost.
+ */
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
 
-#define ERRANDS_MAX 256 /* Beyond it: REPAIR_LATER */
+#define ERRANDS_MAX 256 /* Further requests are answered with REPAIR_LATER */
 #define FORGET_MS   4000
-/* A value up to this size does not wait until large ones have left. */
+/* Values up to this size are exempt from REPAIR_HELD_BYTES_MAX, so that they do not wait for large
+ * ones. */
 #define SMALL_BYTES_MAX (64u << 10)
 
 struct repair_errand {
     struct repair_errand *next;
     raft_id from;
     uint64_t run, number;
-    uint64_t asked_ms; /* Last */
-    bool is_due;       /* That question has no answer yet */
-    bool has_room;     /* Its value counts in held_bytes */
+    uint64_t asked_ms; /* When the last request arrived */
+    bool is_due;       /* The last request is not answered yet */
+    bool has_room;     /* The value's size is included in serving.held_bytes */
     struct repair_lookup lookup;
     struct repair_question question;
 };
@@ -61,7 +64,8 @@ void repair_serve_receive(struct repair *repair, raft_id from, uint64_t run, uin
     }
 }
 
-/* True: the errand is over. */
+/* Reads the value and answers the pending request, as far as the rate and memory limits allow.
+ * Returns true once the last part or a refusal is sent. */
 static bool errand_run(struct repair *repair, struct repair_errand *errand)
 {
     struct repair_serving *serving = &repair->serving;

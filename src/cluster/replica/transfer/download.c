@@ -1,4 +1,16 @@
-/* See download.h. */
+/* Receives the whole state from another node. download.h has the interface, and transfer.h the
+ * protocol.
+ *
+ * 1. Connect to the sender. If a part of its state is already on disk, ask it to resume there.
+ * 2. Receive the manifest, which says where the state belongs in the log.
+ * 3. Write the stream into new directories, beside the present state.
+ * 4. Fill in the values that the sender has lost from the present state (last_copies.h).
+ * 5. Store the manifest, and make the new state the one for the next start.
+ *
+ * Failure: after a broken connection, the download reconnects and resumes. If the attempt fails,
+ * the partial state is kept only if a later attempt can resume it. A lack of disk space delays
+ * later attempts (shortage.h).
+ */
 #include "cluster/replica/transfer/download.h"
 
 #include "base/bytes.h"
@@ -28,7 +40,7 @@
 #define RECALL_MS_MAX  120000
 #define READ_BYTES_MAX (64u << 10)
 #define LEAVES_BYTES   (8u << 20)
-/* Outside the engine's codes. */
+/* Error codes of this file's callbacks, chosen not to collide with the TIERS_ codes. */
 #define SOURCE_BROKEN  -1000
 #define SOURCE_LARGE   -1001
 #define MARKER_REFUSED -1002
@@ -42,7 +54,8 @@ bool download_fail(struct download *download, const char *format, ...)
     return false;
 }
 
-/* Publishes the socket in place of an earlier one, so that another thread can end a wait. False: the transfer is cancelled. */
+/* Closes the previous socket, and stores `fd` where download_cancel() can shut it down from another
+ * thread. Returns false if the transfer is cancelled. */
 static bool socket_publish(struct download *download, int fd)
 {
     download->is_answered = false;
@@ -53,7 +66,8 @@ static bool socket_publish(struct download *download, int fd)
     return !download->thread.stopping;
 }
 
-/* A wait lasts until bytes come, over however many calls. */
+/* Records when the wait for the sender began. The time is kept across reconnects, until bytes
+ * arrive. */
 static void wait_begin(struct download *download)
 {
     if (atomic_load(&download->waits_since_ms) == 0) {
@@ -86,6 +100,8 @@ static bool socket_connect(struct download *download)
     return true;
 }
 
+/* Connects to the sender, and sends the preamble that requests the state. If TLS is optional and
+ * the sender does not answer the handshake, connects again without TLS. */
 static bool sender_call(struct download *download)
 {
     struct tls *tls = download->options->tls;
@@ -124,7 +140,8 @@ static bool bytes_receive(struct download *download, void *bytes, size_t n)
     return true;
 }
 
-/* What comes before the manifest. */
+/* Receives the header before the manifest: the ticket that names the sender's checkpoint (0 if it
+ * sends none), and the size of the manifest. */
 static bool head_receive(struct download *download, uint64_t *ret_ticket,
                          uint32_t *ret_manifest_bytes)
 {
@@ -145,7 +162,9 @@ static void resumption_log(const struct download *download)
              LOG_U64("bytes", download->place.offset));
 }
 
-/* Calls again after a break. Another member might send sooner, so it tries no longer than the attempt has taken. */
+/* Reconnects after a broken connection, and returns true if the sender resumes the same stream.
+ * Retries for no longer than the attempt has taken so far, because another member might be faster.
+ */
 static bool sender_recall(struct download *download)
 {
     const uint64_t now_ms = clock_now_ms();
@@ -173,7 +192,8 @@ static bool sender_recall(struct download *download)
     return false;
 }
 
-/* Stops before the disk is full, because the log needs the rest. */
+/* The engine's callback that reads the next `n` bytes of the stream. Reconnects if necessary. Fails
+ * before the data disk is full, because the Raft log needs the remaining space. */
 static int state_read(void *context, void *bytes, size_t n)
 {
     struct download *download = context;
@@ -200,7 +220,8 @@ static bool has_one_disk(const struct download *download)
            stat(download->cold_disk.directory, &cold) == 0 && data.st_dev == cold.st_dev;
 }
 
-/* See tiers_checkpoint_room. */
+/* The engine's callback (tiers_checkpoint_room) that checks whether the cold disk has space for
+ * `cold_bytes` more. If not, records the shortage and ends the download. */
 static int cold_room_check(void *context, uint64_t cold_bytes)
 {
     struct download *download = context;
@@ -215,7 +236,8 @@ static int cold_room_check(void *context, uint64_t cold_bytes)
     return SOURCE_LARGE;
 }
 
-/* Looks at the folder that contains `path`, since that outlasts the attempt. */
+/* Records the free space on the disk of `path`. Uses the parent directory, because that still
+ * exists after the attempt. */
 static void disk_look(const char *path, struct shortage_disk *ret_disk)
 {
     char copy[PATH_MAX];
@@ -289,6 +311,8 @@ static int marker_note(void *context, const struct tiers_damaged *marker)
     return last_copies_note(context, marker) ? 0 : MARKER_REFUSED;
 }
 
+/* Writes the stream into the directories of `paths`, and fills in the values that the sender has
+ * lost. After a failure, download->may_resume tells whether the stored part is still useful. */
 static bool state_receive(struct download *download, const struct replica_state_paths *paths)
 {
     struct tiers_position position = {0};
@@ -299,7 +323,8 @@ static bool state_receive(struct download *download, const struct replica_state_
     int error =
         tiers_checkpoint_install_from(paths->warm, paths->cold, &from, state_read, marker_note,
                                       cold_room_check, download, &position, reason, sizeof(reason));
-    /* Damage that comes again at the same place is not the network's. */
+    /* Resume after a broken connection. After corrupt data, resume only if this attempt has made
+     * progress: corruption that recurs at the same offset does not come from the network. */
     const struct tiers_checkpoint_place part = download_part(download);
     download->may_resume =
         part.ticket != 0 && part.ticket == download->place.ticket &&

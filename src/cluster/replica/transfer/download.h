@@ -1,5 +1,6 @@
-/* The receiving side of one state transfer (transfer.h), for fetch.c and rebuild.c. The calls block, and belong to
- * the download's thread unless marked otherwise. If one returns false, `reason` says why. */
+/* The receiving side of one state transfer (transfer.h), used by fetch.c and rebuild.c. The
+ * functions block, and run on the download's thread unless marked otherwise. If a function returns
+ * false, download->reason says why. */
 #ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_DOWNLOAD_H
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_DOWNLOAD_H
 
@@ -14,50 +15,64 @@
 #include <stdio.h>
 
 struct download {
-    /* Set by the owner, who also starts the thread. */
+    /* The owner sets the fields from here to has_part, and starts the thread. */
     struct thread thread;
-    const struct replica_options *options; /* `tiers` is the present state, if that is open */
-    const char *closed_warm, *closed_cold; /* Otherwise its directories; NULL: it cannot be read */
+    /* options->tiers is the node's present state, or NULL if that is not open. */
+    const struct replica_options *options;
+    /* The directories of the present state if it is not open. NULL if it cannot be read. */
+    const char *closed_warm, *closed_cold;
     struct preamble preamble;
     char address[256];
-    struct link link;         /* Begins with the descriptor -1, which the thread's lock guards */
-    struct shortage shortage; /* As the attempt before has left it */
-    bool has_part;            /* Likewise: the disks hold a part of a state, to resume with */
+    struct link link; /* The connection. link.fd starts as -1, and the thread's lock guards it. */
+    struct shortage shortage; /* Any lack of disk space that the previous attempt found */
+    bool has_part;            /* The disks hold a partial state from an earlier attempt */
 
-    _Atomic uint64_t waits_since_ms;     /* For the sender, by clock_now_ms; 0: it does not wait */
-    struct tiers_checkpoint_place place; /* Of the next byte. Ticket 0: the sender cannot resume */
+    /* Since when the thread has been waiting for the sender, by clock_now_ms(); 0 if it is not
+     * waiting. */
+    _Atomic uint64_t waits_since_ms;
+    /* Position of the next byte in the stream. Its ticket is 0 if the sender cannot resume. */
+    struct tiers_checkpoint_place place;
     uint64_t began_ms;
-    bool is_refused;  /* Nobody listened at the last call */
-    bool is_answered; /* The sender has answered the last call, and the link has not failed since */
-    bool may_resume;  /* The attempt has failed, and a later one can go on */
+    bool is_refused; /* The last connect failed with ECONNREFUSED */
+    /* The sender has answered on the current connection, and no read has failed since. */
+    bool is_answered;
+    bool may_resume; /* The attempt has failed, but a later one can resume it */
     struct manifest manifest;
-    void *encoded; /* The manifest as it came; NULL: there is none */
+    void *encoded; /* The manifest's bytes as received; NULL: none yet */
     size_t encoded_bytes;
-    FILE *markers;   /* Of the received state: see last_copies.h. NULL: it has none */
-    bool is_damaged; /* Bytes had a wrong checksum */
+    /* Temporary list of the values that the sender has lost (last_copies.h); NULL if there are
+     * none. */
+    FILE *markers;
+    bool is_damaged; /* Received data was corrupt, for example by its checksum */
     struct shortage_disk data_disk, cold_disk;
     char reason[512];
 };
 
-/* Calls the sender, and receives its manifest. While a shortage lasts, it fails without a call. */
+/* Connects to the sender, and receives its manifest. Fails without connecting while the disk is
+ * known to lack space. */
 bool download_begin(struct download *download);
-/* Receives the state, and makes it the one of the next start. Values that it lacks come from the present
- * state, if that has them. `is_wanted` has the last word, and may be NULL. */
+/* Receives the state, and makes it the one for the next start. Values that the sender has lost are
+ * taken from the present state, if it has them. `is_wanted`, unless NULL, is called just before the
+ * switch, and cancels it by returning false. */
 bool download_finish(struct download *download, bool (*is_wanted)(struct download *));
-/* After an attempt. Lets the sender close its checkpoint, unless a later attempt can resume. */
+/* Tells the sender that it may close its checkpoint, unless a later attempt can resume. Call it
+ * after each attempt. */
 void download_release(struct download *download);
-/* Where a transfer could resume. All zeros: nowhere. */
+/* Returns the position at which the partial state on disk can be resumed, or all zeros if there is
+ * none. */
 struct tiers_checkpoint_place download_part(const struct download *download);
-/* Removes what earlier attempts have stored. */
+/* Removes the partial state that earlier attempts have stored. */
 void download_discard(struct download *download);
-/* Closes the connection and frees the manifest. Another attempt may follow. Also after the thread has ended. */
+/* Closes the connection and frees the manifest. Another attempt may follow. May also be called from
+ * another thread, once the download's thread has ended. */
 void download_end(struct download *download);
-/* Any thread. Asks the thread to stop, and ends its waiting. */
+/* Asks the download's thread to stop, and interrupts its wait for the network. Any thread may call
+ * it. */
 void download_cancel(struct download *download);
-/* Sets the reason, and returns false. */
+/* Formats download->reason, and returns false. */
 __attribute__((format(printf, 2, 3))) bool download_fail(struct download *download,
                                                          const char *format, ...);
-/* The pause after a failed attempt, from the one before it. */
+/* Returns the backoff after a failed attempt: twice the previous pause, within fixed bounds. */
 uint64_t download_pause_ms(uint64_t before_ms);
 
 #endif

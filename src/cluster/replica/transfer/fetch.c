@@ -1,16 +1,19 @@
-/* Gets the state from the leader: see transfer.h.
+/* Fetches the whole state from the leader, when this node's log is too old to be continued: see
+ * transfer.h.
  *
- * The Raft loop starts a thread and learns when it ends. The thread owns the socket. On success the
- * replica's owner must stop it and start it again. The log then follows (install.c).
+ * The Raft loop starts a thread and learns when it ends. The thread owns the socket. On success,
+ * the replica's owner must restart the replica. That start makes the log continue from the new
+ * state.
  *
  * Sometimes the state here is as new as the leader's, and only the log is too old. Committed
  * entries are applied before they are written here, so a crash can lose the end of the log. Then
- * the leader's manifest is enough. The log begins again at its index, and some entries that the
- * state already has come once more.
+ * the leader's manifest is enough. The log begins again at the manifest's index, and some entries
+ * that the state already has are received again.
  *
- * If the leader changes during the transfer, the former one usually still sends the rest. If it falls
- * silent, the transfer begins anew with the next leader. That one may need this node's confirmations to
- * commit anything. */
+ * If the leader changes during the transfer, the former leader usually still sends the rest. If it
+ * stops sending, the transfer starts again with the new leader, which may need this node's
+ * acknowledgements to commit anything.
+ */
 #include "cluster/replica/transfer/transfer.h"
 
 #include "base/clock.h"
@@ -22,17 +25,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* How long a former leader may be silent. */
+/* A transfer from a former leader is cancelled if that node sends nothing for this long. */
 #define FORMER_SILENT_MS_MAX 2000
 #define PART_MS_MAX          (TRANSFER_KEEP_MS + 60000)
 #define ROOM_LOOK_MS         1000
 
 struct transfer_fetch {
-    struct download download; /* First: a download of a fetch is this one */
+    struct download download; /* Must be the first field */
     struct replica *replica;
-    raft_id leader;          /* 0: the thread only removes the stored part of a state */
-    bool deserted;           /* Cancelled because another node leads. Only the loop uses it */
-    _Atomic bool has_called; /* It does not wait for room */
+    raft_id leader; /* The sender. If 0, the thread only removes a stored partial state. */
+    /* The loop has cancelled the fetch because the sender is silent and another node leads. Only
+     * the loop uses this field. */
+    bool deserted;
+    /* The thread has passed the check for disk space, and contacts the leader. */
+    _Atomic bool has_called;
     _Atomic bool ended;
     bool succeeded;
     bool has_state; /* The leader's state is not newer than this node's */
@@ -40,7 +46,8 @@ struct transfer_fetch {
 
 /* ---- The thread ---- */
 
-/* Meanwhile the leader may have continued the log after all. */
+/* Whether the received state is still newer than this node's. During the transfer, the leader may
+ * have been able to send log entries after all. */
 static bool is_still_newer(struct download *download)
 {
     struct tiers_position position;
@@ -50,6 +57,8 @@ static bool is_still_newer(struct download *download)
                          (unsigned long long)position.index);
 }
 
+/* Does the thread's work: receives the leader's manifest, and then its state if that is newer.
+ * Returns true if a new state is ready for the next start. */
 static bool fetch_all(struct transfer_fetch *fetch)
 {
     struct download *download = &fetch->download;
@@ -155,7 +164,8 @@ void transfer_fetch_open(struct replica *replica)
     replica->fetching.part_ms = clock_now_ms();
 }
 
-/* Whether the log has served after all, or no sender has the rest any more. */
+/* Whether the stored partial state can be deleted: either this node has caught up through the log,
+ * or so much time has passed that the sender cannot resume. */
 static bool part_is_useless(const struct replica *replica)
 {
     return (replica->driver.applied > replica->fetching.part_applied &&
@@ -163,8 +173,9 @@ static bool part_is_useless(const struct replica *replica)
            clock_now_ms() > replica->fetching.part_ms + PART_MS_MAX;
 }
 
-/* Whether the log lacks the manifest's entry. If so, stores the manifest, so that the next start
- * makes the log continue there. */
+/* Handles a fetch that found this node's state new enough. If the log lacks the manifest's entry,
+ * stores the manifest so that the next start continues the log from there. Returns whether it was
+ * stored. */
 static bool log_follows(struct replica *replica, struct transfer_fetch *fetch)
 {
     const struct download *download = &fetch->download;
@@ -180,6 +191,7 @@ static bool log_follows(struct replica *replica, struct transfer_fetch *fetch)
                                  download->encoded_bytes) == 0;
 }
 
+/* Cancels the fetch if another node leads now, and the sender has been silent for too long. */
 static void former_leader_check(struct replica *replica, struct transfer_fetch *fetch)
 {
     const char *address;

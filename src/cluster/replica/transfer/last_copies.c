@@ -1,5 +1,15 @@
-/* See last_copies.h. The markers wait in a file without a name, so that their number takes no memory, and the sender
- * need not wait for this node's reads. */
+/* Copies the values that the sender of a state has lost from this node's old state into the
+ * received one. A "marker" stands for such a value in the stream: see last_copies.h.
+ *
+ * 1. During the download, append each marker to an unlinked temporary file. So the markers take no
+ *    memory, and the sender need not wait for this node's reads.
+ * 2. After the download, look up each marker's key in the old state.
+ * 3. If the digest matches, give the value to an engine that is opened on the new state, as a
+ *    repair.
+ * 4. Wait until that engine's background thread, the mover, has stored all these values.
+ *
+ * Failure: the download fails if the old state cannot be read, or if a value cannot be stored.
+ */
 #include "cluster/replica/transfer/last_copies.h"
 
 #include "base/file.h"
@@ -16,12 +26,14 @@
 
 #define MARKER_HEAD_BYTES offsetof(struct tiers_damaged, key)
 #define HOT_BYTES         (1u << 20)
-#define WARM_BYTES        (1ull << 40) /* So that nothing is demoted */
+#define WARM_BYTES        (1ull << 40) /* So large that no value is demoted to the cold tier */
 #define STORE_PAUSE_MS    5
 #define STORE_PAUSES_MAX  12000
 
 struct side {
-    struct tiers *opened; /* NULL: not yet, or the reader is one of the running engine */
+    /* The engine that this file has opened. NULL before that, or if `reader` belongs to the node's
+     * running engine. */
+    struct tiers *opened;
     struct tiers_reader *reader;
 };
 
@@ -72,7 +84,8 @@ bool last_copies_note(struct download *download, const struct tiers_damaged *mar
            markers_fail(download);
 }
 
-/* Checks no keys, scrubs nothing, and begins no format that the cluster has not begun. */
+/* Returns the options for opening a state briefly. The engine checks no keys, scrubs nothing, and
+ * starts no file format that the cluster does not use yet. */
 static struct tiers_options options_of(const char *warm, const char *cold)
 {
     return (struct tiers_options){.warm_dir = warm,
@@ -93,24 +106,27 @@ static void side_close(const struct side *side)
         tiers_reader_close(side->reader);
     }
     if (side->opened != NULL) {
-        (void)tiers_close(side->opened); /* Nothing was applied */
+        (void)tiers_close(side->opened); /* Errors do not matter: no log entry was applied */
     }
 }
 
+/* Opens a reader on the old state, and first the state itself if the node has closed it. */
 static int from_open(struct carrying *carrying)
 {
     struct download *download = carrying->download;
     struct tiers *tiers = download->options->tiers;
     int error = 0;
     if (tiers == NULL) {
-        /* This engine has no mover, which would rewrite the damaged files, or stop at their damage. */
+        /* Open the engine without its background thread, which would rewrite the damaged files, or
+         * stop at their damage. */
         const struct tiers_options options =
             options_of(download->closed_warm, download->closed_cold);
         error = tiers_simulation_open(&options, &tiers, NULL, 0);
         carrying->from.opened = tiers;
     }
     if (error == TIERS_CORRUPT) {
-        download->closed_warm = NULL; /* Later attempts end at their first marker */
+        /* Mark the old state as unreadable, so that later downloads fail at their first marker. */
+        download->closed_warm = NULL;
     }
     return error ? error : tiers_reader_open(tiers, &carrying->from.reader);
 }
@@ -122,14 +138,15 @@ static int to_open(struct carrying *carrying)
     return error ? error : tiers_reader_open(carrying->to.opened, &carrying->to.reader);
 }
 
-/* TIERS_BUSY: earlier copies wait for the mover. */
+/* Gives `copy` to the new state's engine as the repair of the marker's value. Returns 0 or a TIERS_
+ * code. TIERS_BUSY means that earlier copies are not stored yet, so the caller should retry. */
 static int copy_supply(struct carrying *carrying, const struct tiers_damaged *marker,
                        const struct tiers_record *copy)
 {
     struct tiers *tiers = carrying->to.opened;
     struct tiers_damaged taken;
     const struct tiers_record *record;
-    /* The read lists the value as damaged. */
+    /* Read the key, which makes the engine put it on its list of damaged values. */
     int error = tiers_reader_get_wait(carrying->to.reader, marker->space, marker->key,
                                       marker->key_len, &record);
     if (error == 0) {
@@ -173,6 +190,9 @@ static bool copy_store(struct carrying *carrying, const struct tiers_damaged *ma
     return error == 0 || store_fail(carrying, error);
 }
 
+/* Looks for the marker's value in the old state, and stores a good copy in the new state. Also
+ * succeeds if the old state has no good copy. Returns false if it cannot tell, or cannot store the
+ * copy. */
 static bool marker_replace(struct carrying *carrying, const struct tiers_damaged *marker)
 {
     const struct tiers_record *copy;
@@ -182,7 +202,9 @@ static bool marker_replace(struct carrying *carrying, const struct tiers_damaged
     }
     struct tiers *tiers =
         carrying->from.opened != NULL ? carrying->from.opened : carrying->download->options->tiers;
-    const bool was_away = tiers_cold_is_away(tiers, marker); /* It may return during the read */
+    /* Check for a missing cold segment before the read too, because it may reappear during the
+     * read. */
+    const bool was_away = tiers_cold_is_away(tiers, marker);
     error = tiers_reader_get_wait(carrying->from.reader, marker->space, marker->key,
                                   marker->key_len, &copy);
     if (error == TIERS_CORRUPT && (was_away || tiers_cold_is_away(tiers, marker))) {

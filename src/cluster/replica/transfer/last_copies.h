@@ -1,17 +1,23 @@
-/* A received state may have markers in the place of values that its sender has lost. This node's present state may
- * have the last copies of them. They are carried over before the new state replaces it.
+/* Keeps a state transfer from destroying the last copy of a value.
  *
- * The download's thread. If a call returns false, the download's `reason` says why. */
+ * If the sender has lost a value, the received state has only a "marker" for it: the key, metadata
+ * and digest. This node's present state may still have the value. Such values are copied into the
+ * new state before it replaces the present one.
+ *
+ * Runs on the download's thread. If a function returns false, download->reason says why.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_LAST_COPIES_H
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_LAST_COPIES_H
 
 #include "cluster/replica/transfer/download.h"
 #include "tiers/repair.h"
 
-/* Adds a marker to the download's `markers`. False also if it is known that the present state cannot be read. */
+/* Appends a marker to download->markers. Returns false if that fails, or if the present state is
+ * known to be unreadable. */
 bool last_copies_note(struct download *download, const struct tiers_damaged *marker);
-/* The new state is whole, and closed. Stores in it each noted value that the present state has intact. False also
- * if the present state cannot tell whether it has one. */
+/* Copies each value of download->markers that is intact in the present state into the new state at
+ * `paths`. The new state must be complete and closed. Returns false if a copy cannot be stored, or
+ * if the present state cannot tell whether it has a value. */
 bool last_copies_carry(struct download *download, const struct replica_state_paths *paths);
 
 #endif

@@ -1,4 +1,5 @@
-/* See link.h. */
+/* Blocking reads and writes on the connection of a state transfer, through TLS if the link has a
+ * channel. */
 #include "cluster/replica/transfer/link.h"
 
 #include "cluster/peer/greeting.h"
@@ -12,7 +13,7 @@
 #include <unistd.h>
 
 #define INPUT_BYTES (64u << 10)
-/* Encrypted and sent at a time. */
+/* The most bytes that are encrypted and sent in one step. */
 #define OUTPUT_BYTES_MAX (256u << 10)
 
 static int output_send(const struct link *link)
@@ -24,7 +25,8 @@ static int output_send(const struct link *link)
     return error;
 }
 
-/* Waits for some bytes, and returns their number. 0: there are none, and errno says why. */
+/* Waits for bytes from the socket, reads them into link->input, and returns their number. Returns 0
+ * with errno set after an error or at the end of the stream. */
 static size_t input_receive(const struct link *link)
 {
     ssize_t n;
@@ -50,7 +52,9 @@ enum link_greeted link_greet(struct link *link, struct tls *tls, const struct pr
     for (size_t n = 0;;) {
         const bool has_answered = n > 0;
         const enum greeting_result result = greeting_step(&greeting, link->input, n);
-        (void)output_send(link); /* After a failure, the cause may still be there to read */
+        /* Ignore a failed send, because the peer's reason for closing may still be there to read.
+         */
+        (void)output_send(link);
         if (result != GREETING_WAITS) {
             snprintf(reason, reason_size, "%s", greeting.refusal);
             return result == GREETING_DONE ? LINK_GREETED : LINK_FAILED;

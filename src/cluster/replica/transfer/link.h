@@ -1,5 +1,5 @@
-/* The connection of a state transfer, with or without TLS. Its calls block, within the socket's time limits
- * (transfer_socket_configure). One thread at a time. */
+/* The connection of a state transfer, with or without TLS. The functions block, up to the socket's
+ * timeouts (transfer_socket_configure). Only one thread at a time may use a link. */
 #ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_LINK_H
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_LINK_H
 
@@ -9,22 +9,24 @@
 #include <stddef.h>
 
 struct link {
-    int fd;                  /* -1: none */
-    struct channel *channel; /* NULL: the connection is plain */
-    unsigned char *input;    /* With TLS, on the side that receives: between socket and channel */
+    int fd;                  /* The socket; -1: none */
+    struct channel *channel; /* The TLS session; NULL without TLS */
+    /* Buffer for encrypted bytes from the socket. Only the receiver has one, and only with TLS. */
+    unsigned char *input;
 };
 
 enum link_greeted {
     LINK_GREETED,
-    LINK_UNANSWERED, /* The other side has closed the connection without a byte */
+    LINK_UNANSWERED, /* The other side closed the connection without sending a byte */
     LINK_FAILED,
 };
 
-/* Calls by TLS over the connected socket, and sends the preamble (peer/greeting.h). `reason` tells why
- * not. */
+/* Does the client's TLS handshake on the connected socket, and sends the preamble
+ * (peer/greeting.h). After a failure, `reason` has the cause. */
 enum link_greeted link_greet(struct link *link, struct tls *tls, const struct preamble *preamble,
                              char *reason, size_t reason_size);
-/* 0 if all bytes were moved, or -1 with errno. With TLS only the side that called link_greet receives. */
+/* These two functions send or receive exactly `n` bytes. They return 0, or -1 with errno. With TLS,
+ * only the side that called link_greet() may receive. */
 int link_send(struct link *link, const void *bytes, size_t n);
 int link_receive(struct link *link, void *ret_bytes, size_t n);
 /* Closes the socket and frees the rest. The link may then be used for another socket. */

@@ -1,4 +1,5 @@
-/* See manifest.h. Any thread. */
+/* Encodes, decodes and stores manifests, which say where a transferred state belongs in the Raft
+ * log. manifest.h has the format. Any thread may call these functions. */
 #include "cluster/replica/transfer/manifest.h"
 
 #include "base/bytes.h"
@@ -65,7 +66,8 @@ int manifest_decode_sent(const void *bytes, size_t n, struct manifest *ret_manif
         return RAFT_MALFORMED;
     }
     struct raft_buffer configuration;
-    /* The decoder copies what it needs, but its parameter is not const. */
+    /* Give libraft's decoder a temporary copy, because its parameter is not const. It keeps no
+     * pointer into the copy. */
     configuration.len = little_endian_get(from + 48, 8);
     configuration.base = malloc(configuration.len > 0 ? configuration.len : 1);
     if (configuration.base == NULL) {
@@ -90,7 +92,9 @@ int manifest_decode(const void *bytes, size_t n, struct manifest *ret_manifest)
 
 int manifest_load(const char *path, struct manifest *ret_manifest)
 {
-    unsigned char *bytes = malloc(MANIFEST_BYTES_MAX + 2); /* One too many, and the NUL */
+    /* Two extra bytes: one to detect a file that is too long, and one for the NUL that file_load()
+     * appends. */
+    unsigned char *bytes = malloc(MANIFEST_BYTES_MAX + 2);
     if (bytes == NULL) {
         return RAFT_NOMEM;
     }

@@ -26,26 +26,29 @@
 struct manifest {
     uint64_t cluster_id;
     raft_index index;
-    raft_term term; /* Of the entry at the index */
+    raft_term term; /* Term of the log entry at `index` */
     raft_index configuration_index;
     struct raft_configuration configuration; /* Freed by manifest_close */
 };
 
 void manifest_close(struct manifest *manifest);
 
-/* *ret_bytes comes from malloc and belongs to the caller. 0 or RAFT_NOMEM. */
+/* Encodes the manifest into *ret_bytes, which the caller must free. Returns 0 or RAFT_NOMEM. */
 int manifest_encode(const struct manifest *manifest, void **ret_bytes, size_t *ret_n);
-/* 0, RAFT_MALFORMED or RAFT_NOMEM. */
+/* Decodes and verifies a manifest. Returns 0, RAFT_MALFORMED or RAFT_NOMEM. */
 int manifest_decode(const void *bytes, size_t n, struct manifest *ret_manifest);
-/* Also accepts the term 0, by which a follower says that it does not know the term. */
+/* Like manifest_decode(), but also accepts the term 0, which a follower sends if it does not know
+ * the term. */
 int manifest_decode_sent(const void *bytes, size_t n, struct manifest *ret_manifest);
 
-/* 0. RAFT_NOTFOUND: there is no file. RAFT_MALFORMED. RAFT_NOMEM. RAFT_IOERR with errno. */
+/* Reads and decodes the manifest at `path`. Returns 0, RAFT_NOTFOUND if there is no file,
+ * RAFT_MALFORMED, RAFT_NOMEM, or RAFT_IOERR with errno. */
 int manifest_load(const char *path, struct manifest *ret_manifest);
-/* Stores the encoded manifest durably. One with the term 0 stays a draft, PATH.new, since no log can begin at it. 0, or
- * -1 with errno. */
+/* Stores the encoded manifest durably at `path`. If `term` is 0, it is stored only as PATH.new,
+ * because a log cannot begin at an entry of unknown term. Returns 0, or -1 with errno. */
 int manifest_store(const char *path, raft_term term, const void *bytes, size_t n);
-/* Whether the state at this index may have come with such a manifest. */
+/* Whether the state at `index` may have come with a manifest of term 0. This is the case if
+ * PATH.new names that index, or exists but cannot be read. */
 bool manifest_lacks_term(const char *path, raft_index index);
 
 #endif

@@ -1,12 +1,19 @@
-/* Sends the state to a node that lacks it: see transfer.h.
+/* Sends the state to a node that lacks it. transfer.h has the protocol. Each transfer has a slot in
+ * replica->servings.
  *
- * Each transfer has a slot. The Raft loop accepts the connection, notes from where on the log must
- * stay, and starts a thread. The thread takes a checkpoint. It asks the loop for the matching term
- * and configuration, because the core belongs to the loop. Then it sends everything. Afterwards the
- * log stays for a while: the node has to start, and then receives the entries written during the
- * transfer.
+ * 1. The Raft loop accepts the connection, records from which index on the log must be kept, and
+ *    starts a thread.
+ * 2. The thread takes a checkpoint: a snapshot of the engine.
+ * 3. It asks the loop for the manifest with the matching term and configuration, because only the
+ *    loop may use libraft.
+ * 4. It sends the manifest and the checkpoint.
+ * 5. The log is kept for a while longer. The receiver has to restart, and then needs the entries
+ *    written during the transfer.
  *
- * If the connection breaks, the thread keeps the checkpoint and waits. The loop hands it the receiver's next connection. */
+ * Failure: if the connection breaks, the thread keeps the checkpoint and waits. The loop hands it
+ * the receiver's next connection. The transfer is given up if the open checkpoint would fill the
+ * SSD.
+ */
 #include "cluster/replica/transfer/transfer.h"
 
 #include "base/bytes.h"
@@ -31,31 +38,35 @@
 #include <time.h>
 #include <unistd.h>
 
-/* How long the log waits, after the transfer, for the node to confirm more entries. */
+/* How long the log is kept after a transfer while the receiver confirms no further entries. */
 #define HOLD_MS_MAX     60000
 #define WINDOW_PAUSE_NS 1000000
 #define RETURN_PAUSE_NS 20000000
-/* A code for the sink, outside the engine's codes. */
+/* Error code for a broken or cancelled connection, chosen not to collide with the TIERS_ codes. */
 #define SINK_BROKEN -1000
-/* While the engine repairs damage. The receiver waits much longer. */
+/* Retries of taking a checkpoint while the engine repairs damage. In total they stay far below the
+ * receiver's timeout. */
 #define BUSY_PAUSE_MS  100
 #define BUSY_TRIES_MAX 50
-/* How often a transfer that waits looks whether it is in the way of writes. */
+/* How often a waiting transfer checks whether its open checkpoint is about to fill the SSD and
+ * block writes. */
 #define LOOK_MS 100
-/* A connection that has brought the receiver no further counts as a wait of this length. */
+/* A connection on which the receiver made no progress counts as a wait of this length. */
 #define FRUITLESS_MS 30000
 
-/* What the thread has while it sends. */
+/* The private state of a sending thread. */
 struct sending {
     struct transfer_serving *serving;
     struct tiers_checkpoint *checkpoint;
     uint64_t looked_ms;
     uint64_t sent_bytes;
-    uint64_t offset, offset_most; /* Where the present writing began, and where any did */
-    uint64_t waited_ms;           /* For the receiver, since it last made progress */
-    bool is_skipping;             /* The writing has not reached the offset */
+    /* The stream offset at which the current connection began, and the highest such offset so far.
+     */
+    uint64_t offset, offset_most;
+    uint64_t waited_ms; /* Time spent waiting for the receiver since it last made progress */
+    bool is_skipping;   /* The engine is still skipping the bytes before `offset` */
 
-    /* Of the present connection. */
+    /* Rate limit and flow control. These fields are reset for each connection. */
     uint64_t began_ns, paced_bytes;
     struct window window;
     size_t queued_bytes; /* Sent, and not known to have arrived */
@@ -63,7 +74,8 @@ struct sending {
 
 /* ---- The thread ---- */
 
-/* Sleeps. 0, or the code that ends the transfer. */
+/* Sleeps for `ns`. Returns 0, SINK_BROKEN if the transfer is cancelled, or TIERS_NO_SPACE if its
+ * checkpoint is about to fill the SSD. */
 static int sending_pause(struct sending *sending, long ns)
 {
     nanosleep(&(struct timespec){.tv_nsec = ns}, NULL);
@@ -96,8 +108,9 @@ static int throttle(struct sending *sending, size_t n)
     return error;
 }
 
-/* How many bytes may be sent now. On a narrow link heartbeats would otherwise wait behind the state. TCP's
- * acknowledgements are the receipts. If the socket has failed, sending tells. */
+/* Returns how many bytes may be sent now. The bytes that TCP has not acknowledged are limited,
+ * because on a slow link heartbeats would otherwise queue behind the state. Returns SIZE_MAX if the
+ * socket has failed, so that the next send reports the error. */
 static size_t window_room(struct sending *sending)
 {
     const struct transfer_serving *serving = sending->serving;
@@ -137,6 +150,8 @@ static int bytes_send(struct sending *sending, const void *bytes, size_t n)
     return throttle(sending, n);
 }
 
+/* Starts a connection's stream: resets the flow control, and sends the ticket (if any) and the
+ * manifest. */
 static int head_send(struct sending *sending)
 {
     const struct transfer_serving *serving = sending->serving;
@@ -152,7 +167,8 @@ static int head_send(struct sending *sending)
     return error ? error : bytes_send(sending, serving->manifest, serving->manifest_bytes);
 }
 
-/* Goes on with the receiver's new connection, if there is one. */
+/* Switches to the receiver's new connection, if there is one, and returns whether it did. Without
+ * `may_move`, it switches only if that connection resumes at the current offset. */
 static bool link_switch(struct sending *sending, bool may_move)
 {
     struct transfer_serving *serving = sending->serving;
@@ -170,7 +186,12 @@ static bool link_switch(struct sending *sending, bool may_move)
     return switches;
 }
 
-/* Skipping a large index may take longer than the receiver waits. Its next call must not start that again. */
+/* The engine's callback that sends the next bytes of the checkpoint. `n` is 0 while the engine
+ * skips to the offset at which the stream resumes.
+ *
+ * Skipping a large index may take longer than the receiver's timeout. So a reconnect for the same
+ * offset is accepted here, without starting the skip again.
+ */
 static int stream_write(void *context, const void *bytes, size_t n)
 {
     struct sending *sending = context;
@@ -192,7 +213,9 @@ static bool has_waited_enough(const struct sending *sending, bool is_sent)
            (is_sent || sending->serving->is_hurried ? HOLD_MS_MAX : TRANSFER_KEEP_MS);
 }
 
-/* Whether the receiver comes back for more. Even a stream that has left whole may not have arrived. */
+/* Waits for the receiver to reconnect, and returns true if the sending should resume. Returns false
+ * if the receiver releases the checkpoint, or the wait is given up. The wait is needed even if the
+ * whole stream was sent (`is_sent`), because it may not have arrived. */
 static bool receiver_await(struct sending *sending, bool is_sent)
 {
     struct transfer_serving *serving = sending->serving;
@@ -220,7 +243,8 @@ static bool receiver_await(struct sending *sending, bool is_sent)
     return !has_waited_enough(sending, false);
 }
 
-/* Asks the Raft loop for the manifest. False: the loop has none. */
+/* Asks the Raft loop for the manifest of `index`, and waits for it. Returns false if the loop
+ * cannot build one, or the transfer is cancelled. */
 static bool manifest_ask(struct transfer_serving *serving, raft_index index)
 {
     thread_lock(&serving->thread);
@@ -263,6 +287,7 @@ static void outcome_log(const struct sending *sending, const char *failure)
     }
 }
 
+/* Sends the manifest and the checkpoint, and resumes each time that the receiver reconnects. */
 static void state_send(struct sending *sending)
 {
     struct transfer_serving *serving = sending->serving;
@@ -295,7 +320,8 @@ static int checkpoint_take(struct transfer_serving *serving,
 {
     struct tiers *tiers = serving->replica->tiers;
     for (unsigned tries = 1;; tries++) {
-        /* The manifest names the cluster by its present id, which the state must have. */
+        /* Flush first: the manifest names the cluster's current id, so the checkpoint must contain
+         * that id too. */
         int error = tiers_flush(tiers);
         if (error == 0) {
             error = tiers_checkpoint_open(tiers, ret_checkpoint);
@@ -344,7 +370,8 @@ static void serving_join(struct transfer_serving *serving)
     link_close(&serving->next_link);
 }
 
-/* The old connection may still seem to work here. */
+/* Hands the receiver's new connection to the sending thread. Shuts down the old connection, which
+ * may still look alive on this side. */
 static void serving_resume(struct transfer_serving *serving, uint64_t offset, int fd)
 {
     transfer_socket_configure(fd);
@@ -358,7 +385,8 @@ static void serving_resume(struct transfer_serving *serving, uint64_t offset, in
     thread_unlock(&serving->thread);
 }
 
-/* NULL: all are in use. Those that wait for their receivers are then hurried. */
+/* Returns the peer's slot, or else a free one. If all are in use, returns NULL, and makes their
+ * transfers wait less long for receivers that have disconnected. */
 static struct transfer_serving *slot_for(struct replica *replica, uint64_t peer)
 {
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
@@ -383,8 +411,12 @@ static void slot_free(struct transfer_serving *serving)
     memset(serving, 0, sizeof(*serving));
 }
 
-/* A follower's first read index compares its state with the leader's. Without a leader nobody can tell, and the
- * election may need the node that asks. */
+/* Whether this node's state is trustworthy enough to be sent.
+ *
+ * A follower must first get a read index, because that exchange compares its state with the
+ * leader's. Without a leader it sends anyway: no comparison is possible, and the election may need
+ * the node that asks.
+ */
 static bool may_send(const struct replica *replica)
 {
     return agreement_allows_copy(replica) && !tiers_index_is_damaged(replica->tiers) &&
@@ -404,7 +436,9 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
         serving_resume(serving, preamble->offset, fd);
         return;
     }
-    if (serving->thread.started) { /* The peer wants a new state, and will ask again */
+    if (serving->thread.started) {
+        /* The peer wants to start from scratch. Cancel its old transfer; the peer will ask again.
+         */
         serving_cancel(serving);
         close(fd);
         return;
@@ -422,7 +456,8 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     serving->peer = preamble->source;
     serving->allows_lost = knows_repair(replica);
     serving->link = (struct link){.fd = fd, .channel = wire_channel_take(replica->wire)};
-    /* Any later checkpoint contains all that is durable now. */
+    /* Keep the log from the durable index on. The checkpoint will contain at least everything up to
+     * there. */
     serving->hold = atomic_load(&replica->truncation.durable_index);
     transfer_socket_configure(fd);
     log_info("state is being sent", LOG_HEX("raft_id", serving->peer),
@@ -434,11 +469,14 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     }
 }
 
-/* The term of an applied entry. 0: it is not known.
+/* Returns the term of the applied entry `index`, or 0 if it is not known.
  *
- * After a restart the state may contain entries that the core does not know to be committed, or the log may begin
- * right after it. A node may need this state before anything can be committed. But a crash may have left other entries
- * at these places in a follower's log, unless that ends in the present term. */
+ * After a restart, the state may contain entries that libraft does not yet know to be committed, or
+ * the log may begin right after the state. The term is wanted even then, because another node may
+ * need this state before anything can be committed. But a crash may have left different entries at
+ * these indexes in a follower's log. So such entries are trusted only if that log ends in the
+ * current term.
+ */
 static raft_term term_of(struct driver *driver, raft_index index)
 {
     const struct log_cache *log = &driver->log;
@@ -452,7 +490,8 @@ static raft_term term_of(struct driver *driver, raft_index index)
                : 0;
 }
 
-/* NULL: the log does not have that index, or memory is short. */
+/* Returns the encoded manifest for a state at `index`; the caller frees it. Returns NULL if the log
+ * does not have that index, or if memory runs out. */
 static void *manifest_for(struct replica *replica, raft_index index, size_t *ret_bytes)
 {
     struct driver *driver = &replica->driver;
@@ -471,8 +510,8 @@ static void *manifest_for(struct replica *replica, raft_index index, size_t *ret
                                             &manifest.configuration_index)) != 0) {
         return NULL;
     }
-    /* The configuration may be newer than the index. It is committed, and its entry will come
-     * again. */
+    /* Cap the configuration's index at the state's. A newer configuration is safe to send: it is
+     * committed, and the receiver will get its entry again. */
     if (manifest.configuration_index > index) {
         manifest.configuration_index = index;
     }
@@ -496,7 +535,9 @@ static void manifest_answer(struct replica *replica, struct transfer_serving *se
     thread_unlock(&serving->thread);
 }
 
-/* Whether an erasure or another node waits for the transfer's end, or its receiver will hardly come back. */
+/* Whether the transfer should wait only briefly for a disconnected receiver. This is so if an
+ * erasure or another node waits for the transfer's end, or if the receiver is unlikely to come
+ * back. */
 static bool is_hurried(struct replica *replica, const struct transfer_serving *serving)
 {
     return replica->eraser.logged != replica->eraser.last ||
@@ -523,8 +564,9 @@ void transfer_serve_poll(struct replica *replica)
     }
 }
 
-/* Whether the node needs the old log no longer. It needs the log until it has confirmed what this
- * node's engine holds durably. The wait also ends if the node is removed, or confirms nothing more for a while. */
+/* Whether the log need no longer be kept for the receiver of a finished transfer. It is kept until
+ * the receiver has confirmed all entries that this node's engine holds durably. The wait also ends
+ * if the receiver is removed or makes no progress for a while, or if this node does not lead. */
 static bool hold_is_over(struct replica *replica, struct transfer_serving *serving)
 {
     raft_index match = 0;

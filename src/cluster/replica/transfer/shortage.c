@@ -1,4 +1,4 @@
-/* See shortage.h. */
+/* Delays the next state transfer after one has failed for lack of disk space. See shortage.h. */
 #include "cluster/replica/transfer/shortage.h"
 
 #include "base/disk.h"
@@ -11,9 +11,10 @@
 #define MIB          (UINT64_C(1) << 20)
 #define PAUSE_MS_MIN 5000
 #define PAUSE_MS_MAX 600000
-/* An attempt that takes longer stretches its pause in proportion. */
+/* If the failed attempt took longer than this, the pause after it is lengthened in proportion. */
 #define ATTEMPT_MS 30000
-/* If the need is unknown, the free space must grow by this part. */
+/* If the needed space is unknown, the pause ends early once the free space has grown by 1 /
+ * GROWTH_SHARE. */
 #define GROWTH_SHARE 8
 
 uint64_t shortage_free_bytes(const char *directory)

@@ -1,7 +1,9 @@
-/* What the receiver of a state remembers of an attempt that has found no room. It asks for no state until the room is
- * there, so that no member sends in vain. But deletes may shrink the state, so it still tries after ever longer pauses.
+/* Remembers that a state transfer has failed because the receiver lacked disk space. The receiver
+ * then requests no state until there is enough space, so that no member sends in vain. But deletes
+ * may shrink the state, so it still retries after growing pauses.
  *
- * The download's thread: the calls wait for a disk. */
+ * Call these functions on the download's thread, because they may wait for a disk.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_SHORTAGE_H
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_SHORTAGE_H
 
@@ -9,27 +11,29 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* One disk at the beginning of an attempt. */
+/* The free space of one disk at the beginning of a transfer. */
 struct shortage_disk {
     char directory[PATH_MAX];
     uint64_t free_bytes;
     uint64_t at_ms;
 };
 
-/* Begins as zeros. */
+/* The last lack of space, and the backoff after it. Starts zeroed. */
 struct shortage {
     char directory[PATH_MAX];
-    uint64_t wanted_bytes; /* With so much free space there, an attempt is worthwhile */
+    uint64_t wanted_bytes; /* Retry as soon as `directory` has this much free space */
     uint64_t until_ms, pause_ms;
-    char text[512]; /* For the operator. Empty: no room is known to be lacking */
+    char text[512]; /* Message for the operator; empty if no lack of space is known */
 };
 
-/* A disk that cannot tell counts as large. */
+/* Returns the free space on the directory's disk. If that cannot be determined, returns
+ * DISK_BYTES_UNKNOWN, which is larger than any need. */
 uint64_t shortage_free_bytes(const char *directory);
-/* The attempt needed so much free space on that disk. 0: more than there was. */
+/* Records that a transfer lacked space on `disk`, and starts a pause. needed_bytes is the free
+ * space that it would have needed, or 0 if that is unknown. */
 void shortage_note(struct shortage *shortage, const struct shortage_disk *disk,
                    uint64_t needed_bytes, uint64_t now_ms);
-/* Whether the next attempt has to wait. If not, the text is empty afterwards. */
+/* Whether the next transfer still has to wait for space. If not, clears shortage->text. */
 bool shortage_lasts(struct shortage *shortage, uint64_t now_ms);
 
 #endif

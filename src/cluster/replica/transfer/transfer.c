@@ -1,4 +1,4 @@
-/* What both sides of a state transfer use: blocking sockets with a time limit. */
+/* Blocking socket I/O with timeouts, for both sides of a state transfer. */
 #include "cluster/replica/transfer/transfer.h"
 
 #include <errno.h>
@@ -9,8 +9,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-/* Without progress for this long, the other side counts as gone. It may have to sync gigabytes at
- * the end. */
+/* Without progress for this long, the other side counts as gone. The timeout is long because the
+ * receiver may have to sync gigabytes at the end. */
 #define SILENCE_SECONDS_MAX 30
 
 void transfer_socket_configure(int fd)

@@ -1,9 +1,13 @@
-/* Group commit: all writes that wait go into one log entry, and a few entries are in flight.
- * Meanwhile further writes gather, so entries grow with the load.
+/* Group commit: all waiting writes go into one log entry, and only a few entries are in flight at a
+ * time. Meanwhile further writes accumulate, so entries grow with the load.
  *
- * Each batch of operations keeps the index and term of its entry until exactly that entry is
- * applied. After a loss of leadership the operations return at once with an unknown outcome: a
- * later leader may still commit them. Those of committed entries stay, and get their results. */
+ * A batch holds the operations of one entry. It keeps the entry's index and term, and waits until
+ * exactly that entry is applied.
+ *
+ * Failure: after a loss of leadership, the operations of uncommitted entries return at once with an
+ * unknown outcome, because a later leader may still commit them. The operations of committed
+ * entries stay, and get their results.
+ */
 #include "cluster/replica/write/batch.h"
 
 #include "base/array.h"
@@ -61,7 +65,8 @@ uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void
     return n;
 }
 
-/* The number of pending writes for the next entry, and the size of that entry. */
+/* Returns how many pending writes go into the next entry, and sets *ret_bytes to the size of that
+ * entry. */
 static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
 {
     const struct batcher *batcher = &replica->batcher;
@@ -86,7 +91,9 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
     return n;
 }
 
-/* The time by which request ids have aged. Only one leader counts at a time, and no wall clock. */
+/* Returns the time that has passed since this leader last reported elapsed time in a command, or 0
+ * if there is too little to report. The state machine ages the remembered request ids by these
+ * reports. So only one leader measures at a time, and no wall clock is involved. */
 static uint64_t elapsed_take(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
@@ -129,7 +136,8 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
     return batch;
 }
 
-/* Returns the compressed entry and moves the original to *ret_plain, or returns the original. */
+/* Tries to compress an entry. On success, returns the compressed entry and passes the original
+ * buffer to *ret_plain. Otherwise returns the original. */
 static struct raft_buffer entry_compress(struct command_compressor *compressor,
                                          struct raft_buffer entry, void **ret_plain)
 {
@@ -149,7 +157,9 @@ static struct raft_buffer entry_compress(struct command_compressor *compressor,
     return smaller;
 }
 
-/* Spares the leader the decompression of its own entry. Raft allocates with malloc. */
+/* Attaches the uncompressed entry `plain` to the log cache, so that the leader need not decompress
+ * its own entry. Frees `plain` if it is not needed; free() is right, because raft_malloc() uses
+ * malloc(). */
 static void plain_keep(struct driver *driver, raft_index index, void *plain)
 {
     if (index > driver->applied && log_cache_has(&driver->log, index) &&
@@ -169,6 +179,9 @@ static void batch_return(struct replica *replica, struct write_batch *batch, int
     free(batch);
 }
 
+/* Builds one log entry from the pending writes, and submits it to Raft. Returns false if disk space
+ * or memory is short, and the writes stay pending. Also returns false if Raft refuses the entry,
+ * and its writes then fail. */
 static bool batch_submit(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
@@ -190,11 +203,13 @@ static bool batch_submit(struct replica *replica)
         return false;
     }
     void *plain = NULL;
-    if (!deletes) { /* Followers recognise deletes by their bytes */
+    if (!deletes) {
+        /* Compress all entries except those reserved for deletes, which followers recognize by
+         * their plain bytes. */
         entry = entry_compress(batcher->compressor, entry, &plain);
     }
     struct driver *driver = &replica->driver;
-    /* Set before the step, which may apply the entry at once. */
+    /* Register the batch before driver_submit(), which may apply the entry at once. */
     const raft_index index = raft_last_index(&driver->raft) + 1;
     batch->index = index;
     batch->term = driver->raft.current_term;
@@ -227,6 +242,8 @@ static bool batch_submit(struct replica *replica)
     return false;
 }
 
+/* Whether the pending writes should wait briefly, so that more writes share their entry (linger.h).
+ */
 static bool lingers(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
@@ -271,7 +288,8 @@ static struct state_result *results_reserve(struct batcher *batcher, size_t n)
                                                                            : NULL;
 }
 
-/* The batch of that entry. Batches whose entry was replaced return with an unknown outcome. */
+/* Removes and returns the batch of the entry with this index and term, or NULL if there is none.
+ * Batches whose entries another leader has replaced fail with REPLICA_UNKNOWN. */
 static struct write_batch *batch_take(struct replica *replica, raft_index index, raft_term term)
 {
     struct batcher *batcher = &replica->batcher;
@@ -353,7 +371,7 @@ void batcher_refuse(struct replica *replica, bool deletes_too, int status)
     }
 }
 
-/* Returns the batches behind that entry, with an unknown outcome. */
+/* Fails the writes of all batches after kept_index with REPLICA_UNKNOWN. */
 static void batches_return(struct replica *replica, raft_index kept_index)
 {
     struct batcher *batcher = &replica->batcher;
@@ -385,7 +403,9 @@ void batcher_resume(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
     if (replica->driver.health != DRIVER_HEALTHY && !driver_is_leader(&replica->driver)) {
-        batches_return(replica, 0); /* Nobody knows when this node will apply them */
+        /* Fail even the committed writes, because nobody knows when this unhealthy node will apply
+         * them. */
+        batches_return(replica, 0);
     }
     if (batcher->pending_until_ms == 0) {
         return;

@@ -1,5 +1,10 @@
-/* See locks.h. Each key that somebody waits for has a queue. Once a second all of them are looked
- * at, so that no waiting write depends on an event alone. */
+/* Queues the writes that wait for a lock, and proposes them again when it becomes free: see
+ * locks.h.
+ *
+ * Each awaited key has a queue, a struct lock, in a chained hash table. A "place" is the pointer
+ * that links a queue into its chain. A queue is checked when its key changes or its holder's lease
+ * ends. All queues are also checked once a second, so that a missed event leaves no write waiting.
+ */
 #include "cluster/replica/write/locks.h"
 
 #include "cluster/replica/replica_private.h"
@@ -11,19 +16,20 @@
 #include <string.h>
 
 #define CHECK_EVERY_MS 1000
-/* An arrival is a time in these steps, so that writes of the same millisecond keep their order. */
+/* Arrival times have this many steps per millisecond, so that writes of the same millisecond keep
+ * their order. */
 #define ARRIVALS_PER_MS 1024
 #define WAITED_MS_MAX   (UINT64_C(1) << 40)
 
 struct lock {
-    struct lock *next; /* In its bucket */
+    struct lock *next; /* The next queue in the same hash bucket */
     struct operation_queue waiters;
-    uint64_t holder; /* Of the lock, when the first one was refused */
+    uint64_t holder; /* The lease that held the lock at the last check; 0: none */
     size_t key_len;
     unsigned char key[];
 };
 
-/* The operation of the command that takes the lock, and its number. */
+/* Returns the COMMAND_OP_LOCK in the write's command, and sets *ret_at to its index there. */
 static struct command_op lock_of(const struct replica_operation *operation, size_t *ret_at)
 {
     struct command_view command;
@@ -41,7 +47,8 @@ static struct command_op lock_of(const struct replica_operation *operation, size
 
 /* ---- Queues ---- */
 
-/* The place of the key's queue, or of NULL at the end of its bucket. */
+/* Returns the link that points to the key's queue. If the key has none, returns the NULL link at
+ * the end of its bucket. */
 static struct lock **lock_place(struct locks *locks, const void *key, size_t key_len)
 {
     uint64_t hash = 1469598103934665603u;
@@ -70,7 +77,7 @@ static struct lock *lock_make(struct lock **place, const void *key, size_t key_l
     return *place;
 }
 
-/* Removes the queue if nobody waits in it. Returns the place of the next one in the bucket. */
+/* Frees the queue at *place if it is empty. Returns the link to the next queue in the bucket. */
 static struct lock **lock_settle(struct lock **place)
 {
     struct lock *lock = *place;
@@ -84,8 +91,8 @@ static struct lock **lock_settle(struct lock **place)
 
 /* ---- Trying again ---- */
 
-/* Whether the lock is free now. Notes who holds it. The key must be in memory: an entry has just named it or its
- * holder, or it was preloaded. */
+/* Whether the lock is free now. Also updates lock->holder. The key must be in memory: either an
+ * entry has just named the key or its holder, or the key was preloaded. */
 static bool lock_is_free(struct replica *replica, struct lock *lock)
 {
     struct tiers_meta meta;
@@ -101,7 +108,7 @@ static void first_release(struct replica *replica, struct lock *lock)
     stage_end(replica, queue_pop(&replica->queue, &lock->waiters), WRITE_LOCK, STAGE_PASS);
 }
 
-/* Releases the first write, if the lock is free. Returns the place of the next queue. */
+/* Lets the first waiting write continue if the lock is free. Returns the link to the next queue. */
 static struct lock **lock_try(struct replica *replica, struct lock **place)
 {
     if (!lock_is_free(replica, *place)) {
@@ -111,7 +118,9 @@ static struct lock **lock_try(struct replica *replica, struct lock **place)
     return lock_settle(place);
 }
 
-/* Without room, a write whose wait would end in the next turn gets `if_brief`. */
+/* Adds a write to the lock's queue in the order of arrival, and returns STAGE_HOLD. If too many
+ * writes wait, returns REPLICA_BUSY, or `if_brief` if the write's wait would end by the next timer
+ * tick anyway. */
 static int waiter_add(struct replica *replica, struct lock *lock,
                       struct replica_operation *operation, int if_brief)
 {
@@ -162,7 +171,9 @@ int locks_result(struct replica *replica, struct replica_operation *operation, i
     if (status == 0) {
         (void)leases_renew(replica, op.lease);
     }
-    if (*place != NULL) { /* A repeated request succeeds without taking the lock */
+    if (*place != NULL) {
+        /* Check the lock even after a success, because a repeated request succeeds without taking
+         * it. */
         (void)lock_try(replica, place);
     }
     return status;
@@ -181,7 +192,8 @@ void locks_changed(struct replica *replica, const struct tiers_record *const *re
     }
 }
 
-/* For the place of a queue. It may remove the queue, and returns the place of the next one. */
+/* Callback of locks_each() for the queue at *place. It may remove the queue, and returns the link
+ * to the next one. */
 typedef struct lock **(*lock_visit)(struct replica *replica, struct lock **place, uint64_t number);
 
 static void locks_each(struct replica *replica, lock_visit visit, uint64_t number)
@@ -204,12 +216,17 @@ void locks_lease_ended(struct replica *replica, uint64_t lease)
     locks_each(replica, lease_ended, lease);
 }
 
-/* Ends the wait of writes that have waited long enough, and of those whose own lease is over: a requester
- * that has gone away ends it. Renews the leases of the others. A write whose lease holds the lock waits for
- * nothing: it may repeat the request that has taken it.
+/* Goes through one queue, and ends the wait of each write that:
  *
- * The leader may be deposed, so the log decides whether a wait ends without the lock. But the end of a waiter's lease is
- * certain: this node has seen the lease before. */
+ * - has timed out. It is proposed once more, so that the log decides whether it gets the lock,
+ *   because this leader may have been deposed;
+ * - has the lease that holds the lock. It is proposed too, since it may repeat the request that
+ *   took the lock;
+ * - has a lease that has ended, as happens when its requester goes away. It fails with
+ *   REPLICA_NO_LEASE. That is certain without the log, because this node has seen the lease before.
+ *
+ * Renews the leases of the writes that keep waiting.
+ */
 static struct lock **waits_end(struct replica *replica, struct lock **place, uint64_t now)
 {
     struct lock *lock = *place;

@@ -1,12 +1,13 @@
-/* Writes that wait for a lock, in the order of their arrival.
+/* Lets writes wait for a lock, in the order of their arrival.
  *
- * The first one is proposed like any write. If another lease holds the lock, the state machine
- * refuses it, and it waits here. The leader proposes it again when the lock becomes free. Later ones
- * queue behind it. The leases of all that wait are renewed meanwhile.
+ * The first write for a lock is proposed like any other. If another lease holds the lock, the state
+ * machine refuses the write, and it waits here. The leader proposes it again when the lock becomes
+ * free. Later writes queue behind it. The leases of all waiting writes are renewed meanwhile.
  *
- * The queues are in the leader's memory. If it loses leadership, the writes return, and their
+ * The queues are in the leader's memory. If it loses leadership, the writes fail, and their
  * requesters ask the next leader. They tell it how long they have waited, which restores the order.
- * Raft loop. */
+ * Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_LOCKS_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_LOCKS_H
 
@@ -16,10 +17,10 @@ struct lock;
 
 #define LOCKS_BUCKETS 1024
 
-/* Begins as zeros. Only locks.c writes it. */
+/* The queues of all awaited locks. Starts zeroed. Only locks.c writes it. */
 struct locks {
-    struct lock *buckets[LOCKS_BUCKETS]; /* By the hash of the key */
-    uint64_t arrival;                    /* The latest */
+    struct lock *buckets[LOCKS_BUCKETS]; /* Hash table of the queues, by key */
+    uint64_t arrival;                    /* The arrival stamp of the latest write */
     uint64_t check_ms;                   /* When to look at all queues next */
 };
 
@@ -28,17 +29,22 @@ static inline bool locks_are_awaited(const struct queue *queue)
     return queue->loads[OPERATION_WAITS_FOR_LOCK].n > 0;
 }
 
-/* The stage, for a write with wait_ms: holds it behind others that wait for its lock. REPLICA_BUSY: too many wait. */
+/* Runs the lock stage for a write with wait_ms. If others already wait for its lock, queues it and
+ * returns STAGE_HOLD, or returns REPLICA_BUSY if too many wait. Otherwise returns STAGE_PASS. */
 int locks_take(struct replica *replica, struct replica_operation *operation);
-/* Takes the result of a write with wait_ms. Returns STAGE_HOLD if it waits here, or else the status for its requester. */
+/* Handles the result of an applied write with wait_ms. Returns STAGE_HOLD if the write now waits
+ * for its lock, or else the status for its requester. */
 int locks_result(struct replica *replica, struct replica_operation *operation, int status);
-/* What an entry has changed. Must be called while locks are awaited. */
+/* Checks whether the changed `records` have freed an awaited lock. Must be called for each applied
+ * entry while locks_are_awaited() is true. */
 void locks_changed(struct replica *replica, const struct tiers_record *const *records, size_t n);
-/* A lease has ended, and so its locks. */
+/* Wakes the first waiter of each lock that the ended `lease` held. */
 void locks_lease_ended(struct replica *replica, uint64_t lease);
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Ends waits that have timed out, renews the waiters' leases, and periodically checks all locks.
+ * Call it every REPLICA_HOUSEKEEPING_MS. */
 void locks_turn(struct replica *replica);
-/* This node does not lead, or ends: releases all writes. */
+/* Passes all waiting writes on to the next stage. Call it when this node loses leadership or stops.
+ */
 void locks_forget(struct replica *replica);
 
 #endif

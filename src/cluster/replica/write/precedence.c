@@ -1,7 +1,13 @@
-/* See precedence.h. A write waits only for reservations that have arrived before it, or before its own. So none
- * waits in a circle, and a stream of contenders does not hold up a plain write for good.
+/* Reserves keys for a "contender": a conditional request that keeps losing against other writes.
+ * See precedence.h.
  *
- * Writes that were proposed before a reservation may refuse its contender once more. The next attempt has seen them. */
+ * A write waits only for reservations that are older than the write, or older than its own
+ * reservation if it has one. So there is no deadlock, and a stream of contenders cannot starve a
+ * plain write.
+ *
+ * Writes that were proposed before a reservation may make its contender fail once more. The
+ * contender's next attempt has seen those writes.
+ */
 #include "cluster/replica/write/precedence.h"
 
 #include "cluster/replica/replica_private.h"
@@ -13,15 +19,18 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* It covers the keys between two bounds that have one of the bits. That is exact for a single key. */
+/* The keys reserved for one contender. A key is covered if it lies between the two bounds, and its
+ * hash selects a bit that is set in `bits`. This is exact for a single key, and may cover too much
+ * for several. */
 struct reservation {
     uint64_t contender, arrival, until_ms;
     uint64_t bits;
-    size_t first_len, last_len; /* last_len 0: there is no end */
+    size_t first_len, last_len; /* Lengths of the bounds; last_len 0: no upper bound */
     unsigned char bounds[];     /* The first key, then the last */
 };
 
-/* The keys of one guard or change. The end of a range counts as its last key. */
+/* The keys that one operation of a command touches, in the same form as a reservation. The
+ * exclusive end of a range counts as its last key. */
 struct reach {
     uint64_t bits;
     struct tiers_key first, last;
@@ -50,7 +59,8 @@ static bool covers(const struct reservation *reservation, const struct reach *re
            !lies_behind(first, reach->last);
 }
 
-/* Without operations unless the command is about keys. */
+/* Decodes the write's command. Returns an empty view unless it is a COMMAND_WRITE or COMMAND_TXN.
+ */
 static struct command_view command_of(const struct replica_operation *operation)
 {
     struct command_view command;
@@ -63,6 +73,7 @@ static struct command_view command_of(const struct replica_operation *operation)
 
 /* ---- Writes that wait ---- */
 
+/* Whether the write changes a key that an older reservation covers. */
 static bool must_wait(const struct precedence *precedence,
                       const struct replica_operation *operation)
 {
@@ -71,7 +82,7 @@ static bool must_wait(const struct precedence *precedence,
 
     for (size_t i = 0; i < command.n_ops; i++) {
         command_view_next(&command, &op);
-        if (op.type > COMMAND_OP_UNLOCK) { /* It changes nothing */
+        if (op.type > COMMAND_OP_UNLOCK) { /* Skip operations that change no key */
             continue;
         }
         const struct reach reach = reach_of(&op);
@@ -96,7 +107,8 @@ static int write_place(struct precedence *precedence, struct queue *queue,
     return STAGE_HOLD;
 }
 
-/* Ends `n` reservations from that place on, and releases the writes that have waited only for them. */
+/* Removes `n` reservations from the index `at` on, and releases the writes that waited only for
+ * them. */
 static void reservations_end(struct replica *replica, size_t at, size_t n)
 {
     struct precedence *precedence = &replica->precedence;
@@ -117,7 +129,7 @@ static void reservations_end(struct replica *replica, size_t at, size_t n)
     assert(precedence->n > 0 || precedence->writes.n == 0);
 }
 
-/* precedence->n: it has no reservation. */
+/* Returns the index of the contender's reservation, or precedence->n if it has none. */
 static size_t place_of(const struct precedence *precedence, uint64_t contender)
 {
     size_t at = 0;
@@ -143,7 +155,8 @@ int precedence_take(struct precedence *precedence, struct queue *queue,
 
 /* ---- Reservations ---- */
 
-/* For the keys of the guards. NULL: there are none, or memory is short. */
+/* Allocates a reservation for the keys that the write's conditions (guards) test. Returns NULL if
+ * it has no guards, or if memory runs out. */
 static struct reservation *reservation_new(const struct replica_operation *operation)
 {
     struct command_view command = command_of(operation);
@@ -192,7 +205,9 @@ void precedence_result(struct replica *replica, const struct replica_operation *
         }
         return;
     }
-    if (at < precedence->n) { /* Another attempt may guard other keys */
+    if (at < precedence->n) {
+        /* Replace the contender's reservation, because this attempt may test other keys. It keeps
+         * its position and its deadline. */
         reservation->arrival = precedence->reservations[at]->arrival;
         reservation->until_ms = precedence->reservations[at]->until_ms;
         free(precedence->reservations[at]);

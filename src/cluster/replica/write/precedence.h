@@ -1,12 +1,17 @@
-/* Lets a request succeed whose guards the writes of others refuse again and again.
+/* Keeps a conditional write from starving when other writes keep changing the keys that it tests.
  *
- * A node reads keys, and sends its changes with guards. The farther it is from the leader, the likelier another
- * write comes between. So a request that has lost a few times marks its commands: see `contender` in operation.h.
- * If one of them is refused, the leader reserves the keys of its guards. Later writes of these keys wait here, until
- * a command of the contender succeeds. Contenders get their turns in the order of their first refusals.
+ * A node reads keys, and sends its changes with "guards": conditions that those keys are unchanged.
+ * The farther the node is from the leader, the more likely another write gets there first.
  *
- * A reservation lasts one election timeout at most, and so no write waits longer. Correctness depends on none of
- * this: a leader before release 0.4 ignores the mark. Raft loop. */
+ * 1. A request that has lost a few times becomes a "contender", and marks its commands: see
+ *    `contender` in operation.h.
+ * 2. If a marked command is refused, the leader reserves the keys of its guards.
+ * 3. Later writes of these keys wait here, until a command of the contender succeeds. Contenders
+ *    get their turns in the order of their first refusals.
+ *
+ * A reservation lasts one election timeout at most, and so no write waits longer. Correctness
+ * depends on none of this: a leader before release 0.4 ignores the mark. Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
 
@@ -14,26 +19,30 @@
 
 struct reservation;
 
-/* Further contenders go without, until one of their refusals finds a place. */
+/* Further contenders get no reservation, until a slot is free at one of their later refusals. */
 #define RESERVATIONS_MAX 64
 
-/* Begins as zeros. Only precedence.c writes it. */
+/* The reservations, and the writes that they hold back. Starts zeroed. Only precedence.c writes it.
+ */
 struct precedence {
-    struct reservation *reservations[RESERVATIONS_MAX]; /* By arrival */
+    struct reservation *reservations[RESERVATIONS_MAX]; /* Oldest first */
     size_t n;
-    struct operation_queue writes; /* That wait */
-    uint64_t arrival;              /* The latest */
+    struct operation_queue writes; /* The writes that wait for a reservation to end */
+    uint64_t arrival;              /* Counter that orders writes and reservations */
 };
 
-/* The stage: holds a write until its keys are free. If too many wait, it lets the write pass. */
+/* Runs the precedence stage for a write. Returns STAGE_HOLD and queues the write if one of its keys
+ * is reserved, or else STAGE_PASS. If too many writes wait, the write passes anyway. */
 int precedence_take(struct precedence *precedence, struct queue *queue,
                     struct replica_operation *operation);
-/* Takes note of the result of a contender's command. */
+/* Handles the result of a contender's command. REPLICA_REFUSED creates or updates its reservation,
+ * and any other status ends it. */
 void precedence_result(struct replica *replica, const struct replica_operation *operation,
                        int status);
-/* Every REPLICA_HOUSEKEEPING_MS. */
+/* Ends the reservations that have expired. Call it every REPLICA_HOUSEKEEPING_MS. */
 void precedence_turn(struct replica *replica);
-/* This node does not lead, or ends: releases all writes. */
+/* Ends all reservations, and so releases all waiting writes. Call it when this node loses
+ * leadership or stops. */
 void precedence_forget(struct replica *replica);
 
 #endif

@@ -1,4 +1,5 @@
-/* See result.h. */
+/* Completes a write: reports its result to the quota, precedence and lock stages, and then to its
+ * requester. */
 #include "cluster/replica/write/result.h"
 
 #include "cluster/replica/operation_private.h"
@@ -11,7 +12,8 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
 {
     assert(write->state == OPERATION_ACTIVE && index > 0);
     quotas_settle(&replica->quotas, write, result->status != 0);
-    /* It waits behind the pending writes. So many expensive commands hold up other writes for one entry at a time. */
+    /* Queue a postponed write again, behind the pending writes. This way, a series of expensive
+     * commands delays other writes by only one entry at a time. */
     if (result->status == STATE_POSTPONED) {
         leases_postponed(replica, write);
         write_requeue(replica, write);

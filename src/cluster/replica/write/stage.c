@@ -1,4 +1,5 @@
-/* See stage.h. */
+/* Moves writes from one stage of the write path to the next, and feeds the replica's own commands
+ * into that path. */
 #include "cluster/replica/write/stage.h"
 
 #include "cluster/replica/replica_private.h"

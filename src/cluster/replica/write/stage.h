@@ -1,7 +1,10 @@
-/* What the stages of a write have in common. write.h describes the whole path.
+/* The common interface of the stages: the checks that a write passes before it enters the log.
+ * write.h describes the whole path.
  *
- * A stage takes an active write and answers STAGE_PASS, STAGE_HOLD or a REPLICA_ code that refuses it. It calls no other
- * stage. A write that it has held leaves through stage_end(). Raft loop. */
+ * A stage takes a write in OPERATION_ACTIVE, and returns STAGE_PASS, STAGE_HOLD, or a REPLICA_ code
+ * that refuses the write. It calls no other stage. A write that it has held leaves through
+ * stage_end(). Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_STAGE_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_STAGE_H
 
@@ -9,7 +12,7 @@
 
 #include <raft.h>
 
-/* In their order. */
+/* The stages, in the order in which a write passes them. */
 enum write_stage {
     WRITE_REPETITION,
     WRITE_VERSION,
@@ -24,15 +27,19 @@ enum write_stage {
 #define STAGE_PASS 0
 #define STAGE_HOLD 1 /* The write is in a queue of the stage */
 
-/* Carries out the answer of that stage. After STAGE_PASS the write goes on with the next one, within this turn of the loop
- * and before any write that arrives later. */
+/* Acts on the `answer` that `stage` has given for a write. A REPLICA_ code fails the write, and
+ * STAGE_HOLD does nothing. After STAGE_PASS, the write continues with the next stage, within this
+ * turn of the loop and before any write that arrives later. */
 void stage_end(struct replica *replica, struct replica_operation *write, enum write_stage stage,
                int answer);
 
-/* Proposes an active write that has no turn to wait for: one of the replica itself, or one that its entry has postponed. */
+/* Puts an active write on the path after WRITE_PRECEDENCE, so that it waits for no lock or
+ * reservation. Used for the replica's own writes, and for writes that the state machine has
+ * postponed. */
 void write_requeue(struct replica *replica, struct replica_operation *write);
-/* Proposes a command of the replica itself; nobody receives the result. Takes ownership of `command` (from malloc; NULL: out
- * of memory). Returns the first log index that it can get; 0: it was dropped. */
+/* Proposes a command of the replica itself; nobody receives the result. Takes ownership of
+ * `command`, which is from malloc, or NULL if memory ran out. Returns the lowest log index that the
+ * command can get, or 0 if it was dropped. */
 raft_index write_own(struct replica *replica, void *command, size_t bytes);
 
 #endif

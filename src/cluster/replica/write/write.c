@@ -1,4 +1,5 @@
-/* See write.h. */
+/* Runs each write through the stages that write.h lists, and passes it on to the batcher, which
+ * puts it into the log. */
 #include "cluster/replica/write/write.h"
 
 #include "cluster/replica/replica_private.h"
@@ -8,6 +9,8 @@
 
 #include <assert.h>
 
+/* Lets a write with only_repeats pass if an earlier request with its id was applied or is on its
+ * way through the log. */
 static int repetition_stage(struct replica *replica, const struct replica_operation *write)
 {
     const struct command_view command = command_view_of(write->command, write->command_bytes);
@@ -16,14 +19,16 @@ static int repetition_stage(struct replica *replica, const struct replica_operat
          batcher_count(&replica->batcher, command_shares_request, write->command) > 0)) {
         return STAGE_PASS;
     }
-    /* After a start, the earlier request may be in the part of the log that is not yet applied. */
+    /* Until this node has caught up after its start, ask for a retry: the earlier request may be in
+     * the part of the log that is not yet applied. */
     return atomic_load(&replica->catch_up.current_ms) != 0 ? REPLICA_DAMAGED : REPLICA_BUSY;
 }
 
 static int version_stage(struct replica *replica, struct replica_operation *write)
 {
     cluster_version_adapt(replica, write);
-    /* During a recovery it would get a revision of the old cluster. */
+    /* Refuse writes until a forced recovery is proposed, because they would get revisions of the
+     * old cluster. */
     return replica->recovery.due ? REPLICA_NO_LEADER : cluster_version_check(replica, write);
 }
 
@@ -95,6 +100,7 @@ static void stages_run(struct replica *replica, struct replica_operation *write,
     }
 }
 
+/* Continues the writes that a stage has released, each with its next stage. */
 static void released_run(struct replica *replica)
 {
     while (replica->released.n > 0) {
@@ -109,7 +115,9 @@ void write_take(struct replica *replica, struct replica_operation *write)
     stages_run(replica, write, WRITE_REPETITION);
 }
 
-/* A new leader takes writes before it has applied the rules. Writes in the log cannot be refused any more, but take room. */
+/* Pending writes may have been judged by outdated rules, for example because a new leader takes
+ * writes before it has applied all entries. So they pass the quota stage again. Writes in the log
+ * can no longer be refused, but count against the new quotas. */
 void write_rules_follow(struct replica *replica)
 {
     if (!quotas_are_outdated(replica)) {
@@ -140,7 +148,8 @@ void write_turn(struct replica *replica)
     released_run(replica);
 }
 
-/* The step that submits an entry may apply others, and so release further writes. */
+/* The loop is needed because submitting an entry may apply earlier entries, which may release
+ * further writes. */
 void write_pump(struct replica *replica)
 {
     do {

@@ -1,31 +1,37 @@
-/* The one way of a write through the Raft loop. stage_run() in write.c lists its stages:
+/* The path that every write takes through the Raft loop. stage_run() in write.c runs these stages:
  *
- *   repetition   With `only_repeats`: is its id known, or on its way through the log?
- *   version      Do all members know the command?                      members/cluster_version.h
- *   leader       Does this node lead, and has the cluster formed?       members/forming.h
- *   lock         It may wait behind others for the same lock           locks.h
- *   precedence   It may wait for a contender that has reserved a key   precedence.h
- *   erasures     Are too many unfinished?                              eraser.h
- *   quota        Does it fit? Near a limit it may wait                 quota/quotas.h
+ *   repetition   with `only_repeats`: refuses a write whose request id is neither known nor
+ *                on its way through the log
+ *   version      refuses a command that some member does not know (members/cluster_version.h)
+ *   leader       refuses unless this node leads and the cluster has formed (members/forming.h)
+ *   lock         queues the write behind others that wait for the same lock (locks.h)
+ *   precedence   holds the write while its keys are reserved for another (precedence.h)
+ *   erasures     refuses an erasure if too many are unfinished (eraser.h)
+ *   quota        refuses a write over a quota, and may hold it near a limit (quota/quotas.h)
  *
- * A write that has passed all of them goes into a log entry (batch.h). result.h lists who sees its result. stage.h says what
- * a stage may do. */
+ * A write that has passed all stages goes into a log entry (batch.h), and result.h delivers its
+ * result. stage.h says what a stage may do.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_WRITE_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_WRITE_H
 
 #include "cluster/replica/operation.h"
 
-/* Takes an active write of a client. */
+/* Takes over a client's write, which is in OPERATION_ACTIVE, and runs it through the stages. */
 void write_take(struct replica *replica, struct replica_operation *write);
-/* After an entry is applied. If it has changed the rules, the quotas judge the pending writes again. */
+/* If the rules have changed, updates the quotas and checks the pending writes against them again.
+ * Call it after each applied entry. */
 void write_rules_follow(struct replica *replica);
-/* In each turn of the loop: held writes go on if they can. */
+/* Lets held writes continue if they can. Call it in each turn of the Raft loop. */
 void write_turn(struct replica *replica);
-/* Later in each turn: puts the writes that have passed into log entries. */
+/* Puts the writes that have passed all stages into log entries. Call it in each turn, after
+ * write_turn(). */
 void write_pump(struct replica *replica);
-/* This node does not lead. Writes that waited for a lock or a contender now wait for the next leader's name. */
+/* Call this when leadership is lost. Writes stop waiting for locks and reserved keys, and instead
+ * wait briefly until the next leader is known. */
 void write_suspend(struct replica *replica);
-/* The loop ends. Returns all writes: those in the log with an unknown outcome, the others with this status. */
+/* Fails all writes when the Raft loop ends: those in the log with REPLICA_UNKNOWN, and the others
+ * with `status`. */
 void write_abandon(struct replica *replica, int status);
 
 #endif
