@@ -4,6 +4,23 @@
 
 #include <errno.h>
 
+/* Translates the history's result, 0 or a negative errno number, into an operation's status. */
+static int status_of(const struct history_query *query, int error)
+{
+    switch (error) {
+    case 0:
+        return 0;
+    case -ECANCELED:
+        return REPLICA_SHUTDOWN;
+    case -ENOMEM:
+        return REPLICA_NO_MEMORY;
+    case -EAGAIN:
+        return query->copy != NULL ? REPLICA_BUSY : REPLICA_HISTORY_FAILED;
+    default:
+        return REPLICA_HISTORY_FAILED;
+    }
+}
+
 /* Callback for a finished query, on the history's thread. Stores the result in the operation, and
  * passes the lookup to the Raft loop unless its owner takes it here. */
 static void answered(struct history_query *query, int error)
@@ -14,11 +31,7 @@ static void answered(struct history_query *query, int error)
     if (operation->type == REPLICA_HISTORY) {
         operation->history->versions = query->versions;
     }
-    operation->status = error == 0                                ? 0
-                        : error == -ECANCELED                     ? REPLICA_SHUTDOWN
-                        : error == -ENOMEM                        ? REPLICA_NO_MEMORY
-                        : error == -EAGAIN && query->copy != NULL ? REPLICA_BUSY
-                                                                  : REPLICA_HISTORY_FAILED;
+    operation->status = status_of(query, error);
     if (lookup->answered == NULL || !lookup->answered(lookup)) {
         (void)inbox_put_quietly(replica->sharing.landing, &lookup->item);
         replica_loop_wake(replica);
@@ -77,7 +90,10 @@ int history_lookup_begin(struct replica *replica, struct history_lookup *lookup,
 void history_lookups_land(struct replica *replica)
 {
     struct inbox *landing = replica->sharing.landing;
-    struct inbox_item *item = inbox_is_empty(landing) ? NULL : inbox_take(landing);
+    if (inbox_is_empty(landing)) {
+        return;
+    }
+    struct inbox_item *item = inbox_take(landing);
     while (item != NULL) {
         struct history_lookup *lookup =
             (void *)((char *)item - offsetof(struct history_lookup, item));

@@ -50,7 +50,11 @@ static void inquiry_end(struct replica *replica, struct history_inquiry *inquiry
 static void inquiry_queue(struct history_sharing *sharing, struct history_inquiry *inquiry)
 {
     inquiry->next = NULL;
-    *(sharing->waiting != NULL ? &sharing->last_waiting->next : &sharing->waiting) = inquiry;
+    if (sharing->waiting != NULL) {
+        sharing->last_waiting->next = inquiry;
+    } else {
+        sharing->waiting = inquiry;
+    }
     sharing->last_waiting = inquiry;
     sharing->is_due = true;
 }
@@ -276,10 +280,13 @@ static uint64_t changes_floor(const struct replica *replica, const struct histor
                               uint64_t applied)
 {
     const struct state_import *import = state_import(replica->state);
-    return changes->back != NULL     ? 0
-           : import->is_running      ? applied
-           : changes->is_for_watcher ? import->floor
-                                     : import->ended;
+    if (changes->back != NULL) {
+        return 0;
+    }
+    if (import->is_running) {
+        return applied;
+    }
+    return changes->is_for_watcher ? import->floor : import->ended;
 }
 
 void history_operation_take(struct replica *replica, struct replica_operation *operation)

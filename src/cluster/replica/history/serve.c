@@ -87,8 +87,10 @@ static void landed(struct history_lookup *lookup)
 static struct history_errand *errand_new(const void *question, size_t bytes)
 {
     struct history_errand *errand = calloc(1, sizeof(*errand));
-    struct replica_operation *operation =
-        errand != NULL ? history_question_decode(question, bytes, &errand->moment) : NULL;
+    if (errand == NULL) {
+        return NULL;
+    }
+    struct replica_operation *operation = history_question_decode(question, bytes, &errand->moment);
     if (operation == NULL) {
         free(errand);
         return NULL;

@@ -30,8 +30,10 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
 {
     struct forward_batch *batch = &replica->sharing.batch;
     forward_batch_begin(batch, kind, run);
-    unsigned char *frame =
-        replica->sharing.has_ended ? NULL : forward_batch_add(batch, number, 8 * n_words + n);
+    if (replica->sharing.has_ended) {
+        return;
+    }
+    unsigned char *frame = forward_batch_add(batch, number, 8 * n_words + n);
     if (frame == NULL) {
         return;
     }

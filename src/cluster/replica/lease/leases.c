@@ -272,7 +272,10 @@ static void keys_expire(struct replica *replica)
         return;
     }
     leases->is_preloading = !state_expiring_preload(replica->state, &now_ms, COMMAND_OPS_MAX);
-    struct expired *expired = leases->is_preloading ? NULL : malloc(sizeof(*expired));
+    if (leases->is_preloading) {
+        return;
+    }
+    struct expired *expired = malloc(sizeof(*expired));
     if (expired == NULL) {
         return;
     }
@@ -362,7 +365,10 @@ static int key_add(void *context, const void *key, size_t key_len)
         lease->more_keys = true;
         return 1;
     }
-    void *copy = array_resize(&lease->keys, lease->n_keys + 1) ? malloc(key_len) : NULL;
+    if (!array_resize(&lease->keys, lease->n_keys + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    void *copy = malloc(key_len);
     if (copy == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -384,6 +390,28 @@ static int text_copy(void *context, const struct state_lease *found)
     return 0;
 }
 
+/* Translates the result of reading a lease into an operation's status. A positive result only means
+ * that the list of keys was cut short. */
+static int status_of_read(int error)
+{
+    if (error >= 0) {
+        return 0;
+    }
+    switch (error) {
+    case TIERS_NO_MEMORY:
+        return REPLICA_NO_MEMORY;
+    case TIERS_CORRUPT:
+        return REPLICA_DAMAGED;
+    case TIERS_BUSY:
+        return REPLICA_BUSY;
+    case TIERS_IO:
+    case TIERS_ACCESS:
+        return REPLICA_COLD_DISK;
+    default:
+        return REPLICA_STOPPED;
+    }
+}
+
 /* Answers a REPLICA_LEASE_GET with the lease's TTL, remaining time, text and keys. */
 static void get_take(struct replica *replica, struct replica_operation *operation)
 {
@@ -398,14 +426,10 @@ static void get_take(struct replica *replica, struct replica_operation *operatio
     lease->ttl_ms = entry->ttl_ms;
     lease->left_ms = left_ms < entry->ttl_ms ? left_ms : entry->ttl_ms;
     int error = state_lease_find(replica->state, lease->id, text_copy, lease);
-    error = error == 0 ? state_lease_keys(replica->state, lease->id, key_add, lease) : error;
-    lease_return(replica, operation,
-                 error >= 0                                   ? 0
-                 : error == TIERS_NO_MEMORY                   ? REPLICA_NO_MEMORY
-                 : error == TIERS_CORRUPT                     ? REPLICA_DAMAGED
-                 : error == TIERS_BUSY                        ? REPLICA_BUSY
-                 : error == TIERS_IO || error == TIERS_ACCESS ? REPLICA_COLD_DISK
-                                                              : REPLICA_STOPPED);
+    if (error == 0) {
+        error = state_lease_keys(replica->state, lease->id, key_add, lease);
+    }
+    lease_return(replica, operation, status_of_read(error));
 }
 
 /* Answers the queued lease operations in order, until one has to wait for the SSD. */
@@ -420,7 +444,12 @@ static void questions_answer(struct replica *replica)
         if (leases->is_reading) {
             return;
         }
-        (renews ? renew_take : get_take)(replica, queue_pop(&replica->queue, &leases->questions));
+        struct replica_operation *operation = queue_pop(&replica->queue, &leases->questions);
+        if (renews) {
+            renew_take(replica, operation);
+        } else {
+            get_take(replica, operation);
+        }
     }
 }
 
@@ -461,8 +490,12 @@ void leases_take(struct replica *replica, struct replica_operation *operation)
         (void)leases_renew(replica, id);
     }
     operation->replica_ = replica;
-    const int rv = lasts ? driver_confirm(&replica->driver, question_confirmed, operation)
-                         : driver_read(&replica->driver, question_confirmed, operation);
+    int rv;
+    if (lasts) {
+        rv = driver_confirm(&replica->driver, question_confirmed, operation);
+    } else {
+        rv = driver_read(&replica->driver, question_confirmed, operation);
+    }
     if (rv != 0) {
         operation_return(replica, operation,
                          rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));

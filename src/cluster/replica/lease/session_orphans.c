@@ -61,7 +61,10 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
          .value_len = record->value_len,
          .expires_ms = keeps ? 0 : meta->expires_ms}};
     const size_t bytes = command_size(COMMAND_TXN, ops, 2);
-    void *command = bytes > 0 ? malloc(bytes) : NULL;
+    void *command = NULL;
+    if (bytes > 0) {
+        command = malloc(bytes);
+    }
     if (command != NULL) {
         command_encode(COMMAND_TXN, ops, 2, clock_wall_ms(), command);
     }

@@ -105,9 +105,12 @@ static void change_finish(struct replica *replica, struct change *change, int st
 {
     struct replica_operation *operation = change->operation;
     const char *detail = operation->change->detail;
+    const char *outcome = "done";
+    if (status != 0) {
+        outcome = replica_strerror(status);
+    }
     log_info("membership change finished", LOG_TEXT("change", change_name(operation->type)),
-             LOG_TEXT("name", subject_of(operation)),
-             LOG_TEXT("result", status == 0 ? "done" : replica_strerror(status)),
+             LOG_TEXT("name", subject_of(operation)), LOG_TEXT("result", outcome),
              LOG_TEXT("detail", detail));
     operation->change->is_begun |= change->logged;
     operation->change->leader_id = leadership_leader(replica);
@@ -351,10 +354,13 @@ static int replace_step(struct replica *replica, struct change *change)
         change_explain(change, "there is no member %s to be replaced", request->name);
         return REPLICA_NO_MEMBER;
     }
-    int result = row != NULL ? may_be_replaced(replica, change, row) : 0;
-    if (result == 0) {
-        result = join_step(replica, change);
+    if (row != NULL) {
+        int result = may_be_replaced(replica, change, row);
+        if (result != 0) {
+            return result;
+        }
     }
+    int result = join_step(replica, change);
     if (result != 0) {
         return result;
     }
@@ -377,8 +383,10 @@ static int change_step(struct replica *replica, struct change *change)
     case REPLICA_JOIN:
         return join_step(replica, change);
     case REPLICA_REMOVE:
-        return operation->change->is_own ? leave_step(replica, change)
-                                         : removal_step(replica, change, operation->change->name);
+        if (operation->change->is_own) {
+            return leave_step(replica, change);
+        }
+        return removal_step(replica, change, operation->change->name);
     case REPLICA_REPLACE:
         return replace_step(replica, change);
     case REPLICA_PROMOTE:

@@ -75,8 +75,10 @@ static bool member_uses(struct replica *replica, const struct command_member *ro
                is_same(claim->raft_address, replica->options.raft_address);
     }
     const struct raft_server *server = driver_server_find(&replica->driver, row->raft_id);
-    const struct driver_peer *peer =
-        server != NULL ? driver_peer(&replica->driver, row->raft_id) : NULL;
+    if (server == NULL) {
+        return false;
+    }
+    const struct driver_peer *peer = driver_peer(&replica->driver, row->raft_id);
     if (peer == NULL || !may_follow(replica, peer)) {
         return false;
     }
@@ -206,10 +208,11 @@ int claims_vacate(struct replica *replica, const struct raft_server *server)
              LOG_TEXT("name", row != NULL ? row->name : "?"), LOG_TEXT("address", server->address));
     /* Keep sending to the member's new address (moved_to) in place of the placeholder, because this
      * change may need its vote. */
-    struct driver_peer *peer =
-        server->id != replica->identity.raft_id ? driver_peer(&replica->driver, server->id) : NULL;
-    if (peer != NULL) {
-        snprintf(peer->moved_from, sizeof(peer->moved_from), "%s", placeholder);
+    if (server->id != replica->identity.raft_id) {
+        struct driver_peer *peer = driver_peer(&replica->driver, server->id);
+        if (peer != NULL) {
+            snprintf(peer->moved_from, sizeof(peer->moved_from), "%s", placeholder);
+        }
     }
     return driver_server_readdress(&replica->driver, server->id, placeholder);
 }

@@ -19,7 +19,10 @@ unsigned cluster_version_of_release(const char *release)
 {
     unsigned major, minor;
     bool read = sscanf(release, "%u.%u", &major, &minor) == 2;
-    return !read || (major == 0 && minor < 2) ? 0 : major > 0 || minor >= 5 ? 4 : minor - 1;
+    if (!read || (major == 0 && minor < 2)) {
+        return 0;
+    }
+    return major > 0 || minor >= 5 ? 4 : minor - 1;
 }
 
 const char *cluster_version_first_release(unsigned version)
@@ -117,8 +120,10 @@ static bool row_is_confirmed(struct replica *replica, raft_id id)
 {
     const struct command_member *row = state_member_find(replica->state, id);
     const unsigned listed = row != NULL ? cluster_version_of_release(row->version) : 0;
-    const char *release =
-        listed >= cluster_version_of_release("0.4") ? releases_ask(replica, id) : NULL;
+    if (listed < cluster_version_of_release("0.4")) {
+        return false;
+    }
+    const char *release = releases_ask(replica, id);
     if (release != NULL && cluster_version_of_release(release) < listed) {
         row_correct(replica, row, release);
         return false;

@@ -127,9 +127,10 @@ static int observer_return(struct replica *replica, struct change *change,
         return name_is_taken(replica, change, present);
     }
     change->observes = true;
-    return driver_newly_elected(driver)
-               ? CHANGE_WAITS
-               : removal_server_step(replica, change, server, present->name);
+    if (driver_newly_elected(driver)) {
+        return CHANGE_WAITS;
+    }
+    return removal_server_step(replica, change, server, present->name);
 }
 
 /* Observers need release 0.2 on all members. A leader of release 0.1 would make an observer a voter
@@ -289,12 +290,17 @@ static int server_step(struct replica *replica, struct change *change, uint64_t 
         probe_send(driver, change, server);
         return CHANGE_WAITS;
     } else {
-        const int fits = join->version[0] == '\0' ? release_fits(replica, change, raft_id) : 0;
-        if (fits != 0) {
-            return fits;
+        if (join->version[0] == '\0') {
+            const int fits = release_fits(replica, change, raft_id);
+            if (fits != 0) {
+                return fits;
+            }
         }
-        rv = change->observes ? driver_server_assign(driver, raft_id, RAFT_STANDBY)
-                              : driver_server_promote(driver, raft_id);
+        if (change->observes) {
+            rv = driver_server_assign(driver, raft_id, RAFT_STANDBY);
+        } else {
+            rv = driver_server_promote(driver, raft_id);
+        }
     }
     int result = change_configuration_result(change, rv);
     if (result != CHANGE_WAITS) {
@@ -334,7 +340,10 @@ int join_step(struct replica *replica, struct change *change)
     if (present != NULL && present->incarnation != 0 && join->incarnation != 0 &&
         present->incarnation != join->incarnation) {
         int result = observer_return(replica, change, present);
-        return result != 0 ? result : row_step(replica, change, raft_id, present);
+        if (result != 0) {
+            return result;
+        }
+        return row_step(replica, change, raft_id, present);
     }
     if (change->observes && (server == NULL || server->role == RAFT_SPARE) &&
         !observers_known(replica, change)) {
@@ -365,7 +374,11 @@ int promotion_step(struct replica *replica, struct change *change, const char *n
         probe_send(driver, change, server);
         return CHANGE_WAITS;
     }
-    const int fits = server->role == RAFT_SPARE ? release_fits(replica, change, raft_id) : 0;
-    return fits != 0 ? fits
-                     : change_configuration_result(change, driver_server_promote(driver, raft_id));
+    if (server->role == RAFT_SPARE) {
+        const int fits = release_fits(replica, change, raft_id);
+        if (fits != 0) {
+            return fits;
+        }
+    }
+    return change_configuration_result(change, driver_server_promote(driver, raft_id));
 }

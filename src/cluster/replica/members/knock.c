@@ -44,11 +44,15 @@ static enum knock_result socket_knock(const struct addrinfo *address, bool liste
         return KNOCK_NO_NODE;
     }
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-    const bool is_kept =
-        connect(fd, address->ai_addr, address->ai_addrlen) == 0 &&
-        (!listens_first || reaction_await(fd, NULL, 0, WAIT_SECONDS * 1000) == KNOCK_WAITS);
-    const enum knock_result result =
-        is_kept ? reaction_await(fd, bytes, n, wait_ms) : KNOCK_NO_NODE;
+    enum knock_result result = KNOCK_NO_NODE;
+    if (connect(fd, address->ai_addr, address->ai_addrlen) != 0) {
+        goto done;
+    }
+    if (listens_first && reaction_await(fd, NULL, 0, WAIT_SECONDS * 1000) != KNOCK_WAITS) {
+        goto done;
+    }
+    result = reaction_await(fd, bytes, n, wait_ms);
+done:
     close(fd);
     return result;
 }

@@ -56,9 +56,10 @@ void moved_take(struct replica *replica)
         const struct moved_member *member = &moved->members[i];
         const struct raft_server *server =
             member->id != 0 ? driver_server_find(&replica->driver, member->id) : NULL;
-        struct driver_peer *peer = server != NULL && member->id != replica->identity.raft_id
-                                       ? driver_peer(&replica->driver, member->id)
-                                       : NULL;
+        struct driver_peer *peer = NULL;
+        if (server != NULL && member->id != replica->identity.raft_id) {
+            peer = driver_peer(&replica->driver, member->id);
+        }
         if (peer != NULL && strlen(server->address) < sizeof(peer->moved_from)) {
             snprintf(peer->moved_from, sizeof(peer->moved_from), "%s", server->address);
             snprintf(peer->moved_to, sizeof(peer->moved_to), "%s", member->address);

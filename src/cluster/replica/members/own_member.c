@@ -60,7 +60,10 @@ int own_member_recall(struct replica *replica, char *error_text, size_t error_te
 {
     struct identity *own = &replica->identity;
     const char *path = replica->options.identity_path;
-    const uint64_t incarnation = own->cluster_id == 0 ? stored_incarnation(replica) : 0;
+    if (own->cluster_id != 0) {
+        return 0;
+    }
+    const uint64_t incarnation = stored_incarnation(replica);
     struct raft_configuration members;
     if (incarnation == 0 || incarnation == own->incarnation ||
         backend_configuration(&replica->backend, &members) != 0) {

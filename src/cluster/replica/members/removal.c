@@ -75,9 +75,10 @@ int removal_server_step(struct replica *replica, struct change *change,
                         const struct raft_server *server, const char *name)
 {
     int result = vote_release(replica, change, server, name);
-    return result != 0 ? result
-                       : change_configuration_result(
-                             change, driver_server_remove(&replica->driver, server->id));
+    if (result != 0) {
+        return result;
+    }
+    return change_configuration_result(change, driver_server_remove(&replica->driver, server->id));
 }
 
 int demotion_step(struct replica *replica, struct change *change, const char *name)
@@ -95,9 +96,11 @@ int demotion_step(struct replica *replica, struct change *change, const char *na
         return REPLICA_CONFLICT;
     }
     int result = vote_release(replica, change, server, name);
-    return result != 0 ? result
-                       : change_configuration_result(
-                             change, driver_server_assign(driver, server->id, RAFT_STANDBY));
+    if (result != 0) {
+        return result;
+    }
+    return change_configuration_result(change,
+                                       driver_server_assign(driver, server->id, RAFT_STANDBY));
 }
 
 int removal_step(struct replica *replica, struct change *change, const char *name)
@@ -185,9 +188,15 @@ int leave_step(struct replica *replica, struct change *change)
     const struct replica_change *request = change->operation->change;
     const struct command_member *row =
         state_member_find(replica->state, identity_raft_id(request->name));
-    const int result = row == NULL                      ? 0
-                       : request->join.incarnation != 0 ? departure_permit(replica, change, row)
-                                                        : loss_permit(replica, change, row);
+    int result = 0;
+    if (row != NULL && request->join.incarnation != 0) {
+        result = departure_permit(replica, change, row);
+    } else if (row != NULL) {
+        result = loss_permit(replica, change, row);
+    }
     change->found = true; /* Leaving succeeds even if the node is not a member */
-    return result != 0 ? result : removal_step(replica, change, request->name);
+    if (result != 0) {
+        return result;
+    }
+    return removal_step(replica, change, request->name);
 }

@@ -89,10 +89,10 @@ static bool any_member_admits(const struct search *search, const char *raft_addr
 
 static bool peer_address_has_member(struct search *search, const char *raft_address)
 {
-    const enum knock_result result =
-        !claims_is_placeholder(raft_address) && settle(search, raft_address)
-            ? knock(raft_address, KNOCK_MS)
-            : KNOCK_NO_NODE;
+    if (claims_is_placeholder(raft_address) || !settle(search, raft_address)) {
+        return false;
+    }
+    const enum knock_result result = knock(raft_address, KNOCK_MS);
     if (result == KNOCK_NO_NODE ||
         (result == KNOCK_WAITS && !any_member_admits(search, raft_address))) {
         return false;

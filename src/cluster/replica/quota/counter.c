@@ -24,6 +24,18 @@ static void page_done(struct tiers_range *page, int status)
     counter->due_ms = counter->now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
 }
 
+/* Asks the engine for counter->page, opening the reader on first use. Returns 0 or a TIERS_ code. */
+static int request_page(struct quota_counter *counter, struct tiers *tiers)
+{
+    if (counter->reader == NULL) {
+        const int error = tiers_reader_open(tiers, &counter->reader);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return tiers_reader_range(counter->reader, &counter->page);
+}
+
 /* Starts reading a page for the next account that is not counted yet. The accounts take turns. */
 static void page_begin(struct quota_counter *counter, struct tiers *tiers, struct ledger *ledger)
 {
@@ -39,8 +51,7 @@ static void page_begin(struct quota_counter *counter, struct tiers *tiers, struc
     counter->ledger = ledger;
     counter->began_ms = counter->now_ms;
     ledger_page_begin(ledger, &ledger->accounts[counter->place], &counter->page, counter->end);
-    int error = counter->reader == NULL ? tiers_reader_open(tiers, &counter->reader) : 0;
-    error = error == 0 ? tiers_reader_range(counter->reader, &counter->page) : error;
+    const int error = request_page(counter, tiers);
     if (error != 0) {
         page_done(&counter->page, error);
     }

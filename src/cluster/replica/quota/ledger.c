@@ -241,7 +241,10 @@ void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
     assert(len <= TIERS_LONG_KEY_BYTES_MAX);
     ledger->paging = account;
     memcpy(mempcpy(end, FORM_STAGE, skip), rule->prefix, rule->prefix_len);
-    range->from = account->last_len > 0 ? account->last : memcpy(account->last, end, len);
+    if (account->last_len == 0) {
+        memcpy(account->last, end, len);
+    }
+    range->from = account->last;
     range->from_len = account->last_len > 0 ? account->last_len : len;
     range->to = end;
     range->to_len = len;

@@ -37,8 +37,10 @@ int quotas_open(struct replica *replica)
     pthread_mutex_init(&quotas->mutex, NULL);
     quotas->shown.rules = rules_empty();
     quotas->ledger = ledger_new(rules_empty(), NULL);
-    return quotas->ledger != NULL && tiers_preload_open(replica->tiers, &quotas->preload) == 0 ? 0
-                                                                                               : -1;
+    if (quotas->ledger == NULL) {
+        return -1;
+    }
+    return tiers_preload_open(replica->tiers, &quotas->preload) == 0 ? 0 : -1;
 }
 
 void quotas_close(struct replica *replica)
@@ -311,10 +313,13 @@ static void reading_end(struct replica *replica)
     const bool may_lead = status == LEADER_UNCONFIRMED || status == REPLICA_NO_LEADER;
     while (quotas->reading.n > 0) {
         struct replica_operation *write = queue_pop(&replica->queue, &quotas->reading);
-        stage_end(replica, write, WRITE_QUOTA,
-                  status == 0 ? write_judge(replica, write)
-                  : may_lead  ? write_park(replica, write, NULL, REPLICA_NO_LEADER)
-                              : status);
+        int answer = status;
+        if (status == 0) {
+            answer = write_judge(replica, write);
+        } else if (may_lead) {
+            answer = write_park(replica, write, NULL, REPLICA_NO_LEADER);
+        }
+        stage_end(replica, write, WRITE_QUOTA, answer);
     }
 }
 

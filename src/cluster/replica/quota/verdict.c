@@ -110,7 +110,10 @@ static void demands_find(struct ledger *ledger, struct command_view command,
         uint16_t places[RULES_MAX];
         command_view_next(&command, &op);
         is_guarded = is_guarded || op.type == COMMAND_OP_GUARD;
-        const size_t n = is_charged(&op) ? ledger_match(ledger, op.key, op.key_len, places) : 0;
+        if (!is_charged(&op)) {
+            continue;
+        }
+        const size_t n = ledger_match(ledger, op.key, op.key_len, places);
         for (size_t at = 0; at < n; at++) {
             struct demand *demand =
                 demand_of(ret_demands, &ledger->accounts[places[at]], &op, true);

@@ -427,8 +427,13 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
     struct tiers *tiers = repair->replica->tiers;
     const bool is_crowded =
         asking->n >= ATTEMPTS_MAX / 4 * 3 || asking->held_bytes >= REPAIR_HELD_BYTES_MAX / 4 * 3;
-    if ((is_crowded ? tiers_repair_take_awaited(tiers, &value)
-                    : tiers_repair_take(tiers, &value)) != 0) {
+    int error;
+    if (is_crowded) {
+        error = tiers_repair_take_awaited(tiers, &value);
+    } else {
+        error = tiers_repair_take(tiers, &value);
+    }
+    if (error != 0) {
         asking->may_take = false;
         return false;
     }

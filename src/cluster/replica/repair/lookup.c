@@ -53,7 +53,10 @@ bool repair_lookup_run(struct repair *repair, struct repair_lookup *lookup,
         const struct tiers_record *record = NULL;
         *lookup = (struct repair_lookup){
             .read.done = read_done, .state = REPAIR_LOOKUP_READS, .value = value};
-        int status = repair->reader != NULL ? 0 : reader_open(repair);
+        int status = 0;
+        if (repair->reader == NULL) {
+            status = reader_open(repair);
+        }
         if (status == 0) {
             status = tiers_reader_peek(repair->reader, value->space, value->key, value->key_len,
                                        &lookup->read, &record);

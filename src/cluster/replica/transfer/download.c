@@ -124,8 +124,10 @@ static bool sender_call(struct download *download)
     }
     unsigned char bytes[PREAMBLE_BYTES];
     preamble_encode(&download->preamble, bytes);
-    return link_send(&download->link, bytes, sizeof(bytes)) == 0 ||
-           download_fail(download, "%s: %s", download->address, strerror(errno));
+    if (link_send(&download->link, bytes, sizeof(bytes)) != 0) {
+        return download_fail(download, "%s: %s", download->address, strerror(errno));
+    }
+    return true;
 }
 
 static bool bytes_receive(struct download *download, void *bytes, size_t n)
@@ -146,14 +148,18 @@ static bool head_receive(struct download *download, uint64_t *ret_ticket,
                          uint32_t *ret_manifest_bytes)
 {
     unsigned char ticket[8] = {0}, word[4] = {0};
-    const bool ok = bytes_receive(download, word, sizeof(word)) &&
-                    (little_endian_get(word, sizeof(word)) != TRANSFER_TICKET_MAGIC ||
-                     (bytes_receive(download, ticket, sizeof(ticket)) &&
-                      bytes_receive(download, word, sizeof(word))));
+    bool ok = bytes_receive(download, word, sizeof(word));
+    if (ok && little_endian_get(word, sizeof(word)) == TRANSFER_TICKET_MAGIC) {
+        ok = bytes_receive(download, ticket, sizeof(ticket)) &&
+             bytes_receive(download, word, sizeof(word));
+    }
     download->is_answered = ok;
     *ret_ticket = little_endian_get(ticket, sizeof(ticket));
     *ret_manifest_bytes = (uint32_t)little_endian_get(word, sizeof(word));
-    return ok || download_fail(download, "the request was refused: %s", strerror(errno));
+    if (!ok) {
+        return download_fail(download, "the request was refused: %s", strerror(errno));
+    }
+    return true;
 }
 
 static void resumption_log(const struct download *download)
@@ -265,7 +271,10 @@ static bool manifest_receive(struct download *download)
         download->place.ticket = ticket;
         download->place.offset = 0;
     }
-    void *bytes = n <= MANIFEST_BYTES_MAX ? malloc(n > 0 ? n : 1) : NULL;
+    void *bytes = NULL;
+    if (n <= MANIFEST_BYTES_MAX) {
+        bytes = malloc(n > 0 ? n : 1);
+    }
     if (bytes == NULL) {
         download->is_damaged = n > MANIFEST_BYTES_MAX;
         return download_fail(download, "the manifest has %u bytes", n);
@@ -349,23 +358,38 @@ static bool state_receive(struct download *download, const struct replica_state_
     return last_copies_carry(download, paths);
 }
 
-bool download_finish(struct download *download, bool (*is_wanted)(struct download *))
+/* Receives the state and stores its manifest, so that only the switch to it is left. A resumed
+ * download continues in the existing directories, and any other gets empty ones. */
+static bool prepare_new_state(struct download *download, bool (*is_wanted)(struct download *))
 {
     const struct replica_options *options = download->options;
     struct replica_state_paths paths;
-    const bool resumes = download->place.offset != 0;
-    if (resumes) {
+    if (download->place.offset != 0) {
         resumption_log(download);
+        if (!options->state_find(options->context, &paths)) {
+            return false;
+        }
+    } else if (options->state_begin(options->context, &paths, download->reason,
+                                    sizeof(download->reason)) != 0) {
+        return false;
     }
-    bool ok = (resumes ? options->state_find(options->context, &paths)
-                       : options->state_begin(options->context, &paths, download->reason,
-                                              sizeof(download->reason)) == 0) &&
-              state_receive(download, &paths) && (is_wanted == NULL || is_wanted(download));
-    if (ok && manifest_store(paths.manifest, download->manifest.term, download->encoded,
-                             download->encoded_bytes) != 0) {
-        ok = download_fail(download, "%s: %s", paths.manifest, strerror(errno));
+    if (!state_receive(download, &paths)) {
+        return false;
     }
-    if (ok) {
+    if (is_wanted != NULL && !is_wanted(download)) {
+        return false;
+    }
+    if (manifest_store(paths.manifest, download->manifest.term, download->encoded,
+                       download->encoded_bytes) != 0) {
+        return download_fail(download, "%s: %s", paths.manifest, strerror(errno));
+    }
+    return true;
+}
+
+bool download_finish(struct download *download, bool (*is_wanted)(struct download *))
+{
+    const struct replica_options *options = download->options;
+    if (prepare_new_state(download, is_wanted)) {
         download->has_part = false;
         return options->state_commit(options->context, download->reason,
                                      sizeof(download->reason)) == 0;

@@ -52,9 +52,11 @@ static bool is_still_newer(struct download *download)
 {
     struct tiers_position position;
     tiers_position_applied(download->options->tiers, &position);
-    return download->manifest.index > position.index ||
-           download_fail(download, "this node has caught up by itself, up to index %llu",
-                         (unsigned long long)position.index);
+    if (download->manifest.index <= position.index) {
+        return download_fail(download, "this node has caught up by itself, up to index %llu",
+                             (unsigned long long)position.index);
+    }
+    return true;
 }
 
 /* Does the thread's work: receives the leader's manifest, and then its state if that is newer.
@@ -80,9 +82,11 @@ static bool fetch_all(struct transfer_fetch *fetch)
     struct tiers_position position;
     tiers_position_applied(download->options->tiers, &position);
     fetch->has_state = download->manifest.index <= position.index;
-    return fetch->has_state ? download_fail(download, "this node has the state, up to index %llu",
-                                            (unsigned long long)position.index)
-                            : download_finish(download, is_still_newer);
+    if (fetch->has_state) {
+        return download_fail(download, "this node has the state, up to index %llu",
+                             (unsigned long long)position.index);
+    }
+    return download_finish(download, is_still_newer);
 }
 
 static void fetch_run(void *argument)
@@ -187,8 +191,11 @@ static bool log_follows(struct replica *replica, struct transfer_fetch *fetch)
     bool lacks = log_cache_has(log, manifest->index)
                      ? log_cache_at(log, manifest->index)->term != manifest->term
                      : manifest->index > log->last;
-    return lacks && file_replace(replica->options.manifest_path, download->encoded,
-                                 download->encoded_bytes) == 0;
+    if (!lacks) {
+        return false;
+    }
+    return file_replace(replica->options.manifest_path, download->encoded,
+                        download->encoded_bytes) == 0;
 }
 
 /* Cancels the fetch if another node leads now, and the sender has been silent for too long. */

@@ -64,8 +64,14 @@ static FILE *nameless_open(const char *directory)
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "%s/markers.XXXXXX", directory);
     const int fd = mkostemp(path, O_CLOEXEC);
-    FILE *file = fd >= 0 && file_unlink(AT_FDCWD, path) == 0 ? fdopen(fd, "w+") : NULL;
-    if (fd >= 0 && file == NULL) {
+    if (fd < 0) {
+        return NULL;
+    }
+    FILE *file = NULL;
+    if (file_unlink(AT_FDCWD, path) == 0) {
+        file = fdopen(fd, "w+");
+    }
+    if (file == NULL) {
         close(fd);
     }
     return file;
@@ -79,9 +85,11 @@ bool last_copies_note(struct download *download, const struct tiers_damaged *mar
     if (download->markers == NULL) {
         download->markers = nameless_open(download->options->directory);
     }
-    return (download->markers != NULL &&
-            fwrite(marker, MARKER_HEAD_BYTES + marker->key_len, 1, download->markers) == 1) ||
-           markers_fail(download);
+    if (download->markers == NULL ||
+        fwrite(marker, MARKER_HEAD_BYTES + marker->key_len, 1, download->markers) != 1) {
+        return markers_fail(download);
+    }
+    return true;
 }
 
 /* Returns the options for opening a state briefly. The engine checks no keys, scrubs nothing, and
@@ -128,14 +136,20 @@ static int from_open(struct carrying *carrying)
         /* Mark the old state as unreadable, so that later downloads fail at their first marker. */
         download->closed_warm = NULL;
     }
-    return error ? error : tiers_reader_open(tiers, &carrying->from.reader);
+    if (error != 0) {
+        return error;
+    }
+    return tiers_reader_open(tiers, &carrying->from.reader);
 }
 
 static int to_open(struct carrying *carrying)
 {
     const struct tiers_options options = options_of(carrying->paths->warm, carrying->paths->cold);
     const int error = tiers_open(&options, &carrying->to.opened, NULL, 0);
-    return error ? error : tiers_reader_open(carrying->to.opened, &carrying->to.reader);
+    if (error != 0) {
+        return error;
+    }
+    return tiers_reader_open(carrying->to.opened, &carrying->to.reader);
 }
 
 /* Gives `copy` to the new state's engine as the repair of the marker's value. Returns 0 or a TIERS_
@@ -180,14 +194,21 @@ static bool store_fail(const struct carrying *carrying, int error)
 static bool copy_store(struct carrying *carrying, const struct tiers_damaged *marker,
                        const struct tiers_record *copy)
 {
-    int error = carrying->to.reader == NULL ? to_open(carrying) : 0;
-    if (error == 0) {
-        unsigned n_pauses = 0;
-        do {
-            error = copy_supply(carrying, marker, copy);
-        } while (error == TIERS_BUSY && mover_await(carrying, n_pauses++));
+    int error;
+    if (carrying->to.reader == NULL) {
+        error = to_open(carrying);
+        if (error != 0) {
+            return store_fail(carrying, error);
+        }
     }
-    return error == 0 || store_fail(carrying, error);
+    unsigned n_pauses = 0;
+    do {
+        error = copy_supply(carrying, marker, copy);
+    } while (error == TIERS_BUSY && mover_await(carrying, n_pauses++));
+    if (error != 0) {
+        return store_fail(carrying, error);
+    }
+    return true;
 }
 
 /* Looks for the marker's value in the old state, and stores a good copy in the new state. Also
@@ -196,9 +217,12 @@ static bool copy_store(struct carrying *carrying, const struct tiers_damaged *ma
 static bool marker_replace(struct carrying *carrying, const struct tiers_damaged *marker)
 {
     const struct tiers_record *copy;
-    int error = carrying->from.reader == NULL ? from_open(carrying) : 0;
-    if (error) {
-        return refuse(carrying->download, marker, tiers_strerror(error));
+    int error;
+    if (carrying->from.reader == NULL) {
+        error = from_open(carrying);
+        if (error != 0) {
+            return refuse(carrying->download, marker, tiers_strerror(error));
+        }
     }
     struct tiers *tiers =
         carrying->from.opened != NULL ? carrying->from.opened : carrying->download->options->tiers;
@@ -210,12 +234,16 @@ static bool marker_replace(struct carrying *carrying, const struct tiers_damaged
     if (error == TIERS_CORRUPT && (was_away || tiers_cold_is_away(tiers, marker))) {
         return refuse(carrying->download, marker, "a cold segment is missing or too short");
     }
-    if (error) {
-        return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ||
-               refuse(carrying->download, marker, tiers_strerror(error));
+    if (error == TIERS_NOT_FOUND || error == TIERS_CORRUPT) {
+        return true;
     }
-    const bool ok =
-        tiers_record_digest(copy) != marker->digest || copy_store(carrying, marker, copy);
+    if (error != 0) {
+        return refuse(carrying->download, marker, tiers_strerror(error));
+    }
+    bool ok = true;
+    if (tiers_record_digest(copy) == marker->digest) {
+        ok = copy_store(carrying, marker, copy);
+    }
     tiers_record_release(copy);
     return ok;
 }
@@ -259,10 +287,14 @@ static bool copies_await(const struct carrying *carrying)
 
 bool last_copies_carry(struct download *download, const struct replica_state_paths *paths)
 {
+    if (download->markers == NULL) {
+        return true;
+    }
     struct carrying carrying = {.download = download, .paths = paths};
-    const bool ok =
-        download->markers == NULL ||
-        (markers_replace(&carrying) && (carrying.n_supplied == 0 || copies_await(&carrying)));
+    bool ok = markers_replace(&carrying);
+    if (ok && carrying.n_supplied > 0) {
+        ok = copies_await(&carrying);
+    }
     side_close(&carrying.to);
     side_close(&carrying.from);
     return ok;

@@ -20,7 +20,10 @@ static int output_send(const struct link *link)
 {
     size_t n;
     void *output = channel_take(link->channel, &n);
-    const int error = output != NULL ? transfer_send(link->fd, output, n) : 0;
+    if (output == NULL) {
+        return 0;
+    }
+    const int error = transfer_send(link->fd, output, n);
     free(output);
     return error;
 }

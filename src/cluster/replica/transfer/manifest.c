@@ -85,9 +85,10 @@ int manifest_decode_sent(const void *bytes, size_t n, struct manifest *ret_manif
 
 int manifest_decode(const void *bytes, size_t n, struct manifest *ret_manifest)
 {
-    return n >= HEADER_BYTES && little_endian_get((const unsigned char *)bytes + 32, 8) != 0
-               ? manifest_decode_sent(bytes, n, ret_manifest)
-               : RAFT_MALFORMED;
+    if (n < HEADER_BYTES || little_endian_get((const unsigned char *)bytes + 32, 8) == 0) {
+        return RAFT_MALFORMED;
+    }
+    return manifest_decode_sent(bytes, n, ret_manifest);
 }
 
 int manifest_load(const char *path, struct manifest *ret_manifest)
@@ -99,9 +100,12 @@ int manifest_load(const char *path, struct manifest *ret_manifest)
         return RAFT_NOMEM;
     }
     const ssize_t n = file_load(AT_FDCWD, path, bytes, MANIFEST_BYTES_MAX + 2);
-    int rv = n >= 0            ? manifest_decode(bytes, (size_t)n, ret_manifest)
-             : errno == ENOENT ? RAFT_NOTFOUND
-                               : RAFT_IOERR;
+    int rv;
+    if (n >= 0) {
+        rv = manifest_decode(bytes, (size_t)n, ret_manifest);
+    } else {
+        rv = errno == ENOENT ? RAFT_NOTFOUND : RAFT_IOERR;
+    }
     free(bytes);
     return rv;
 }
@@ -114,7 +118,14 @@ int manifest_store(const char *path, raft_term term, const void *bytes, size_t n
     char draft_path[PATH_MAX];
     snprintf(draft_path, sizeof(draft_path), "%s.new", path);
     const int fd = file_open(AT_FDCWD, draft_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
-    if (fd < 0 || file_close(fd, file_write(fd, bytes, n, 0) == 0 ? file_sync(fd) : -1) != 0) {
+    if (fd < 0) {
+        return -1;
+    }
+    int result = -1;
+    if (file_write(fd, bytes, n, 0) == 0) {
+        result = file_sync(fd);
+    }
+    if (file_close(fd, result) != 0) {
         return -1;
     }
     return file_parent_sync(draft_path);

@@ -140,9 +140,11 @@ static int bytes_send(struct sending *sending, const void *bytes, size_t n)
             link_send(&serving->link, (const char *)bytes + at, part) != 0) {
             return SINK_BROKEN;
         }
-        const int error = part == 0 ? sending_pause(sending, WINDOW_PAUSE_NS) : 0;
-        if (error != 0) {
-            return error;
+        if (part == 0) {
+            const int error = sending_pause(sending, WINDOW_PAUSE_NS);
+            if (error != 0) {
+                return error;
+            }
         }
         sending->queued_bytes += part;
         at += part;
@@ -164,7 +166,10 @@ static int head_send(struct sending *sending)
     sending->paced_bytes = sending->queued_bytes = 0;
     sending->window = (struct window){0};
     const int error = bytes_send(sending, head + from, sizeof(head) - from);
-    return error ? error : bytes_send(sending, serving->manifest, serving->manifest_bytes);
+    if (error != 0) {
+        return error;
+    }
+    return bytes_send(sending, serving->manifest, serving->manifest_bytes);
 }
 
 /* Switches to the receiver's new connection, if there is one, and returns whether it did. Without
@@ -196,15 +201,23 @@ static int stream_write(void *context, const void *bytes, size_t n)
 {
     struct sending *sending = context;
     const struct transfer_serving *serving = sending->serving;
-    const int error = sending->is_skipping && link_switch(sending, false) ? head_send(sending) : 0;
-    if (error || serving->has_next || serving->thread.stopping) {
-        return error ? error : SINK_BROKEN;
+    if (sending->is_skipping && link_switch(sending, false)) {
+        const int error = head_send(sending);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (serving->has_next || serving->thread.stopping) {
+        return SINK_BROKEN;
     }
     if (sending->is_skipping) {
         sending->began_ns = clock_now_ns();
         sending->is_skipping = n == 0;
     }
-    return n == 0 ? 0 : bytes_send(sending, bytes, n);
+    if (n == 0) {
+        return 0;
+    }
+    return bytes_send(sending, bytes, n);
 }
 
 static bool has_waited_enough(const struct sending *sending, bool is_sent)
@@ -304,9 +317,10 @@ static void state_send(struct sending *sending)
     do {
         sending->is_skipping = true;
         error = head_send(sending);
-        error = error ? error
-                      : tiers_checkpoint_write_from(sending->checkpoint, sending->offset,
-                                                    stream_write, sending);
+        if (error == 0) {
+            error = tiers_checkpoint_write_from(sending->checkpoint, sending->offset, stream_write,
+                                                sending);
+        }
         outcome_log(sending, failure_of(error));
     } while (serving->ticket != 0 && (error == 0 || error == SINK_BROKEN) &&
              receiver_await(sending, error == 0));
@@ -503,11 +517,15 @@ static void *manifest_for(struct replica *replica, raft_index index, size_t *ret
         (manifest.term == 0 && (driver_is_leader(driver) || !knows_repair(replica)))) {
         return NULL;
     }
-    /* Without a term the receiver keeps its log as it is, and any configuration will do. */
-    if ((manifest.term == 0
-             ? driver_configuration_copy(&driver->raft.configuration, &manifest.configuration)
-             : driver_configuration_applied(driver, index, &manifest.configuration,
-                                            &manifest.configuration_index)) != 0) {
+    int rv;
+    if (manifest.term == 0) {
+        /* Without a term the receiver keeps its log as it is, and any configuration will do. */
+        rv = driver_configuration_copy(&driver->raft.configuration, &manifest.configuration);
+    } else {
+        rv = driver_configuration_applied(driver, index, &manifest.configuration,
+                                          &manifest.configuration_index);
+    }
+    if (rv != 0) {
         return NULL;
     }
     /* Cap the configuration's index at the state's. A newer configuration is safe to send: it is

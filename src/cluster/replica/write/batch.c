@@ -329,14 +329,15 @@ int batcher_apply(struct replica *replica, raft_index index, raft_term term, voi
     *ret_plain = slot->plain;
     slot->plain = NULL;
     struct write_batch *batch = batch_take(replica, index, term);
-    struct state_result *results =
-        batch != NULL ? results_reserve(&replica->batcher, batch->n) : NULL;
-    int rv = batch != NULL && results == NULL
-                 ? TIERS_NO_MEMORY
-                 : state_apply_entry(replica->state, index, commands.base, commands.len, results,
-                                     batch != NULL ? batch->n : 0, ret_effects);
     if (batch == NULL) {
-        return rv;
+        return state_apply_entry(replica->state, index, commands.base, commands.len, NULL, 0,
+                                 ret_effects);
+    }
+    struct state_result *results = results_reserve(&replica->batcher, batch->n);
+    int rv = TIERS_NO_MEMORY;
+    if (results != NULL) {
+        rv = state_apply_entry(replica->state, index, commands.base, commands.len, results,
+                               batch->n, ret_effects);
     }
     if (rv != 0) {
         batch_return(replica, batch, REPLICA_STOPPED);

@@ -208,7 +208,10 @@ static void locks_each(struct replica *replica, lock_visit visit, uint64_t numbe
 
 static struct lock **lease_ended(struct replica *replica, struct lock **place, uint64_t lease)
 {
-    return (*place)->holder == lease ? lock_try(replica, place) : &(*place)->next;
+    if ((*place)->holder != lease) {
+        return &(*place)->next;
+    }
+    return lock_try(replica, place);
 }
 
 void locks_lease_ended(struct replica *replica, uint64_t lease)

@@ -148,8 +148,11 @@ int precedence_take(struct precedence *precedence, struct queue *queue,
         return STAGE_PASS;
     }
     const size_t at = place_of(precedence, operation->contender);
-    operation->arrival =
-        at < precedence->n ? precedence->reservations[at]->arrival : ++precedence->arrival;
+    if (at < precedence->n) {
+        operation->arrival = precedence->reservations[at]->arrival;
+    } else {
+        operation->arrival = ++precedence->arrival;
+    }
     return write_place(precedence, queue, operation);
 }
 
@@ -176,8 +179,10 @@ static struct reservation *reservation_new(const struct replica_operation *opera
             all.bits |= reach.bits;
         }
     }
-    struct reservation *reservation =
-        all.bits != 0 ? malloc(sizeof(*reservation) + all.first.len + all.last.len) : NULL;
+    if (all.bits == 0) {
+        return NULL;
+    }
+    struct reservation *reservation = malloc(sizeof(*reservation) + all.first.len + all.last.len);
     if (reservation != NULL) {
         *reservation = (struct reservation){.contender = operation->contender,
                                             .bits = all.bits,
@@ -194,11 +199,11 @@ void precedence_result(struct replica *replica, const struct replica_operation *
 {
     struct precedence *precedence = &replica->precedence;
     const size_t at = place_of(precedence, operation->contender);
-    struct reservation *reservation =
-        status == REPLICA_REFUSED && at < RESERVATIONS_MAX && driver_is_leader(&replica->driver)
-            ? reservation_new(operation)
-            : NULL;
+    struct reservation *reservation = NULL;
 
+    if (status == REPLICA_REFUSED && at < RESERVATIONS_MAX && driver_is_leader(&replica->driver)) {
+        reservation = reservation_new(operation);
+    }
     if (reservation == NULL) {
         if (at < precedence->n) {
             reservations_end(replica, at, 1);

@@ -27,8 +27,10 @@ void write_requeue(struct replica *replica, struct replica_operation *write)
 
 raft_index write_own(struct replica *replica, void *command, size_t bytes)
 {
-    struct replica_operation *write =
-        command != NULL && driver_is_leader(&replica->driver) ? calloc(1, sizeof(*write)) : NULL;
+    struct replica_operation *write = NULL;
+    if (command != NULL && driver_is_leader(&replica->driver)) {
+        write = calloc(1, sizeof(*write));
+    }
     if (write == NULL) {
         free(command);
         return 0;

@@ -29,7 +29,10 @@ static int version_stage(struct replica *replica, struct replica_operation *writ
     cluster_version_adapt(replica, write);
     /* Refuse writes until a forced recovery is proposed, because they would get revisions of the
      * old cluster. */
-    return replica->recovery.due ? REPLICA_NO_LEADER : cluster_version_check(replica, write);
+    if (replica->recovery.due) {
+        return REPLICA_NO_LEADER;
+    }
+    return cluster_version_check(replica, write);
 }
 
 static int leader_stage(struct replica *replica)
@@ -59,22 +62,31 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
 {
     switch (stage) {
     case WRITE_REPETITION:
-        return write->only_repeats ? repetition_stage(replica, write) : STAGE_PASS;
+        if (write->only_repeats) {
+            return repetition_stage(replica, write);
+        }
+        return STAGE_PASS;
     case WRITE_VERSION:
         return version_stage(replica, write);
     case WRITE_LEADER:
         return leader_stage(replica);
     case WRITE_LOCK:
-        return write->wait_ms > 0 && !write->is_dry ? locks_take(replica, write) : STAGE_PASS;
+        if (write->wait_ms > 0 && !write->is_dry) {
+            return locks_take(replica, write);
+        }
+        return STAGE_PASS;
     case WRITE_PRECEDENCE:
-        return write->wait_ms == 0 && !write->is_dry
-                   ? precedence_take(&replica->precedence, &replica->queue, write)
-                   : STAGE_PASS;
+        if (write->wait_ms == 0 && !write->is_dry) {
+            return precedence_take(&replica->precedence, &replica->queue, write);
+        }
+        return STAGE_PASS;
     case WRITE_ERASURES:
         return erasures_stage(replica, write);
     case WRITE_QUOTA:
-        return replica->quotas.are_in_force || write->is_dry ? quotas_take(replica, write)
-                                                             : STAGE_PASS;
+        if (replica->quotas.are_in_force || write->is_dry) {
+            return quotas_take(replica, write);
+        }
+        return STAGE_PASS;
     case WRITE_STAGES:
         break;
     }
