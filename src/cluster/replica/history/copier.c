@@ -32,7 +32,7 @@ static const char *source_name(const struct replica *replica)
     return row != NULL ? row->name : "?";
 }
 
-static void piece_drop(struct history_copier *copier)
+static void free_piece(struct history_copier *copier)
 {
     replica_operation_free(copier->lookup.operation);
     copier->lookup.operation = NULL;
@@ -133,7 +133,7 @@ static void piece_stored(struct history_lookup *lookup)
     struct history_copier *copier = &replica->sharing.copier;
     const struct history_copy piece = *lookup->operation->copy;
     const int status = lookup->operation->status;
-    piece_drop(copier);
+    free_piece(copier);
     if (status != 0) {
         copy_fail(replica, "here", status);
         return;
@@ -156,7 +156,7 @@ static void piece_store(struct replica *replica)
     copier->state = COPIER_STORES;
     const int status = history_lookup_begin(replica, &copier->lookup, history_moment_now(replica));
     if (status != 0) {
-        piece_drop(copier);
+        free_piece(copier);
         copy_fail(replica, "here", status);
     }
 }
@@ -250,7 +250,7 @@ void history_copier_turn(struct replica *replica)
 {
     struct history_copier *copier = &replica->sharing.copier;
     if (copier->state == COPIER_HOLDS && replica->sharing.has_ended) {
-        piece_drop(copier);
+        free_piece(copier);
         copier->state = COPIER_IDLE;
     }
     if (replica->sharing.has_ended || replica_now_ms(replica) < copier->after_ms) {

@@ -23,7 +23,7 @@ static int status_of(const struct history_query *query, int error)
 
 /* Callback for a finished query, on the history's thread. Stores the result in the operation, and
  * passes the lookup to the Raft loop unless its owner takes it here. */
-static void answered(struct history_query *query, int error)
+static void on_query_done(struct history_query *query, int error)
 {
     struct history_lookup *lookup = (struct history_lookup *)query;
     struct replica *replica = lookup->replica;
@@ -81,7 +81,7 @@ int history_lookup_begin(struct replica *replica, struct history_lookup *lookup,
         return REPLICA_COLD_DISK;
     }
     lookup->replica = replica;
-    lookup->query = (struct history_query){.index = moment.index, .done = answered};
+    lookup->query = (struct history_query){.index = moment.index, .done = on_query_done};
     query_set(&lookup->query, lookup->operation, moment.revision);
     history_submit(replica->history_feed.history, &lookup->query);
     return 0;

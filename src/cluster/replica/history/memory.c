@@ -12,7 +12,7 @@
 /* Tells the engine whether to load the values that writes replace. This costs a read for each
  * overwrite of a warm key, so it is enabled only on demand. `asked` is the current request, or NULL
  * on a timer tick. */
-static void formers_want(struct replica *replica, const struct history_changes *asked)
+static void update_former_loading(struct replica *replica, const struct history_changes *asked)
 {
     struct history_memory *memory = &replica->history_memory;
     if (asked != NULL && asked->is_of_present && asked->detail == HISTORY_VALUES) {
@@ -36,7 +36,7 @@ void history_memory_take(struct replica *replica, struct replica_operation *oper
                           (oldest != 0 ? changes->after + 1 >= oldest : changes->is_for_watcher);
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
-    formers_want(replica, changes);
+    update_former_loading(replica, changes);
     if (may_tell && changes->after < applied.revision &&
         changes->after >= state_import(replica->state)->floor &&
         recent_changes_find(replica->recent, changes, applied.revision)) {
@@ -51,5 +51,5 @@ void history_memory_take(struct replica *replica, struct replica_operation *oper
 
 void history_memory_tick(struct replica *replica)
 {
-    formers_want(replica, NULL);
+    update_former_loading(replica, NULL);
 }

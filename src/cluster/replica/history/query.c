@@ -145,7 +145,7 @@ static const struct history_reach *member_choose(const struct replica *replica,
  * node leads, still lacks history, and hears from no member. Its quorum then depends on a member
  * that is rebuilding its state, and that member will answer later.
  */
-static void inquiry_settle(struct replica *replica, struct history_inquiry *inquiry)
+static void end_with_best_answer(struct replica *replica, struct history_inquiry *inquiry)
 {
     struct replica_operation *operation = inquiry->lookup.operation;
     const uint64_t own_oldest = replica->status.published.history_oldest;
@@ -171,7 +171,7 @@ static bool inquiry_advance(struct replica *replica, struct history_inquiry *inq
     bool awaits;
     const struct history_reach *reach = member_choose(replica, inquiry, &awaits);
     if (reach == NULL && !awaits) {
-        inquiry_settle(replica, inquiry);
+        end_with_best_answer(replica, inquiry);
         return true;
     }
     if (reach == NULL || replica->sharing.n_asking == ASKING_MAX) {
@@ -226,7 +226,7 @@ void history_query_turn(struct replica *replica)
 
 /* Callback for the local answer, on the history's thread. If no other member is to be asked,
  * completes the operation, frees the inquiry and returns true. */
-static bool own_answered(struct history_lookup *lookup)
+static bool on_local_answer(struct history_lookup *lookup)
 {
     struct replica_operation *operation = lookup->operation;
     if (operation->type != REPLICA_HISTORY_COPY && operation->status != REPLICA_SHUTDOWN &&
@@ -240,7 +240,7 @@ static bool own_answered(struct history_lookup *lookup)
 
 /* Continues on the Raft loop after an incomplete or failed local answer. Queues the inquiry to ask
  * other members, if that is possible. */
-static void own_landed(struct history_lookup *lookup)
+static void continue_with_members(struct history_lookup *lookup)
 {
     struct history_inquiry *inquiry = (struct history_inquiry *)lookup;
     struct replica *replica = lookup->replica;
@@ -263,14 +263,14 @@ void history_query_take(struct replica *replica, struct replica_operation *opera
     *inquiry =
         (struct history_inquiry){.lookup = {.replica = replica,
                                             .operation = operation,
-                                            .answered = own_answered,
-                                            .landed = own_landed},
+                                            .answered = on_local_answer,
+                                            .landed = continue_with_members},
                                  .asking = {.patience_ms = PATIENCE_MS, .done = member_answered},
                                  .moment = moment};
     const int status = history_lookup_begin(replica, &inquiry->lookup, moment);
     if (status != 0) {
         operation->status = status;
-        own_landed(&inquiry->lookup);
+        continue_with_members(&inquiry->lookup);
     }
 }
 

@@ -26,7 +26,7 @@ static bool is_source(const struct replica *replica, const struct raft_server *s
     return server != NULL && server->role != RAFT_SPARE && server->id != replica->identity.raft_id;
 }
 
-static void leavers_drop(struct replica *replica)
+static void drop_former_members(struct replica *replica)
 {
     struct history_sharing *sharing = &replica->sharing;
     size_t n = 0;
@@ -56,7 +56,7 @@ void history_reach_survey(struct replica *replica)
 {
     struct history_sharing *sharing = &replica->sharing;
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
-    leavers_drop(replica);
+    drop_former_members(replica);
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         struct history_reach *reach = reach_find(sharing, server->id);
@@ -113,7 +113,7 @@ void history_reach_receive(struct replica *replica, raft_id from, struct bytes_r
 void history_reach_tick(struct replica *replica)
 {
     struct history_sharing *sharing = &replica->sharing;
-    leavers_drop(replica);
+    drop_former_members(replica);
     for (size_t i = 0; i < sharing->n_reaches; i++) {
         struct history_reach *reach = &sharing->reaches[i];
         if (reach->state == REACH_KNOWN) {

@@ -13,7 +13,7 @@
 
 /* Selects a hole and a member by their indexes, and prepares the request for the first piece of
  * that hole. */
-static void place_set(struct history_repairer *repairer, size_t hole, size_t member)
+static void select_hole_and_member(struct history_repairer *repairer, size_t hole, size_t member)
 {
     repairer->state = REPAIRER_WANTS;
     repairer->hole = hole;
@@ -35,9 +35,9 @@ static void piece_end(struct history_repairer *repairer, int status)
         memcpy(repairer->next.cursor, piece->cursor, sizeof(piece->cursor));
         repairer->state = REPAIRER_WANTS;
     } else if (piece != NULL && piece->is_last && piece->cursor[2] == 0) {
-        place_set(repairer, repairer->hole + 1, 0);
+        select_hole_and_member(repairer, repairer->hole + 1, 0);
     } else {
-        place_set(repairer, repairer->hole, repairer->member + 1);
+        select_hole_and_member(repairer, repairer->hole, repairer->member + 1);
     }
     replica_operation_free(operation);
     repairer->lookup.operation = NULL;
@@ -79,7 +79,7 @@ void history_repairer_turn(struct replica *replica)
             return;
         }
         if (repairer->member >= sharing->n_reaches) {
-            place_set(repairer, repairer->hole + 1, 0);
+            select_hole_and_member(repairer, repairer->hole + 1, 0);
             continue;
         }
         const struct history_reach *reach = &sharing->reaches[repairer->member];
@@ -94,7 +94,7 @@ void history_repairer_turn(struct replica *replica)
         repairer->state = REPAIRER_FETCHES;
         if (!may_answer ||
             !history_piece_ask(replica, &repairer->asking, &repairer->next, reach->id)) {
-            place_set(repairer, repairer->hole, repairer->member + 1);
+            select_hole_and_member(repairer, repairer->hole, repairer->member + 1);
         }
     }
 }
@@ -113,6 +113,6 @@ void history_repairer_tick(struct replica *replica)
         if (history_sharing_is_possible(replica)) {
             history_reach_survey(replica);
         }
-        place_set(repairer, 0, 0);
+        select_hole_and_member(repairer, 0, 0);
     }
 }

@@ -57,7 +57,7 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
 }
 
 /* Encodes the answer, and appends a checksum if is_sealed is set. Runs on the history's thread. */
-static bool answered(struct history_lookup *lookup)
+static bool encode_answer(struct history_lookup *lookup)
 {
     struct history_errand *errand = (struct history_errand *)lookup;
     if (lookup->operation->status == 0) {
@@ -69,7 +69,7 @@ static bool answered(struct history_lookup *lookup)
     return false;
 }
 
-static void landed(struct history_lookup *lookup)
+static void send_first_part(struct history_lookup *lookup)
 {
     struct history_errand *errand = (struct history_errand *)lookup;
     const int status = lookup->operation->status;
@@ -95,8 +95,8 @@ static struct history_errand *errand_new(const void *question, size_t bytes)
         free(errand);
         return NULL;
     }
-    errand->lookup =
-        (struct history_lookup){.operation = operation, .answered = answered, .landed = landed};
+    errand->lookup = (struct history_lookup){
+        .operation = operation, .answered = encode_answer, .landed = send_first_part};
     return errand;
 }
 

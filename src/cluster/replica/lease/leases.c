@@ -34,7 +34,7 @@
 
 /* ---- The hash table ---- */
 
-static size_t place_of(const struct leases *leases, uint64_t id)
+static size_t home_slot(const struct leases *leases, uint64_t id)
 {
     return (size_t)((id * UINT64_C(0x9E3779B97F4A7C15)) >> 32) & (leases->capacity - 1);
 }
@@ -42,7 +42,7 @@ static size_t place_of(const struct leases *leases, uint64_t id)
 /* Returns the lease's entry, or the free slot where it would be inserted. */
 static struct leases_entry *entry_find(const struct leases *leases, uint64_t id)
 {
-    size_t i = place_of(leases, id);
+    size_t i = home_slot(leases, id);
     while (leases->entries[i].id != 0 && leases->entries[i].id != id) {
         i = (i + 1) & (leases->capacity - 1);
     }
@@ -90,7 +90,7 @@ static void entry_remove(struct leases *leases, struct leases_entry *entry)
     leases->n--;
     for (size_t i = (gap + 1) & mask; leases->entries[i].id != 0; i = (i + 1) & mask) {
         /* Move an entry into the gap, unless the slot that it hashes to lies after the gap. */
-        if (((i - place_of(leases, leases->entries[i].id)) & mask) >= ((i - gap) & mask)) {
+        if (((i - home_slot(leases, leases->entries[i].id)) & mask) >= ((i - gap) & mask)) {
             leases->entries[gap] = leases->entries[i];
             gap = i;
         }
@@ -143,7 +143,7 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
 /* Returns the deadline of a lease that is to last `ms` from now. Two margins are added:
  * leases.clock_ms may lag by one turn, and a former leader that runs an earlier release may still
  * renew the lease. */
-static uint64_t end_after(const struct replica *replica, uint64_t ms)
+static uint64_t deadline_after(const struct replica *replica, uint64_t ms)
 {
     return replica->leases.clock_ms + TURN_MS_MAX + driver_former_lease_ms(&replica->driver) + ms;
 }
@@ -153,17 +153,17 @@ static int entry_load(void *context, const struct state_lease *lease)
     struct replica *replica = context;
     return entry_add(
         &replica->leases,
-        &(struct leases_entry){
-            .id = lease->id,
-            .ttl_ms = lease->ttl_ms,
-            .ends_ms = end_after(replica, lease->left_ms + replica->options.election_timeout_ms),
-            .noted_ms = lease->left_ms,
-            .ending = lease->left_ms == STATE_LEASE_ENDS});
+        &(struct leases_entry){.id = lease->id,
+                               .ttl_ms = lease->ttl_ms,
+                               .ends_ms = deadline_after(
+                                   replica, lease->left_ms + replica->options.election_timeout_ms),
+                               .noted_ms = lease->left_ms,
+                               .ending = lease->left_ms == STATE_LEASE_ENDS});
 }
 
 /* Loads the leases from the state into the table, once this node leads and has applied the entries
  * of earlier leaders. Returns whether the table is loaded. */
-static bool leases_begin(struct replica *replica)
+static bool load_leases(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
     if (leases->entries != NULL || !leadership_is_established(replica)) {
@@ -185,7 +185,7 @@ static bool leases_begin(struct replica *replica)
 }
 
 /* Proposes the end of up to ENDS_AT_ONCE expired leases, and recomputes the earliest deadline. */
-static void leases_end(struct replica *replica)
+static void expire_leases(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
     uint64_t now = leases->clock_ms;
@@ -206,7 +206,7 @@ static void leases_end(struct replica *replica)
 }
 
 /* Proposes a command that records the remaining times of long leases for the next leader. */
-static void leases_note(struct replica *replica)
+static void propose_remaining_times(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
     uint64_t now = leases->clock_ms;
@@ -290,7 +290,7 @@ static void keys_expire(struct replica *replica)
 /* ---- Renewals ---- */
 
 /* Returns the lease's entry, or NULL if the lease is unknown or is ending. */
-static struct leases_entry *entry_lasting(const struct leases *leases, uint64_t id)
+static struct leases_entry *find_live_entry(const struct leases *leases, uint64_t id)
 {
     struct leases_entry *entry = entry_find(leases, id);
     return entry->id != 0 && !entry->ending ? entry : NULL;
@@ -299,9 +299,9 @@ static struct leases_entry *entry_lasting(const struct leases *leases, uint64_t 
 bool leases_renew(struct replica *replica, uint64_t id)
 {
     const struct leases *leases = &replica->leases;
-    struct leases_entry *entry = leases->entries != NULL ? entry_lasting(leases, id) : NULL;
+    struct leases_entry *entry = leases->entries != NULL ? find_live_entry(leases, id) : NULL;
     if (entry != NULL) {
-        entry->ends_ms = end_after(replica, entry->ttl_ms);
+        entry->ends_ms = deadline_after(replica, entry->ttl_ms);
     }
     return entry != NULL;
 }
@@ -321,16 +321,16 @@ static void lease_return(struct replica *replica, struct replica_operation *oper
 
 /* Gives a lease its full TTL again. If a shorter remaining time was logged, proposes the full TTL,
  * and delays the response until that command is applied. */
-static void renew_take(struct replica *replica, struct replica_operation *operation)
+static void answer_renewal(struct replica *replica, struct replica_operation *operation)
 {
     struct leases *leases = &replica->leases;
     struct replica_lease *lease = operation->lease;
-    struct leases_entry *entry = entry_lasting(leases, lease->id);
+    struct leases_entry *entry = find_live_entry(leases, lease->id);
     if (entry == NULL) {
         lease_return(replica, operation, REPLICA_NO_LEASE);
         return;
     }
-    entry->ends_ms = end_after(replica, entry->ttl_ms);
+    entry->ends_ms = deadline_after(replica, entry->ttl_ms);
     lease->ttl_ms = lease->left_ms = entry->ttl_ms;
     if (entry->noted_ms == entry->ttl_ms) {
         lease_return(replica, operation, 0);
@@ -413,10 +413,10 @@ static int status_of_read(int error)
 }
 
 /* Answers a REPLICA_LEASE_GET with the lease's TTL, remaining time, text and keys. */
-static void get_take(struct replica *replica, struct replica_operation *operation)
+static void answer_get(struct replica *replica, struct replica_operation *operation)
 {
     struct replica_lease *lease = operation->lease;
-    const struct leases_entry *entry = entry_lasting(&replica->leases, lease->id);
+    const struct leases_entry *entry = find_live_entry(&replica->leases, lease->id);
     if (entry == NULL) {
         lease_return(replica, operation, REPLICA_NO_LEASE);
         return;
@@ -439,16 +439,16 @@ static void questions_answer(struct replica *replica)
     while (leases->questions.n > 0 && leases->entries != NULL) {
         const bool renews = leases->questions.first->type == REPLICA_LEASE_RENEW;
         const uint64_t id = leases->questions.first->lease->id;
-        leases->is_reading = !renews && entry_lasting(leases, id) != NULL &&
+        leases->is_reading = !renews && find_live_entry(leases, id) != NULL &&
                              !state_leases_preload(replica->state, id, REPLICA_LEASE_KEYS_MAX + 1);
         if (leases->is_reading) {
             return;
         }
         struct replica_operation *operation = queue_pop(&replica->queue, &leases->questions);
         if (renews) {
-            renew_take(replica, operation);
+            answer_renewal(replica, operation);
         } else {
-            get_take(replica, operation);
+            answer_get(replica, operation);
         }
     }
 }
@@ -459,7 +459,7 @@ static void question_answer(struct replica *replica, struct replica_operation *o
 {
     struct leases *leases = &replica->leases;
     if (operation->type == REPLICA_LEASE_RENEW && leases->entries != NULL) {
-        renew_take(replica, operation);
+        answer_renewal(replica, operation);
         return;
     }
     queue_push(&replica->queue, &leases->questions, operation, OPERATION_WAITS_FOR_LEASES);
@@ -471,7 +471,7 @@ static void question_confirmed(void *owner, int status, raft_index index)
     struct replica_operation *operation = owner;
     struct replica *replica = operation->replica_;
     (void)index;
-    if (status == 0 && (leases_begin(replica) || replica->leases.is_reading)) {
+    if (status == 0 && (load_leases(replica) || replica->leases.is_reading)) {
         question_answer(replica, operation);
     } else {
         operation_return(replica, operation, replica_not_leader_status(replica));
@@ -484,7 +484,7 @@ static void question_confirmed(void *owner, int status, raft_index index)
 void leases_take(struct replica *replica, struct replica_operation *operation)
 {
     const uint64_t id = operation->lease->id;
-    const bool lasts = leases_begin(replica) && entry_lasting(&replica->leases, id) != NULL;
+    const bool lasts = load_leases(replica) && find_live_entry(&replica->leases, id) != NULL;
     if (operation->type == REPLICA_LEASE_RENEW) {
         /* Renew at once, so that the lease does not expire during the wait for the majority. */
         (void)leases_renew(replica, id);
@@ -524,7 +524,7 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
     } else if (entry->id == 0) {
         struct leases_entry added = {.id = lease->id,
                                      .ttl_ms = lease->ttl_ms,
-                                     .ends_ms = end_after(replica, lease->ttl_ms),
+                                     .ends_ms = deadline_after(replica, lease->ttl_ms),
                                      .noted_ms = lease->ttl_ms};
         if (entry_add(leases, &added) != 0) {
             /* If memory runs out, drop the table. The next turn loads all leases again. */
@@ -580,15 +580,15 @@ void leases_turn(struct replica *replica)
          * the source store. */
         leases->clock_ms += since_ms < TURN_MS_MAX ? since_ms : TURN_MS_MAX;
     }
-    if (!leases_begin(replica)) {
+    if (!load_leases(replica)) {
         return;
     }
     questions_answer(replica);
     if (leases->clock_ms >= leases->first_ms) {
-        leases_end(replica);
+        expire_leases(replica);
     }
     if (leases->clock_ms >= leases->note_ms) {
-        leases_note(replica);
+        propose_remaining_times(replica);
     }
     keys_expire(replica);
 }

@@ -141,7 +141,7 @@ void timekeeper_tell(struct replica *replica, raft_id member)
 
 /* Returns the slot with the member's last answer. If there is none, returns the oldest slot for
  * reuse. */
-static struct timekeeper_answer *answer_place(struct timekeeper *timekeeper, raft_id from)
+static struct timekeeper_answer *find_answer_slot(struct timekeeper *timekeeper, raft_id from)
 {
     struct timekeeper_answer *place = timekeeper->answers;
     for (size_t i = 1; i < STATE_MEMBERS_MAX && place->from != from; i++) {
@@ -164,7 +164,7 @@ void timekeeper_receive(struct replica *replica, const struct forward_frame *fra
         frame_send(replica, frame->from, frame->run, frame->number, ANSWER_BYTES);
     } else if (frame->bytes == ANSWER_BYTES && frame->run == replica->run) {
         const uint64_t wall_ms = little_endian_get(frame->payload + 8, 8);
-        *answer_place(timekeeper, frame->from) = (struct timekeeper_answer){
+        *find_answer_slot(timekeeper, frame->from) = (struct timekeeper_answer){
             frame->from,
             replica_now_ms(replica),
             {(int64_t)(wall_ms - now.machine_ms), (int64_t)(wall_ms - frame->number)}};
@@ -195,7 +195,7 @@ static void voters_find(struct replica *replica, struct voters *ret_voters)
         if (server->role != RAFT_VOTER || server->id == replica->identity.raft_id) {
             continue;
         }
-        const struct timekeeper_answer *answer = answer_place(&replica->timekeeper, server->id);
+        const struct timekeeper_answer *answer = find_answer_slot(&replica->timekeeper, server->id);
         ret_voters->n++;
         if (answer->from == server->id &&
             replica_now_ms(replica) - answer->heard_ms <= ANSWER_LASTS_MS) {
@@ -206,8 +206,8 @@ static void voters_find(struct replica *replica, struct voters *ret_voters)
 
 /* Starts the clock for this leader's term, if the node knows the time or has enough wall clocks to
  * estimate it. Otherwise a later turn tries again. */
-static void leading_begin(struct replica *replica, struct expiry_reading now,
-                          const struct voters *voters)
+static void start_leader_clock(struct replica *replica, struct expiry_reading now,
+                               const struct voters *voters)
 {
     struct timekeeper *timekeeper = &replica->timekeeper;
     const size_t n_heard = voters->n_witnesses + 1;
@@ -289,7 +289,7 @@ static void leader_turn(struct replica *replica)
     struct voters voters;
     voters_find(replica, &voters);
     if (!timekeeper->has_begun) {
-        leading_begin(replica, now, &voters);
+        start_leader_clock(replica, now, &voters);
     }
     if (!is_shared(replica)) {
         expiry_clock_follow(&timekeeper->clock, now);

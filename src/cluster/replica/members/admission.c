@@ -161,7 +161,7 @@ bool admission_finds_old_copy(const struct replica_options *options, const struc
 
 /* Stops the node permanently if the peer's preamble shows that the node runs on the wrong data
  * directory. */
-static void data_judge(struct replica *replica, const struct preamble *preamble)
+static void stop_if_wrong_data(struct replica *replica, const struct preamble *preamble)
 {
     char reason[ADMISSION_REASON_BYTES];
     if (is_known_elsewhere(replica, preamble)) {
@@ -181,7 +181,7 @@ static void data_judge(struct replica *replica, const struct preamble *preamble)
 
 /* Records a join refusal if this node is empty, but a peer addresses it as an existing member. Such
  * a node must not found a cluster: see cluster_found in node/joining.c. */
-static void claim_note(struct replica *replica, const struct preamble *preamble)
+static void record_join_refusal(struct replica *replica, const struct preamble *preamble)
 {
     const struct identity *own = &replica->identity;
     if (own->cluster_id == 0 && preamble->cluster_id != 0 &&
@@ -197,7 +197,7 @@ bool admission_admit(void *context, const struct preamble *preamble)
 {
     struct replica *replica = context;
     if (!replica->driver.closing && !replica->driver.failed) {
-        data_judge(replica, preamble);
+        stop_if_wrong_data(replica, preamble);
     }
     const char *refusal = admission_refusal(&replica->identity, &replica->driver, preamble);
     if (refusal == NULL) {
@@ -206,7 +206,7 @@ bool admission_admit(void *context, const struct preamble *preamble)
         }
         return replica_loop_ended(&replica->loop) == 0 && !replica->driver.closing;
     }
-    claim_note(replica, preamble);
+    record_join_refusal(replica, preamble);
     rival_called(replica, preamble);
     uint64_t now = replica_now_ms(replica);
     /* Log only the first refusal of a burst, because this peer and others will soon retry. */

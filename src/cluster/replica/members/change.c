@@ -94,7 +94,7 @@ static const char *change_name(enum replica_operation_type type)
 
 /* Returns the status to report to the requester. An interrupted change becomes REPLICA_UNKNOWN if a
  * handover has begun or the log has a part of it, which the next leader may still commit. */
-static int status_told(const struct change *change, int status)
+static int status_for_requester(const struct change *change, int status)
 {
     bool ended =
         status == REPLICA_NO_LEADER || status == REPLICA_SHUTDOWN || status == REPLICA_NO_MEMORY;
@@ -115,7 +115,7 @@ static void change_finish(struct replica *replica, struct change *change, int st
     operation->change->is_begun |= change->logged;
     operation->change->leader_id = leadership_leader(replica);
     change->operation = NULL;
-    mail_change_return(replica, operation, status_told(change, status));
+    mail_change_return(replica, operation, status_for_requester(change, status));
 }
 
 /* Returns the name of the node that the change adds or gives a vote to, or NULL if there is none.
@@ -401,7 +401,7 @@ static int change_step(struct replica *replica, struct change *change)
 /* Takes the next step of a change on the leader. The results "nothing to do" and "no such member"
  * wait until a majority has confirmed this leader, because a newer leader may have changed the
  * members. */
-static int change_step_here(struct replica *replica, struct change *change)
+static int step_as_leader(struct replica *replica, struct change *change)
 {
     const int result = change_step(replica, change);
     const bool is_in_doubt = (result == 0 || result == REPLICA_NO_MEMBER) && !change->logged &&
@@ -412,7 +412,7 @@ static int change_step_here(struct replica *replica, struct change *change)
 /* Takes the next step of a change after this node has lost leadership. The requester is sent to the
  * new leader once that is known. Only a transfer continues, because the loss of leadership is its
  * goal. */
-static int change_step_elsewhere(struct replica *replica, struct change *change)
+static int step_as_former_leader(struct replica *replica, struct change *change)
 {
     if (change->operation->type == REPLICA_TRANSFER) {
         return handover_step(replica, change, change->operation->change->name);
@@ -504,10 +504,10 @@ void change_advance(struct replica *replica)
         turn = change->turn;
         int result = CHANGE_WAITS;
         if (!driver_is_leader(&replica->driver)) {
-            result = change_step_elsewhere(replica, change);
+            result = step_as_former_leader(replica, change);
         } else if (leadership_is_established(replica) ||
                    change->operation->type == REPLICA_TRANSFER) {
-            result = change_step_here(replica, change);
+            result = step_as_leader(replica, change);
         }
         if (change->operation == NULL) {
             continue; /* The driver has failed and has returned all changes */

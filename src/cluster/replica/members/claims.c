@@ -59,7 +59,7 @@ static bool is_mover(const struct replica *replica, raft_id id)
 
 /* Whether the peer has recently answered this leader, or the leader is too new to tell. Only an
  * answer shows that messages reach the member at the address that it names. */
-static bool may_follow(const struct replica *replica, const struct driver_peer *peer)
+static bool may_be_reachable(const struct replica *replica, const struct driver_peer *peer)
 {
     return driver_newly_elected(&replica->driver) ||
            (peer->followed_ms != 0 &&
@@ -79,7 +79,7 @@ static bool member_uses(struct replica *replica, const struct command_member *ro
         return false;
     }
     const struct driver_peer *peer = driver_peer(&replica->driver, row->raft_id);
-    if (peer == NULL || !may_follow(replica, peer)) {
+    if (peer == NULL || !may_be_reachable(replica, peer)) {
         return false;
     }
     return (is_same(claim->http_address, row->http_address) && !is_mover(replica, row->raft_id)) ||
@@ -105,8 +105,8 @@ static bool earlier_join_uses(const struct change *other, const struct change *c
 
 /* Returns the name of another node that uses one of the claimed addresses, or NULL. The member
  * `replaced` is ignored. */
-static const char *user_find(struct replica *replica, const struct change *change,
-                             const struct claim *claim, raft_id replaced)
+static const char *find_address_user(struct replica *replica, const struct change *change,
+                                     const struct claim *claim, raft_id replaced)
 {
     size_t n;
     const struct command_member *rows = state_members(replica->state, &n);
@@ -164,7 +164,7 @@ int claims_judge(struct replica *replica, struct change *change, raft_id replace
     const struct claim claim = {.id = id,
                                 .http_address = has_http ? NULL : join->http_address,
                                 .raft_address = has_raft ? NULL : join->raft_address};
-    const char *user = user_find(replica, change, &claim, replaced);
+    const char *user = find_address_user(replica, change, &claim, replaced);
     if (user == NULL) {
         return 0;
     }

@@ -52,7 +52,7 @@ static unsigned version_of_all(const struct replica *replica)
 
 /* Returns the cluster version that applies to new proposals. This includes a raise that this leader
  * has proposed but not yet applied, because new proposals follow it in the log. */
-static unsigned version_ahead(const struct replica *replica)
+static unsigned effective_version(const struct replica *replica)
 {
     const bool raised = replica->cluster_version.proposed_term != 0 &&
                         replica->cluster_version.proposed_term == replica->driver.raft.current_term;
@@ -61,7 +61,7 @@ static unsigned version_ahead(const struct replica *replica)
 
 static void version_propose(struct replica *replica, unsigned version)
 {
-    if (version <= version_ahead(replica)) {
+    if (version <= effective_version(replica)) {
         return;
     }
     replica->cluster_version.proposed_term = replica->driver.raft.current_term;
@@ -73,7 +73,7 @@ static void version_propose(struct replica *replica, unsigned version)
 
 /* Calls on_upgraded once for each new cluster version, but not while this node's state is being
  * replaced by a transfer. */
-static void upgrade_tell(struct replica *replica)
+static void report_upgrade(struct replica *replica)
 {
     const struct replica_options *options = &replica->options;
     const unsigned version = state_cluster_version(replica->state);
@@ -87,7 +87,7 @@ static void upgrade_tell(struct replica *replica)
 /* Requests a flush after a new cluster version is applied. An earlier release refuses the data only
  * if the state on disk has the new version. Otherwise it would start, vote, and then stop at the
  * entry that raises the version. */
-static void raise_store(struct replica *replica)
+static void flush_after_raise(struct replica *replica)
 {
     const unsigned version = state_cluster_version(replica->state);
     if (version != replica->cluster_version.applied && replica->cluster_version.applied != 0) {
@@ -133,9 +133,9 @@ static bool row_is_confirmed(struct replica *replica, raft_id id)
 
 void cluster_version_turn(struct replica *replica)
 {
-    upgrade_tell(replica);
-    raise_store(replica);
-    if (version_ahead(replica) >= COMMAND_CLUSTER_VERSION_NOW ||
+    report_upgrade(replica);
+    flush_after_raise(replica);
+    if (effective_version(replica) >= COMMAND_CLUSTER_VERSION_NOW ||
         !leadership_is_established(replica) || change_is_under_way(replica)) {
         return;
     }
@@ -165,17 +165,17 @@ void cluster_version_raise(struct replica *replica)
 
 const char *cluster_version_release_needed(const struct replica *replica)
 {
-    return cluster_version_first_release(version_ahead(replica));
+    return cluster_version_first_release(effective_version(replica));
 }
 
 bool cluster_version_refuses(const struct replica *replica, const char *release)
 {
-    return release[0] != '\0' && cluster_version_of_release(release) < version_ahead(replica);
+    return release[0] != '\0' && cluster_version_of_release(release) < effective_version(replica);
 }
 
 void cluster_version_adapt(struct replica *replica, struct replica_operation *write)
 {
-    if (version_ahead(replica) == 0) {
+    if (effective_version(replica) == 0) {
         limit_resize(&replica->queue.limit, write,
                      command_unsign(write->command, write->command_bytes));
     }
@@ -221,7 +221,7 @@ static bool has_long_key(const struct replica_operation *write)
  * read the command. At cluster version 0 there is no such risk, because a follower forwards
  * nothing.
  */
-static int early_check(const struct replica *replica, unsigned version, int refusal)
+static int too_early_status(const struct replica *replica, unsigned version, int refusal)
 {
     if (!driver_is_leader(&replica->driver)) {
         const bool may_be_old = version_of_all(replica) < version;
@@ -232,24 +232,24 @@ static int early_check(const struct replica *replica, unsigned version, int refu
 
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
 {
-    if (version_ahead(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
-        return early_check(replica, VERSION_OF_LONG_KEYS, REPLICA_KEY_TOO_EARLY);
+    if (effective_version(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
+        return too_early_status(replica, VERSION_OF_LONG_KEYS, REPLICA_KEY_TOO_EARLY);
     }
-    if (version_ahead(replica) < VERSION_OF_LONG_KEYS &&
+    if (effective_version(replica) < VERSION_OF_LONG_KEYS &&
         command_notes_or_keeps(write->command, write->command_bytes)) {
-        return early_check(replica, VERSION_OF_LONG_KEYS, REPLICA_TOO_EARLY);
+        return too_early_status(replica, VERSION_OF_LONG_KEYS, REPLICA_TOO_EARLY);
     }
     unsigned type = *(const unsigned char *)write->command;
-    if (type == COMMAND_ERASE && version_ahead(replica) < COMMAND_VERSION_OF_ERASE) {
-        return early_check(replica, COMMAND_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
+    if (type == COMMAND_ERASE && effective_version(replica) < COMMAND_VERSION_OF_ERASE) {
+        return too_early_status(replica, COMMAND_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
     }
-    if (type == COMMAND_IMPORT && version_ahead(replica) < COMMAND_VERSION_OF_IMPORT) {
-        return early_check(replica, COMMAND_VERSION_OF_IMPORT, REPLICA_TOO_EARLY);
+    if (type == COMMAND_IMPORT && effective_version(replica) < COMMAND_VERSION_OF_IMPORT) {
+        return too_early_status(replica, COMMAND_VERSION_OF_IMPORT, REPLICA_TOO_EARLY);
     }
-    if (type == COMMAND_RULE && version_ahead(replica) < RULES_CLUSTER_VERSION) {
-        return early_check(replica, RULES_CLUSTER_VERSION, REPLICA_TOO_EARLY);
+    if (type == COMMAND_RULE && effective_version(replica) < RULES_CLUSTER_VERSION) {
+        return too_early_status(replica, RULES_CLUSTER_VERSION, REPLICA_TOO_EARLY);
     }
-    if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||
+    if (type <= COMMAND_CLUSTER_VERSION || effective_version(replica) > 0 ||
         !driver_is_leader(&replica->driver)) {
         return 0;
     }

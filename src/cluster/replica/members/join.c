@@ -85,8 +85,8 @@ static uint64_t replaced_by(const struct change *change)
  * If the member is alive, another node is using its name. If not, the member has probably lost its
  * disk, and with it its vote and its log. It must then not count as the voter that it was.
  */
-static int name_is_taken(struct replica *replica, struct change *change,
-                         const struct command_member *present)
+static int refuse_taken_name(struct replica *replica, struct change *change,
+                             const struct command_member *present)
 {
     bool alive;
     int result = change_ask_alive(replica, change, present->raft_id, &alive);
@@ -115,8 +115,8 @@ static int name_is_taken(struct replica *replica, struct change *change,
  * forgets how long its log was. The join is also allowed if only the row of a former member is
  * left.
  */
-static int observer_return(struct replica *replica, struct change *change,
-                           const struct command_member *present)
+static int rejoin_with_new_directory(struct replica *replica, struct change *change,
+                                     const struct command_member *present)
 {
     const struct driver *driver = &replica->driver;
     const struct raft_server *server = driver_server_find(driver, present->raft_id);
@@ -124,7 +124,7 @@ static int observer_return(struct replica *replica, struct change *change,
         return driver->raft.configuration_uncommitted_index != 0 ? CHANGE_WAITS : 0;
     }
     if (server->role != RAFT_STANDBY || driver_peer_answers(driver, server->id)) {
-        return name_is_taken(replica, change, present);
+        return refuse_taken_name(replica, change, present);
     }
     change->observes = true;
     if (driver_newly_elected(driver)) {
@@ -231,7 +231,7 @@ static void probe_send(struct driver *driver, struct change *change,
 /* Asks a joining node for its release, for a request that does not name it. A release that is too
  * old would get its vote and then stop. Returns 0 if the join may continue, or else CHANGE_WAITS or
  * REPLICA_CONFLICT. */
-static int release_fits(struct replica *replica, struct change *change, uint64_t raft_id)
+static int check_release(struct replica *replica, struct change *change, uint64_t raft_id)
 {
     if (!cluster_version_refuses(replica, "0.3")) {
         /* Do not ask: the cluster may accept a release before 0.4, and those cannot report their
@@ -291,7 +291,7 @@ static int server_step(struct replica *replica, struct change *change, uint64_t 
         return CHANGE_WAITS;
     } else {
         if (join->version[0] == '\0') {
-            const int fits = release_fits(replica, change, raft_id);
+            const int fits = check_release(replica, change, raft_id);
             if (fits != 0) {
                 return fits;
             }
@@ -339,7 +339,7 @@ int join_step(struct replica *replica, struct change *change)
     }
     if (present != NULL && present->incarnation != 0 && join->incarnation != 0 &&
         present->incarnation != join->incarnation) {
-        int result = observer_return(replica, change, present);
+        int result = rejoin_with_new_directory(replica, change, present);
         if (result != 0) {
             return result;
         }
@@ -375,7 +375,7 @@ int promotion_step(struct replica *replica, struct change *change, const char *n
         return CHANGE_WAITS;
     }
     if (server->role == RAFT_SPARE) {
-        const int fits = release_fits(replica, change, raft_id);
+        const int fits = check_release(replica, change, raft_id);
         if (fits != 0) {
             return fits;
         }

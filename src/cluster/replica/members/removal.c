@@ -49,8 +49,8 @@ static bool quorum_survives(const struct driver *driver, struct change *change,
 
 /* Prepares the removal or demotion of the server: checks the quorum, hands over leadership if the
  * server leads, and waits for other changes. Returns 0 if the configuration can change now. */
-static int vote_release(struct replica *replica, struct change *change,
-                        const struct raft_server *server, const char *name)
+static int prepare_to_take_vote(struct replica *replica, struct change *change,
+                                const struct raft_server *server, const char *name)
 {
     struct driver *driver = &replica->driver;
     if (server->role == RAFT_VOTER && !quorum_survives(driver, change, server, name)) {
@@ -74,7 +74,7 @@ static int vote_release(struct replica *replica, struct change *change,
 int removal_server_step(struct replica *replica, struct change *change,
                         const struct raft_server *server, const char *name)
 {
-    int result = vote_release(replica, change, server, name);
+    int result = prepare_to_take_vote(replica, change, server, name);
     if (result != 0) {
         return result;
     }
@@ -95,7 +95,7 @@ int demotion_step(struct replica *replica, struct change *change, const char *na
     if (!observers_known(replica, change)) {
         return REPLICA_CONFLICT;
     }
-    int result = vote_release(replica, change, server, name);
+    int result = prepare_to_take_vote(replica, change, server, name);
     if (result != 0) {
         return result;
     }
@@ -131,8 +131,8 @@ int removal_step(struct replica *replica, struct change *change, const char *nam
 
 /* Checks whether a member that still has its data may leave at its own request. Returns 0 or
  * REPLICA_CONFLICT. */
-static int departure_permit(struct replica *replica, struct change *change,
-                            const struct command_member *row)
+static int check_departure(struct replica *replica, struct change *change,
+                           const struct command_member *row)
 {
     const struct raft *raft = &replica->driver.raft;
     const struct raft_server *server = driver_server_find(&replica->driver, row->raft_id);
@@ -159,8 +159,8 @@ static int departure_permit(struct replica *replica, struct change *change,
 /* Checks whether a node that has lost its data may remove its former membership. The member must be
  * dead, and must have the node's addresses. Otherwise two nodes with one name would take each
  * other's place at every restart. Returns 0, CHANGE_WAITS or REPLICA_CONFLICT. */
-static int loss_permit(struct replica *replica, struct change *change,
-                       const struct command_member *row)
+static int check_data_loss(struct replica *replica, struct change *change,
+                           const struct command_member *row)
 {
     const struct replica_join *node = &change->operation->change->join;
     bool alive;
@@ -190,9 +190,9 @@ int leave_step(struct replica *replica, struct change *change)
         state_member_find(replica->state, identity_raft_id(request->name));
     int result = 0;
     if (row != NULL && request->join.incarnation != 0) {
-        result = departure_permit(replica, change, row);
+        result = check_departure(replica, change, row);
     } else if (row != NULL) {
-        result = loss_permit(replica, change, row);
+        result = check_data_loss(replica, change, row);
     }
     change->found = true; /* Leaving succeeds even if the node is not a member */
     if (result != 0) {

@@ -133,8 +133,8 @@ void ledger_free(struct ledger *ledger)
     }
 }
 
-static size_t places_find(const struct ledger *ledger, const void *key, size_t key_len,
-                          uint16_t ret_places[static RULES_MAX])
+static size_t find_accounts(const struct ledger *ledger, const void *key, size_t key_len,
+                            uint16_t ret_places[static RULES_MAX])
 {
     const struct rule *matches[RULES_MAX];
     const size_t n = rules_match(ledger->rules, RULE_ROOM, key, key_len, matches);
@@ -151,11 +151,11 @@ static size_t places_find(const struct ledger *ledger, const void *key, size_t k
 size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len,
                     uint16_t ret_places[static RULES_MAX])
 {
-    size_t n = places_find(ledger, key, key_len, ret_places);
+    size_t n = find_accounts(ledger, key, key_len, ret_places);
     if (text_begins(key, key_len, FORM_STAGE)) {
         uint16_t places[RULES_MAX];
-        const size_t n_real = places_find(ledger, (const char *)key + FORM_STAGE_BYTES,
-                                          key_len - FORM_STAGE_BYTES, places);
+        const size_t n_real = find_accounts(ledger, (const char *)key + FORM_STAGE_BYTES,
+                                            key_len - FORM_STAGE_BYTES, places);
         for (size_t i = 0; i < n_real; i++) {
             /* Skip the rollout account if the rule's prefix also matches the whole key, so that the
              * rule does not count the key twice. */
@@ -184,7 +184,8 @@ static bool has_passed(const struct quota_account *account, const void *key, siz
     return account->is_counted || key_compare(key, key_len, account->last, account->last_len) <= 0;
 }
 
-static void late_keep(struct ledger *ledger, const struct late_change *change, const void *key)
+static void save_late_change(struct ledger *ledger, const struct late_change *change,
+                             const void *key)
 {
     const size_t bytes = ledger->late_bytes + sizeof(*change) + change->key_len;
     if (bytes > LEDGER_LATE_BYTES_MAX ||
@@ -218,7 +219,7 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
             }
             ledger->has_changed = true;
         } else if (account == ledger->paging) {
-            late_keep(ledger, &(struct late_change){index, growth, key_len}, key);
+            save_late_change(ledger, &(struct late_change){index, growth, key_len}, key);
         }
     }
 }
@@ -274,8 +275,8 @@ static void rows_add(struct quota_account *account, const struct tiers_range *ra
     account->is_counted = !range->more;
 }
 
-static void late_add(const struct ledger *ledger, struct quota_account *account,
-                     uint64_t seen_index)
+static void add_late_changes(const struct ledger *ledger, struct quota_account *account,
+                             uint64_t seen_index)
 {
     for (size_t at = 0; at < ledger->late_bytes;) {
         struct late_change change;
@@ -294,7 +295,7 @@ void ledger_page_end(struct ledger *ledger, const struct tiers_range *range)
     assert(account != NULL);
     if (range != NULL && !ledger->late_are_lost) {
         rows_add(account, range);
-        late_add(ledger, account, range->position.index);
+        add_late_changes(ledger, account, range->position.index);
         ledger->n_uncounted -= account->is_counted;
         ledger->has_changed = true;
     }

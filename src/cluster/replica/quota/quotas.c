@@ -280,7 +280,7 @@ static int write_judge(struct replica *replica, struct replica_operation *operat
     return STAGE_PASS;
 }
 
-static void keys_announce(struct quotas *quotas)
+static void preload_keys(struct quotas *quotas)
 {
     for (const struct replica_operation *operation = quotas->reading.first; operation != NULL;
          operation = queue_next(operation)) {
@@ -300,9 +300,9 @@ static void reading_begin(struct quotas *quotas)
     const bool was_needed = tiers_preload_is_needed(quotas->preload);
     assert(quotas->reading.n == 0);
     queue_join(&quotas->reading, &quotas->fresh);
-    keys_announce(quotas);
+    preload_keys(quotas);
     if (!was_needed && tiers_preload_is_needed(quotas->preload)) {
-        keys_announce(quotas);
+        preload_keys(quotas);
     }
 }
 
@@ -394,7 +394,7 @@ bool quotas_renew(struct replica *replica)
 }
 
 /* Publishes the ledger's usage for other threads, which read it with replica_quotas(). */
-static void usage_show(struct quotas *quotas)
+static void publish_usage(struct quotas *quotas)
 {
     struct ledger *ledger = quotas->ledger;
     struct replica_quotas *shown = &quotas->shown;
@@ -442,7 +442,7 @@ void quotas_turn(struct replica *replica)
         writes_turn(replica);
     }
     if (ledger->has_changed) {
-        usage_show(quotas);
+        publish_usage(quotas);
     }
 }
 

@@ -76,7 +76,7 @@ static uint64_t bit(unsigned member)
 
 /* Updates the members that may be asked from Raft's configuration. If an index now stands for
  * another member, resets all that was known about it. */
-static void members_follow(struct repair *repair)
+static void update_members(struct repair *repair)
 {
     const struct replica *replica = repair->replica;
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
@@ -467,7 +467,7 @@ void repair_ask_turn(struct repair *repair)
     if (asking->attempts == NULL && !asking->may_take) {
         return;
     }
-    members_follow(repair);
+    update_members(repair);
     struct repair_attempt **link = &asking->attempts;
     for (size_t n_begun = 0; *link != NULL || attempt_begin(repair, link);) {
         const bool is_new = (*link)->number == asking->number;

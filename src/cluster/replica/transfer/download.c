@@ -102,7 +102,7 @@ static bool socket_connect(struct download *download)
 
 /* Connects to the sender, and sends the preamble that requests the state. If TLS is optional and
  * the sender does not answer the handshake, connects again without TLS. */
-static bool sender_call(struct download *download)
+static bool request_state(struct download *download)
 {
     struct tls *tls = download->options->tls;
     const enum tls_mode mode = tls_mode(tls, TLS_PEERS);
@@ -171,7 +171,7 @@ static void resumption_log(const struct download *download)
 /* Reconnects after a broken connection, and returns true if the sender resumes the same stream.
  * Retries for no longer than the attempt has taken so far, because another member might be faster.
  */
-static bool sender_recall(struct download *download)
+static bool reconnect(struct download *download)
 {
     const uint64_t now_ms = clock_now_ms();
     const uint64_t until_ms = now_ms + number_least(now_ms - download->began_ms, RECALL_MS_MAX);
@@ -181,7 +181,7 @@ static bool sender_recall(struct download *download)
         unsigned char manifest[MANIFEST_BYTES_MAX];
         uint64_t ticket;
         uint32_t n;
-        if (sender_call(download) && head_receive(download, &ticket, &n)) {
+        if (request_state(download) && head_receive(download, &ticket, &n)) {
             if (ticket != download->place.ticket || n != download->encoded_bytes) {
                 download->place.ticket = ticket;
                 return false;
@@ -212,7 +212,7 @@ static int state_read(void *context, void *bytes, size_t n)
         if (bytes_receive(download, (unsigned char *)bytes + at, part)) {
             download->place.offset += part;
             at += part;
-        } else if (!sender_recall(download)) {
+        } else if (!reconnect(download)) {
             return SOURCE_BROKEN;
         }
     }
@@ -244,7 +244,7 @@ static int cold_room_check(void *context, uint64_t cold_bytes)
 
 /* Records the free space on the disk of `path`. Uses the parent directory, because that still
  * exists after the attempt. */
-static void disk_look(const char *path, struct shortage_disk *ret_disk)
+static void measure_disk(const char *path, struct shortage_disk *ret_disk)
 {
     char copy[PATH_MAX];
     snprintf(copy, sizeof(copy), "%s", path);
@@ -312,7 +312,7 @@ bool download_begin(struct download *download)
     }
     download->began_ms = clock_now_ms();
     download->is_damaged = download->may_resume = false;
-    return sender_call(download) && manifest_receive(download);
+    return request_state(download) && manifest_receive(download);
 }
 
 static int marker_note(void *context, const struct tiers_damaged *marker)
@@ -327,8 +327,8 @@ static bool state_receive(struct download *download, const struct replica_state_
     struct tiers_position position = {0};
     const struct tiers_checkpoint_place from = download->place;
     char reason[400] = "";
-    disk_look(download->options->directory, &download->data_disk);
-    disk_look(paths->cold, &download->cold_disk);
+    measure_disk(download->options->directory, &download->data_disk);
+    measure_disk(paths->cold, &download->cold_disk);
     int error =
         tiers_checkpoint_install_from(paths->warm, paths->cold, &from, state_read, marker_note,
                                       cold_room_check, download, &position, reason, sizeof(reason));

@@ -180,7 +180,7 @@ static bool part_is_useless(const struct replica *replica)
 /* Handles a fetch that found this node's state new enough. If the log lacks the manifest's entry,
  * stores the manifest so that the next start continues the log from there. Returns whether it was
  * stored. */
-static bool log_follows(struct replica *replica, struct transfer_fetch *fetch)
+static bool store_manifest_for_log(struct replica *replica, struct transfer_fetch *fetch)
 {
     const struct download *download = &fetch->download;
     const struct manifest *manifest = &download->manifest;
@@ -239,7 +239,7 @@ void transfer_fetch_poll(struct replica *replica)
     }
     if (!atomic_load(&fetch->has_called)) {
         fetching->after_ms = replica_now_ms(replica) + ROOM_LOOK_MS;
-    } else if (fetch->succeeded || log_follows(replica, fetch)) {
+    } else if (fetch->succeeded || store_manifest_for_log(replica, fetch)) {
         log_info(fetch->succeeded ? "state received: starting on it"
                                   : "state already present: starting with a log that continues it");
         fetching->done = true;

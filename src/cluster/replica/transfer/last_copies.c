@@ -59,7 +59,7 @@ static bool markers_fail(struct download *download)
                          download->options->directory, strerror(errno));
 }
 
-static FILE *nameless_open(const char *directory)
+static FILE *open_unlinked_file(const char *directory)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "%s/markers.XXXXXX", directory);
@@ -83,7 +83,7 @@ bool last_copies_note(struct download *download, const struct tiers_damaged *mar
         return refuse(download, marker, "the index is too damaged");
     }
     if (download->markers == NULL) {
-        download->markers = nameless_open(download->options->directory);
+        download->markers = open_unlinked_file(download->options->directory);
     }
     if (download->markers == NULL ||
         fwrite(marker, MARKER_HEAD_BYTES + marker->key_len, 1, download->markers) != 1) {
@@ -119,7 +119,7 @@ static void side_close(const struct side *side)
 }
 
 /* Opens a reader on the old state, and first the state itself if the node has closed it. */
-static int from_open(struct carrying *carrying)
+static int open_old_state(struct carrying *carrying)
 {
     struct download *download = carrying->download;
     struct tiers *tiers = download->options->tiers;
@@ -142,7 +142,7 @@ static int from_open(struct carrying *carrying)
     return tiers_reader_open(tiers, &carrying->from.reader);
 }
 
-static int to_open(struct carrying *carrying)
+static int open_new_state(struct carrying *carrying)
 {
     const struct tiers_options options = options_of(carrying->paths->warm, carrying->paths->cold);
     const int error = tiers_open(&options, &carrying->to.opened, NULL, 0);
@@ -196,7 +196,7 @@ static bool copy_store(struct carrying *carrying, const struct tiers_damaged *ma
 {
     int error;
     if (carrying->to.reader == NULL) {
-        error = to_open(carrying);
+        error = open_new_state(carrying);
         if (error != 0) {
             return store_fail(carrying, error);
         }
@@ -219,7 +219,7 @@ static bool marker_replace(struct carrying *carrying, const struct tiers_damaged
     const struct tiers_record *copy;
     int error;
     if (carrying->from.reader == NULL) {
-        error = from_open(carrying);
+        error = open_old_state(carrying);
         if (error != 0) {
             return refuse(carrying->download, marker, tiers_strerror(error));
         }

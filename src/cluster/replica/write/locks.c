@@ -78,7 +78,7 @@ static struct lock *lock_make(struct lock **place, const void *key, size_t key_l
 }
 
 /* Frees the queue at *place if it is empty. Returns the link to the next queue in the bucket. */
-static struct lock **lock_settle(struct lock **place)
+static struct lock **remove_if_empty(struct lock **place)
 {
     struct lock *lock = *place;
     if (lock->waiters.n > 0) {
@@ -109,13 +109,13 @@ static void first_release(struct replica *replica, struct lock *lock)
 }
 
 /* Lets the first waiting write continue if the lock is free. Returns the link to the next queue. */
-static struct lock **lock_try(struct replica *replica, struct lock **place)
+static struct lock **wake_if_free(struct replica *replica, struct lock **place)
 {
     if (!lock_is_free(replica, *place)) {
         return &(*place)->next;
     }
     first_release(replica, *place);
-    return lock_settle(place);
+    return remove_if_empty(place);
 }
 
 /* Adds a write to the lock's queue in the order of arrival, and returns STAGE_HOLD. If too many
@@ -164,7 +164,7 @@ int locks_result(struct replica *replica, struct replica_operation *operation, i
         lock_make(place, op.key, op.key_len) != NULL) {
         status = waiter_add(replica, *place, operation, status);
         if ((*place)->waiters.n == 0) {
-            (void)lock_settle(place);
+            (void)remove_if_empty(place);
             return status;
         }
     }
@@ -174,7 +174,7 @@ int locks_result(struct replica *replica, struct replica_operation *operation, i
     if (*place != NULL) {
         /* Check the lock even after a success, because a repeated request succeeds without taking
          * it. */
-        (void)lock_try(replica, place);
+        (void)wake_if_free(replica, place);
     }
     return status;
 }
@@ -187,7 +187,7 @@ void locks_changed(struct replica *replica, const struct tiers_record *const *re
         struct lock **place =
             lock_place(&replica->locks, tiers_record_key(records[i]), records[i]->key_len);
         if (*place != NULL) {
-            (void)lock_try(replica, place);
+            (void)wake_if_free(replica, place);
         }
     }
 }
@@ -211,7 +211,7 @@ static struct lock **lease_ended(struct replica *replica, struct lock **place, u
     if ((*place)->holder != lease) {
         return &(*place)->next;
     }
-    return lock_try(replica, place);
+    return wake_if_free(replica, place);
 }
 
 void locks_lease_ended(struct replica *replica, uint64_t lease)
@@ -246,13 +246,13 @@ static struct lock **waits_end(struct replica *replica, struct lock **place, uin
                       holds || is_late ? STAGE_PASS : REPLICA_NO_LEASE);
         }
     }
-    return lock_settle(place);
+    return remove_if_empty(place);
 }
 
 static struct lock **check(struct replica *replica, struct lock **place, uint64_t now)
 {
     (void)now;
-    return lock_try(replica, place);
+    return wake_if_free(replica, place);
 }
 
 static void keys_announce(void *context, struct tiers_preload *preload)
@@ -278,16 +278,17 @@ void locks_turn(struct replica *replica)
     }
 }
 
-static struct lock **waits_forget(struct replica *replica, struct lock **place, uint64_t number)
+static struct lock **release_all_waiters(struct replica *replica, struct lock **place,
+                                         uint64_t number)
 {
     (void)number;
     while ((*place)->waiters.n > 0) {
         first_release(replica, *place);
     }
-    return lock_settle(place);
+    return remove_if_empty(place);
 }
 
 void locks_forget(struct replica *replica)
 {
-    locks_each(replica, waits_forget, 0);
+    locks_each(replica, release_all_waiters, 0);
 }

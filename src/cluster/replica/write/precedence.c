@@ -45,7 +45,7 @@ static struct reach reach_of(const struct command_op *op)
                : (struct reach){UINT64_C(1) << XXH3_64bits(key.bytes, key.len) % 64, key, key};
 }
 
-static bool lies_behind(struct tiers_key key, struct tiers_key last)
+static bool sorts_after(struct tiers_key key, struct tiers_key last)
 {
     return last.len > 0 && key_compare(key.bytes, key.len, last.bytes, last.len) > 0;
 }
@@ -55,8 +55,8 @@ static bool covers(const struct reservation *reservation, const struct reach *re
     const struct tiers_key first = {reservation->bounds, reservation->first_len};
     const struct tiers_key last = {reservation->bounds + first.len, reservation->last_len};
 
-    return (reservation->bits & reach->bits) != 0 && !lies_behind(reach->first, last) &&
-           !lies_behind(first, reach->last);
+    return (reservation->bits & reach->bits) != 0 && !sorts_after(reach->first, last) &&
+           !sorts_after(first, reach->last);
 }
 
 /* Decodes the write's command. Returns an empty view unless it is a COMMAND_WRITE or COMMAND_TXN.
@@ -97,8 +97,8 @@ static bool must_wait(const struct precedence *precedence,
     return false;
 }
 
-static int write_place(struct precedence *precedence, struct queue *queue,
-                       struct replica_operation *write)
+static int hold_if_reserved(struct precedence *precedence, struct queue *queue,
+                            struct replica_operation *write)
 {
     if (!must_wait(precedence, write)) {
         return STAGE_PASS;
@@ -124,13 +124,13 @@ static void reservations_end(struct replica *replica, size_t at, size_t n)
     for (size_t left = n > 0 ? precedence->writes.n : 0; left > 0; left--) {
         struct replica_operation *write = queue_pop(&replica->queue, &precedence->writes);
         stage_end(replica, write, WRITE_PRECEDENCE,
-                  write_place(precedence, &replica->queue, write));
+                  hold_if_reserved(precedence, &replica->queue, write));
     }
     assert(precedence->n > 0 || precedence->writes.n == 0);
 }
 
 /* Returns the index of the contender's reservation, or precedence->n if it has none. */
-static size_t place_of(const struct precedence *precedence, uint64_t contender)
+static size_t find_reservation(const struct precedence *precedence, uint64_t contender)
 {
     size_t at = 0;
 
@@ -147,13 +147,13 @@ int precedence_take(struct precedence *precedence, struct queue *queue,
         !queue_may_hold(queue, &precedence->writes, OPERATION_WAITS_FOR_CONTENDER)) {
         return STAGE_PASS;
     }
-    const size_t at = place_of(precedence, operation->contender);
+    const size_t at = find_reservation(precedence, operation->contender);
     if (at < precedence->n) {
         operation->arrival = precedence->reservations[at]->arrival;
     } else {
         operation->arrival = ++precedence->arrival;
     }
-    return write_place(precedence, queue, operation);
+    return hold_if_reserved(precedence, queue, operation);
 }
 
 /* ---- Reservations ---- */
@@ -170,10 +170,10 @@ static struct reservation *reservation_new(const struct replica_operation *opera
         command_view_next(&command, &op);
         if (op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_GUARD_RANGE) {
             const struct reach reach = reach_of(&op);
-            if (all.bits == 0 || lies_behind(all.first, reach.first)) {
+            if (all.bits == 0 || sorts_after(all.first, reach.first)) {
                 all.first = reach.first;
             }
-            if (all.bits == 0 || reach.last.len == 0 || lies_behind(reach.last, all.last)) {
+            if (all.bits == 0 || reach.last.len == 0 || sorts_after(reach.last, all.last)) {
                 all.last = reach.last;
             }
             all.bits |= reach.bits;
@@ -198,7 +198,7 @@ void precedence_result(struct replica *replica, const struct replica_operation *
                        int status)
 {
     struct precedence *precedence = &replica->precedence;
-    const size_t at = place_of(precedence, operation->contender);
+    const size_t at = find_reservation(precedence, operation->contender);
     struct reservation *reservation = NULL;
 
     if (status == REPLICA_REFUSED && at < RESERVATIONS_MAX && driver_is_leader(&replica->driver)) {
