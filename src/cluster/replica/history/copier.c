@@ -69,7 +69,8 @@ struct history_moment history_moment_now(const struct replica *replica)
     return (struct history_moment){applied.index, applied.revision};
 }
 
-/* Idle time counts as credit for the rate limit, but only up to one tick of the loop's timer. */
+/* Postpones *after_ms by the time that `bytes` take at the rate limit of copies. Idle time counts
+ * as credit, but only up to one tick of the loop's timer. */
 void history_piece_pay(const struct replica *replica, size_t bytes, uint64_t *after_ms)
 {
     const uint64_t rate = replica->options.transfer_bytes_per_second_max;

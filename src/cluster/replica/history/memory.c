@@ -25,7 +25,8 @@ static void update_former_loading(struct replica *replica, const struct history_
                                  replica_now_ms(replica) < memory->formers_until_ms);
 }
 
-/* Memory may always answer a request that serves a read of the current state. For other requests it
+/* Answers a REPLICA_CHANGES operation from memory if possible, and otherwise from the history.
+ * Memory may always answer a request that serves a read of the current state. For other requests it
  * reveals only the revisions that the history covers. Without a history, it answers such requests
  * only for watchers. */
 void history_memory_take(struct replica *replica, struct replica_operation *operation)

@@ -478,9 +478,9 @@ static void question_confirmed(void *owner, int status, raft_index index)
     }
 }
 
-/* Before the answer, a majority must confirm that this node still leads, because another leader may
- * have granted or revoked the lease. If the lease is not found, the operation also waits until the
- * committed entries are applied. */
+/* Starts a renewal of a lease, or a query about one. Before the answer, a majority must confirm
+ * that this node still leads, because another leader may have granted or revoked the lease. If the
+ * lease is not found, the operation also waits until the committed entries are applied. */
 void leases_take(struct replica *replica, struct replica_operation *operation)
 {
     const uint64_t id = operation->lease->id;

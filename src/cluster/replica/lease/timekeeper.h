@@ -29,7 +29,8 @@ struct timekeeper_answer {
     struct expiry_witness wall;
 };
 
-/* Starts zeroed. Only timekeeper.c writes this struct. Its _ms fields use the Raft loop's clock. */
+/* This node's clock, and the leader's schedule for sharing it. Starts zeroed. Only timekeeper.c
+ * writes this struct. Its _ms fields use the Raft loop's clock. */
 struct timekeeper {
     struct expiry_clock clock;
     raft_term term;   /* The last term in which this node was an established leader */

@@ -118,8 +118,7 @@ static void change_finish(struct replica *replica, struct change *change, int st
     mail_change_return(replica, operation, status_for_requester(change, status));
 }
 
-/* Returns the name of the node that the change adds or gives a vote to, or NULL if there is none.
- */
+/* Returns the name of the node that the change adds or gives a vote to, or NULL. */
 static const char *joiner_of(const struct replica_operation *operation)
 {
     switch (operation->type) {
@@ -261,9 +260,9 @@ static bool is_voter(const struct driver *driver, raft_id id)
     return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* A voter is probed with the numbered rounds that confirm consistent reads. Answers from before the
- * change do not count: the member may have died since, and the request may come from its successor.
- */
+/* Finds out whether the member `id` is alive. A voter is probed with the numbered rounds that
+ * confirm consistent reads. Answers from before the change do not count: the member may have died
+ * since, and the request may come from its successor. */
 int change_ask_alive(struct replica *replica, struct change *change, raft_id id, bool *ret_alive)
 {
     struct driver *driver = &replica->driver;

@@ -17,7 +17,7 @@
 
 struct replica;
 
-/* Only forming.c writes this struct. */
+/* Limits the warning about refused writes to one per term. Only forming.c writes this struct. */
 struct forming {
     raft_term told_term; /* The last term in which this leader warned that it refuses writes */
 };

@@ -133,8 +133,8 @@ static int rejoin_with_new_directory(struct replica *replica, struct change *cha
     return removal_server_step(replica, change, server, present->name);
 }
 
-/* Observers need release 0.2 on all members. A leader of release 0.1 would make an observer a voter
- * when the observer announces a new address. */
+/* Whether all members run release 0.2 or later, which observers need. A leader of release 0.1 would
+ * make an observer a voter when the observer announces a new address. */
 bool observers_known(const struct replica *replica, struct change *change)
 {
     size_t n;

@@ -54,8 +54,9 @@ static uint64_t stored_incarnation(const struct replica *replica)
     return applied != NULL ? applied->incarnation : 0;
 }
 
-/* The identity is restored only for a sole voter. If there are other voters, nothing proves that
- * the log and the vote are this member's, and not a copy of another member's. */
+/* Restores a lost identity file from this node's row, but only for a sole voter or with
+ * force_new_cluster. If there are other voters, nothing proves that the log and the vote are this
+ * member's, and not a copy of another member's. */
 int own_member_recall(struct replica *replica, char *error_text, size_t error_text_size)
 {
     struct identity *own = &replica->identity;

@@ -7,7 +7,7 @@
 
 #include <raft.h>
 
-/* Only own_member.c writes this struct. */
+/* This node's row, and the progress of registering it. Only own_member.c writes this struct. */
 struct own_member {
     struct replica_change row; /* The desired row, in the form of a join request */
     /* The term in which this leader proposed its row and the cluster's id */

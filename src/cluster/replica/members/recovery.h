@@ -9,7 +9,7 @@
 
 struct replica;
 
-/* Only recovery.c writes this struct. */
+/* Progress of a recovery in this run. Only recovery.c writes this struct. */
 struct recovery {
     bool due; /* This node is to form a new cluster, and has not proposed that yet */
 };

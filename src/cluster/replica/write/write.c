@@ -127,9 +127,10 @@ void write_take(struct replica *replica, struct replica_operation *write)
     stages_run(replica, write, WRITE_REPETITION);
 }
 
-/* Pending writes may have been judged by outdated rules, for example because a new leader takes
- * writes before it has applied all entries. So they pass the quota stage again. Writes in the log
- * can no longer be refused, but count against the new quotas. */
+/* Updates the quotas after a change of the rules. Pending writes may have been judged by outdated
+ * rules, for example because a new leader takes writes before it has applied all entries. So they
+ * pass the quota stage again. Writes in the log can no longer be refused, but count against the new
+ * quotas. */
 void write_rules_follow(struct replica *replica)
 {
     if (!quotas_are_outdated(replica)) {
@@ -160,8 +161,8 @@ void write_turn(struct replica *replica)
     released_run(replica);
 }
 
-/* The loop is needed because submitting an entry may apply earlier entries, which may release
- * further writes. */
+/* Puts the writes that have passed all stages into log entries. It repeats, because submitting an
+ * entry may apply earlier entries, which may release further writes. */
 void write_pump(struct replica *replica)
 {
     do {
