@@ -217,6 +217,10 @@ static void propose_remaining_times(struct replica *replica)
     notes->n = 0;
     for (size_t i = 0; i < leases->capacity && notes->n < COMMAND_OPS_MAX; i++) {
         struct leases_entry *entry = &leases->entries[i];
+        /* Skip a lease at its deadline. In the state, so little time means that the lease has ended. */
+        if (entry->ends_ms <= now + STATE_LEASE_ENDS) {
+            continue;
+        }
         uint64_t left_ms = entry->ends_ms - now;
         if (entry->ttl_ms > NOTED_TTL_MS && !entry->ending &&
             left_ms + NOTE_LESS_MS <= entry->noted_ms) {

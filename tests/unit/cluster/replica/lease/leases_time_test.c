@@ -210,6 +210,22 @@ static void a_lease_ends_after_its_time(void **state)
     assert_int_equal(renew(), REPLICA_NO_LEASE);
 }
 
+/* In the state, the remaining times 0 and 1 mean that the lease's end was applied. */
+static void a_lease_at_its_deadline_gets_no_remaining_time(void **state)
+{
+    lease_make(600000);
+    struct leases *leases = &tested->leases;
+    const uint64_t deadline_ms = leases->first_ms;
+    /* The end waits, as it does while too many others expire. */
+    leases->first_ms = UINT64_MAX;
+    for (leases->clock_ms = deadline_ms - 1; leases->clock_ms <= deadline_ms + 1;
+         leases->clock_ms++) {
+        leases->note_ms = 0;
+        leases_turn(tested);
+        assert_int_equal(n_proposed, 0);
+    }
+}
+
 static void an_end_that_got_lost_is_proposed_again(void **state)
 {
     lease_make(2000);
@@ -342,6 +358,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_lease_ends_after_its_time),
+        TEST(a_lease_at_its_deadline_gets_no_remaining_time),
         TEST(an_end_that_got_lost_is_proposed_again),
         TEST(time_in_which_the_loop_stands_still_does_not_count),
         TEST(a_deposed_leader_that_has_not_noticed_renews_nothing),
