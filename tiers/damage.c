@@ -347,7 +347,7 @@ void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden
     pthread_mutex_unlock(&damage->mutex);
 }
 
-bool damage_endure(struct tiers *tiers, int error)
+bool damage_tolerate(struct tiers *tiers, int error)
 {
     struct warm_usage usage;
     if (error != TIERS_CORRUPT || !tiers->options.repairs) {

@@ -50,7 +50,7 @@ uint64_t damage_index_findings(const struct damage *damage);
 void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden);
 /* Returns true if the mover may continue after this error from the index. The damage is then
  * recorded with damage_index_note. */
-bool damage_endure(struct tiers *tiers, int error);
+bool damage_tolerate(struct tiers *tiers, int error);
 
 size_t damage_pending(struct damage *damage);
 void damage_stats(struct damage *damage, struct tiers_stats *stats);

@@ -83,7 +83,7 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
      * it up. */
     if (error == TIERS_CORRUPT) {
         damage_index_note(tiers);
-    } else if (error == TIERS_IO && warm_gap_was_unread()) {
+    } else if (error == TIERS_IO && warm_gap_read_failed()) {
         tiers->cause = TIERS_FOUND_READ_ERROR;
     }
     if (!atomic_compare_exchange_strong(&tiers->stopped, &running, error)) {
@@ -110,7 +110,7 @@ enum tiers_finding tiers_finding(const struct tiers *tiers)
     if (error != 0) {
         return engine_finding_of(tiers, error);
     }
-    if (warm_gap_was_unread()) {
+    if (warm_gap_read_failed()) {
         return TIERS_FOUND_READ_ERROR;
     }
     return tiers_index_is_damaged(tiers) ? TIERS_FOUND_DAMAGED_BLOCKS : TIERS_FOUND_NOTHING;

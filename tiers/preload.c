@@ -271,7 +271,7 @@ static void range_read(struct tiers_preload *preload, struct warm_read *snapshot
 static void items_read(struct tiers_preload *preload, struct warm_read *snapshot,
                        struct item *items, size_t n)
 {
-    void *pages[WARM_LEAVES_MAX];
+    void *pages[WARM_DIRECT_PAGES_MAX];
     size_t n_pages = 0;
     for (size_t i = 0; i < n && n > 1; i++) {
         if (!atomic_load(&items[i].is_known)) {
@@ -472,7 +472,7 @@ bool tiers_preload_run(struct tiers_preload *preload)
         atomic_store(&preload->taken, preload->n_started);
         atomic_store(&preload->range_keys, 0);
         const size_t share = preload->has_ranges ? 1 : (preload->n_unknown - 1) / JOBS_MIN + 1;
-        preload->taken_at_once = share < WARM_LEAVES_MAX ? share : WARM_LEAVES_MAX;
+        preload->taken_at_once = share < WARM_DIRECT_PAGES_MAX ? share : WARM_DIRECT_PAGES_MAX;
         for (size_t i = 0;
              i * preload->taken_at_once < preload->n_unknown && i < ENGINE_PRELOAD_THREADS; i++) {
             preload->jobs[i] = (struct job){.job.run = job_run, .preload = preload};

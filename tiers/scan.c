@@ -88,7 +88,7 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
                         .to = {to, to_len},
                         .passes_damage = scan == SCAN_READABLE_KEYS};
     if (rows.passes_damage) {
-        warm_read_pass_damage(snapshot);
+        warm_read_skip_damage(snapshot);
     }
     error = rows_visit(tiers, &rows, first, &start, scan == SCAN_VALUES, visit, context);
     warm_read_end(snapshot);

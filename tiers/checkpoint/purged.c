@@ -29,8 +29,9 @@ static bool segment_may_have(struct tiers_checkpoint *checkpoint, uint64_t id,
         (void)cold_header_read(id, block, &header);
     }
     close(fd);
-    return header.dictionary_bytes > 0 && warm_origins_may_have(warm_copy_read(checkpoint->copy),
-                                                                header.dictionary_checksum, keys);
+    return header.dictionary_bytes > 0 &&
+           warm_sample_keys_may_have(warm_copy_read(checkpoint->copy), header.dictionary_checksum,
+                                     keys);
 }
 
 /* Checks the dictionaries of the warm tier and of all segments. Returns TIERS_PENDING if one may

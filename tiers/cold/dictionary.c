@@ -37,8 +37,8 @@ struct cold_samples {
     size_t n_bytes;
     size_t sizes[SAMPLES_MAX];
     size_t n;
-    unsigned char *origins; /* The key of each sample: a length byte, then the key's bytes */
-    size_t origins_bytes, origins_capacity;
+    unsigned char *sample_keys; /* The key of each sample: a length byte, then the key's bytes */
+    size_t sample_keys_bytes, sample_keys_capacity;
     uint64_t seen;        /* Number of values that were eligible for sampling */
     uint64_t seen_bytes;  /* Total size of the values offered since the last training */
     uint64_t begin_bytes; /* Sampling begins after this many bytes */
@@ -58,7 +58,7 @@ static void dictionary_free(struct cold_dictionary *dictionary)
     ZSTD_freeCDict(dictionary->compressor);
     ZSTD_freeDDict(dictionary->decompressor);
     free(dictionary->bytes);
-    free(dictionary->origins);
+    free(dictionary->sample_keys);
     free(dictionary);
 }
 
@@ -108,9 +108,9 @@ struct cold_samples *cold_samples_new(void)
 
 void cold_samples_drop(struct cold_samples *samples, bool soon)
 {
-    free(samples->origins);
-    samples->origins = NULL;
-    samples->origins_bytes = samples->origins_capacity = 0;
+    free(samples->sample_keys);
+    samples->sample_keys = NULL;
+    samples->sample_keys_bytes = samples->sample_keys_capacity = 0;
     free(samples->bytes);
     samples->bytes = NULL;
     samples->n_bytes = 0;
@@ -155,14 +155,15 @@ void cold_samples_take(struct cold_samples *samples, const void *key, size_t key
         samples->bytes = malloc(SAMPLES_BYTES);
     }
     /* Truncate a long key. Skip the sample if memory runs out. */
-    key_len = key_len < COLD_ORIGIN_BYTES_MAX ? key_len : COLD_ORIGIN_BYTES_MAX;
-    if (samples->bytes == NULL || !array_reserve(&samples->origins, &samples->origins_capacity,
-                                                 samples->origins_bytes + 1 + key_len)) {
+    key_len = key_len < COLD_SAMPLE_KEY_BYTES_MAX ? key_len : COLD_SAMPLE_KEY_BYTES_MAX;
+    if (samples->bytes == NULL ||
+        !array_reserve(&samples->sample_keys, &samples->sample_keys_capacity,
+                       samples->sample_keys_bytes + 1 + key_len)) {
         return;
     }
-    samples->origins[samples->origins_bytes] = (unsigned char)key_len;
-    memcpy(samples->origins + samples->origins_bytes + 1, key, key_len);
-    samples->origins_bytes += 1 + key_len;
+    samples->sample_keys[samples->sample_keys_bytes] = (unsigned char)key_len;
+    memcpy(samples->sample_keys + samples->sample_keys_bytes + 1, key, key_len);
+    samples->sample_keys_bytes += 1 + key_len;
     memcpy(samples->bytes + samples->n_bytes, value, value_len);
     samples->n_bytes += value_len;
     samples->sizes[samples->n++] = value_len;
@@ -200,10 +201,10 @@ static int dictionary_train(struct cold_samples *samples, const struct cold_dict
                             struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent)
 {
     size_t n_training = samples->n - samples->n / HELD_BACK;
-    size_t training_bytes = 0, origins_bytes = 0;
+    size_t training_bytes = 0, sample_keys_bytes = 0;
     for (size_t i = 0; i < n_training; i++) {
         training_bytes += samples->sizes[i];
-        origins_bytes += 1u + samples->origins[origins_bytes];
+        sample_keys_bytes += 1u + samples->sample_keys[sample_keys_bytes];
     }
     unsigned char *bytes = malloc(COLD_DICTIONARY_BYTES_MAX);
     if (bytes == NULL) {
@@ -228,9 +229,9 @@ static int dictionary_train(struct cold_samples *samples, const struct cold_dict
         cold_dictionary_release(dictionary);
         return before == 0 || after == 0 ? TIERS_NO_MEMORY : TIERS_NOT_FOUND;
     }
-    dictionary->origins = samples->origins;
-    dictionary->origins_bytes = origins_bytes;
-    samples->origins = NULL;
+    dictionary->sample_keys = samples->sample_keys;
+    dictionary->sample_keys_bytes = sample_keys_bytes;
+    samples->sample_keys = NULL;
     *ret_saved_percent = (unsigned)((before - after) * 100 / before);
     *ret_dictionary = dictionary;
     return 0;

@@ -21,9 +21,9 @@
 /* Longer values are compressed without a dictionary: they have enough repetition of their own. */
 #define COLD_DICTIONARY_VALUE_MAX (8u << 10)
 
-/* An *origin* records which key a sample came from: a length byte, followed by the key. Longer keys
+/* A *sample key* records which key a sample came from: a length byte, followed by the key. Longer keys
  * are truncated to this many bytes. */
-#define COLD_ORIGIN_BYTES_MAX 127
+#define COLD_SAMPLE_KEY_BYTES_MAX 127
 
 struct cold_dictionary {
     _Atomic unsigned references;
@@ -33,10 +33,10 @@ struct cold_dictionary {
     unsigned char *bytes;
     struct ZSTD_CDict_s *compressor;
     struct ZSTD_DDict_s *decompressor;
-    /* The origins of the training samples, which a purge needs (warm/purge.h). NULL if the
+    /* The keys of the training samples, which a purge needs (warm/purge.h). NULL if the
      * dictionary was loaded from disk. */
-    unsigned char *origins;
-    size_t origins_bytes;
+    unsigned char *sample_keys;
+    size_t sample_keys_bytes;
 };
 
 uint32_t cold_dictionary_id(uint64_t checksum);

@@ -76,7 +76,7 @@ static int item_live(const struct compact_batch *batch, const struct cold_item *
     }
     /* If the engine tolerates damage in the index, only postpone the compaction. The segment is
      * intact, and must stay while it is unknown which records are live. */
-    if (damage_endure(batch->mover->tiers, error)) {
+    if (damage_tolerate(batch->mover->tiers, error)) {
         return TIERS_BUSY;
     }
     return error;

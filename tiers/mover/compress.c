@@ -43,7 +43,7 @@ bool mover_dictionary_train(struct mover *mover)
     }
     /* Store which keys have trained the dictionary, for purges. A lack of space or memory is
      * tolerated here: it only costs the next purge more work. */
-    error = warm_origins_put(tiers->warm, cold_dictionary_current(tiers->cold));
+    error = warm_sample_keys_put(tiers->warm, cold_dictionary_current(tiers->cold));
     if (error && error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY) {
         engine_fail(tiers, error, "a dictionary could not be stored");
     }

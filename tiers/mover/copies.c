@@ -156,7 +156,7 @@ void mover_index_failed(struct mover *mover, int error, const char *what)
 {
     struct tiers *tiers = mover->tiers;
     if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY &&
-        !damage_endure(tiers, error)) {
+        !damage_tolerate(tiers, error)) {
         engine_fail(tiers, error, what);
         return;
     }

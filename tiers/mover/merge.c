@@ -26,8 +26,8 @@
 #include "base/number.h"
 #include "damage.h"
 #include "mover/private.h"
+#include "warm/duplicates.h"
 #include "warm/holes.h"
-#include "warm/twins.h"
 
 #include <string.h>
 
@@ -77,7 +77,7 @@
 #define DISK_SHORT_BYTES (256u << 20)
 #define FREE_BYTES_SHORT (1u << 20)
 
-#define TWINS_FREE_BYTES_MIN (32u << 20)
+#define DUPLICATES_FREE_BYTES_MIN (32u << 20)
 
 static uint64_t most(uint64_t a, uint64_t b)
 {
@@ -201,7 +201,7 @@ static bool step_end(struct mover *mover, int error)
         merges->retry_ms = 0;
         return true;
     }
-    if (damage_endure(mover->tiers, error)) {
+    if (damage_tolerate(mover->tiers, error)) {
         engine_event(mover->tiers, TIERS_EVENT_ERROR, "warm_merge_damaged",
                      "a merge has met damage in the index: only newer runs are merged from now on");
         merges->has_met_damage = true;
@@ -275,7 +275,7 @@ static void migration_tell(struct mover *mover, const struct warm_usage *usage)
 }
 
 /* Does one step of the most urgent work on the runs: building Bloom filters, a major merge, a minor
- * merge, or writing second copies of essential rows (warm/twins.h). Returns whether a step has
+ * merge, or writing second copies of essential rows (warm/duplicates.h). Returns whether a step has
  * succeeded.
  *
  * While a long-lived snapshot is open, every merge makes the file larger, so major merges wait.
@@ -296,11 +296,11 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
                               warm_runs_due(warm) ||
                               major_is_due(mover, usage, calm, flood_garbage, 8);
     const bool is_minor_due = warm_minor_due(warm, runs_max);
-    const bool is_litter_due = warm_litter_due(warm);
-    if ((is_litter_due || is_major_due) && !majors_wait(mover) &&
+    const bool are_tombstones_due = warm_tombstones_due(warm);
+    if ((are_tombstones_due || is_major_due) && !majors_wait(mover) &&
         !(is_minor_due && usage->runs > runs_busy + 1 && mover->merges.steps++ % 2 == 0)) {
-        if (is_litter_due) {
-            return step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)));
+        if (are_tombstones_due) {
+            return step_end(mover, warm_tombstones_step(warm, step_bytes(mover, usage)));
         }
         return major_step(mover, usage);
     }
@@ -309,11 +309,11 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
     }
     /* Write second copies only if there is enough free space, because a failure would pause the
      * merges too. */
-    if (!warm_twins_due(warm) || atomic_load(&mover->tiers->no_space) ||
-        warm_disk_free_bytes(warm) <= TWINS_FREE_BYTES_MIN) {
+    if (!warm_duplicates_due(warm) || atomic_load(&mover->tiers->no_space) ||
+        warm_disk_free_bytes(warm) <= DUPLICATES_FREE_BYTES_MIN) {
         return false;
     }
-    return step_end(mover, warm_twins_step(warm, step_bytes(mover, usage)));
+    return step_end(mover, warm_duplicates_step(warm, step_bytes(mover, usage)));
 }
 
 static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, bool calm)

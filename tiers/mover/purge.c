@@ -141,16 +141,16 @@ static int kept_step(struct mover *mover)
 
 /* Discards the samples gathered for training dictionaries; later samples cannot contain the erased
  * values. Then begins to retire the dictionaries that the purged keys may have trained. */
-static int origins_step(struct mover *mover)
+static int sample_keys_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     cold_samples_forget(tiers->cold);
     warm_samples_forget(tiers->warm);
-    const int error = warm_origins_forget(tiers->warm, &mover->purge.pass.keys);
+    const int error = warm_sample_keys_forget(tiers->warm, &mover->purge.pass.keys);
     if (error) {
         return error;
     }
-    return warm_dictionaries_judge(tiers->warm);
+    return warm_dictionaries_retire_if_needed(tiers->warm);
 }
 
 /* Rewrites the warm values that need a retiring dictionary. Waits while a long-lived snapshot is
@@ -264,7 +264,7 @@ static int slack_step(struct mover *mover)
         /* Report a read error, and not damage: only a check of the file could prove damage. */
         mover->tiers->cause = TIERS_FOUND_READ_ERROR;
     }
-    if ((error == TIERS_CORRUPT && !damage_endure(mover->tiers, error)) || error == TIERS_IO) {
+    if ((error == TIERS_CORRUPT && !damage_tolerate(mover->tiers, error)) || error == TIERS_IO) {
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
     }
     if (error == TIERS_NOT_FOUND) {
@@ -295,10 +295,17 @@ static int record_step(struct mover *mover)
 }
 
 static int (*const steps[PURGE_PHASES])(struct mover *mover) = {
-    [PURGE_FLUSH] = flush_step,      [PURGE_KEPT] = kept_step,     [PURGE_ORIGINS] = origins_step,
-    [PURGE_SWEEP] = sweep_step,      [PURGE_MERGE] = merge_step,   [PURGE_RETIRE] = retire_step,
-    [PURGE_SLACK] = slack_step,      [PURGE_HOLES] = holes_step,   [PURGE_SEAL] = mover_purge_seal,
-    [PURGE_COLD] = mover_purge_cold, [PURGE_RECORD] = record_step,
+    [PURGE_FLUSH] = flush_step,
+    [PURGE_KEPT] = kept_step,
+    [PURGE_SAMPLE_KEYS] = sample_keys_step,
+    [PURGE_SWEEP] = sweep_step,
+    [PURGE_MERGE] = merge_step,
+    [PURGE_RETIRE] = retire_step,
+    [PURGE_SLACK] = slack_step,
+    [PURGE_HOLES] = holes_step,
+    [PURGE_SEAL] = mover_purge_seal,
+    [PURGE_COLD] = mover_purge_cold,
+    [PURGE_RECORD] = record_step,
 };
 
 /* ---- Passes ---- */
@@ -374,7 +381,7 @@ static void step_failed(struct mover *mover, int error)
         error = releasing ? releasing : error;
     }
     if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY &&
-        !damage_endure(mover->tiers, error)) {
+        !damage_tolerate(mover->tiers, error)) {
         engine_fail(mover->tiers, error, "erased values could not be purged from the warm tier");
     } else if (!purge->has_warned) {
         engine_event(mover->tiers, TIERS_EVENT_WARNING, "purge_paused",

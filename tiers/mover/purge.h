@@ -17,17 +17,17 @@ struct mover;
  * purged keys. */
 enum purge_phase {
     PURGE_IDLE,
-    PURGE_FLUSH,   /* Flush, so that the warm tier knows which versions are dead */
-    PURGE_KEPT,    /* Wait for the removal of the erased versions kept for the history */
-    PURGE_ORIGINS, /* Identify the tainted dictionaries, and stop compressing with them */
-    PURGE_SWEEP,   /* Rewrite the current warm values that need a tainted dictionary */
-    PURGE_MERGE,   /* Merge the runs of the index, to drop the dead versions */
-    PURGE_RETIRE,  /* Remove the tainted dictionaries from the index */
-    PURGE_SLACK,   /* Zero the unused bytes inside used pages */
-    PURGE_HOLES,   /* Wipe the free pages */
-    PURGE_SEAL,    /* Seal the active cold segment, so that later segments are clean */
-    PURGE_COLD,    /* Rewrite the cold segments that may contain erased values */
-    PURGE_RECORD,  /* Store the serial number as done, if all segments are clean */
+    PURGE_FLUSH,       /* Flush, so that the warm tier knows which versions are dead */
+    PURGE_KEPT,        /* Wait for the removal of the erased versions kept for the history */
+    PURGE_SAMPLE_KEYS, /* Identify the tainted dictionaries, and stop compressing with them */
+    PURGE_SWEEP,       /* Rewrite the current warm values that need a tainted dictionary */
+    PURGE_MERGE,       /* Merge the runs of the index, to drop the dead versions */
+    PURGE_RETIRE,      /* Remove the tainted dictionaries from the index */
+    PURGE_SLACK,       /* Zero the unused bytes inside used pages */
+    PURGE_HOLES,       /* Wipe the free pages */
+    PURGE_SEAL,        /* Seal the active cold segment, so that later segments are clean */
+    PURGE_COLD,        /* Rewrite the cold segments that may contain erased values */
+    PURGE_RECORD,      /* Store the serial number as done, if all segments are clean */
     PURGE_PHASES
 };
 

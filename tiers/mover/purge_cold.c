@@ -42,7 +42,7 @@ int mover_purge_seal(struct mover *mover)
     }
     const struct cold_dictionary *dictionary = cold_dictionary_current(tiers->cold);
     if (dictionary != NULL) {
-        const int error = warm_origins_find(tiers->warm, dictionary->checksum);
+        const int error = warm_sample_keys_find(tiers->warm, dictionary->checksum);
         if (error == TIERS_NOT_FOUND) {
             cold_dictionary_drop(tiers->cold);
         } else if (error) {
@@ -99,7 +99,7 @@ static int search_begin(struct mover *mover, enum verdict *ret_verdict)
     const int status = cold_segment_dictionary(mover->tiers->cold, cold->segment, &checksum);
     mover_cold_leave(mover);
     if (status == 0) {
-        const int error = warm_origins_find(mover->tiers->warm, checksum);
+        const int error = warm_sample_keys_find(mover->tiers->warm, checksum);
         if (error) {
             *ret_verdict = VERDICT_REWRITE;
             return error == TIERS_NOT_FOUND ? 0 : error;

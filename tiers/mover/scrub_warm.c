@@ -136,7 +136,7 @@ bool mover_scrub_warm_step(struct mover *mover)
     struct warm_scrub_piece pages;
     warm_scrub_observe(scrub->pass, value_found, tiers);
     if (tiers->options.repairs) {
-        warm_scrub_endure(scrub->pass, hidden_found);
+        warm_scrub_tolerate(scrub->pass, hidden_found);
     }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
     pages_tell(mover, &pages);

@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #define PAGES_AT_ONCE 16
-_Static_assert(PAGES_AT_ONCE <= WARM_LEAVES_MAX, "they are read at once");
+_Static_assert(PAGES_AT_ONCE <= WARM_DIRECT_PAGES_MAX, "they are read at once");
 /* A job with `may_follow` normally waits for a busy thread. One in this many such jobs wakes
  * another thread anyway. */
 #define FOLLOWERS_MAX 16
@@ -242,7 +242,7 @@ static void pool_worker_run(void *argument)
         queue->n_running--;
     }
     pthread_mutex_unlock(&pool->mutex);
-    warm_leaves_free(worker->snapshot);
+    warm_direct_pages_free(worker->snapshot);
 }
 
 /* Tries to start one more thread. The caller holds the mutex. */

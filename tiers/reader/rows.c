@@ -103,7 +103,7 @@ int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, st
     const struct tiers_key first =
         error == 0 ? (struct tiers_key){(*ret_row)->key, (*ret_row)->key_len} : rows->to;
     if ((error == 0 || error == TIERS_NOT_FOUND) && first.len > 0 && !rows->passes_damage &&
-        rows->passed + warm_next_passed(rows->snapshot) >= VACANCY_DELETES_MIN) {
+        rows->passed + warm_next_skipped(rows->snapshot) >= VACANCY_DELETES_MIN) {
         if (!is_applier) {
             pthread_mutex_lock(&tiers->apply_mutex);
         }

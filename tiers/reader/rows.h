@@ -23,7 +23,7 @@ struct rows {
     enum tiers_space space;
     /* Exclusive end of the range, or empty for no end. The caller owns its bytes. */
     struct tiers_key to;
-    /* Optional: skip unreadable keys instead of failing. Also call warm_read_pass_damage on the
+    /* Optional: skip unreadable keys instead of failing. Also call warm_read_skip_damage on the
      * snapshot. */
     bool passes_damage;
     size_t passed;                    /* Tombstones of the view that were skipped so far */

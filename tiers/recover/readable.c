@@ -89,7 +89,7 @@ static void narrow_hole(struct warm_view *view, uint8_t run, struct hole *hole)
             break;
         }
         if (error || name.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&key, &passed) <= 0 ||
-            !warm_gap_name_holds(&name, &data)) {
+            !warm_gap_name_is_sound(&name, &data)) {
             return;
         }
         warm_name_key_set(&last, &key);
@@ -130,7 +130,7 @@ static int add_hole(struct warm_readable *readable, struct hole *hole,
 static int find_holes(struct warm_readable *readable, size_t run_index)
 {
     assert(run_index < readable->view->runs->n);
-    assert(readable->view->passes_damage);
+    assert(readable->view->skips_damage);
     const struct warm_run *run = &readable->view->runs->runs[run_index];
     struct warm_source *source = &readable->sources[0];
     struct hole hole = {.run = run_index};
@@ -499,12 +499,12 @@ int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_option
     readable->options = options;
     readable->copy = copy;
     readable->view = warm_read_view(warm_copy_read(copy));
-    readable->view->passes_damage = true;
+    readable->view->skips_damage = true;
     readable->is_inexact = warm_is_inexact(readable->view->warm);
     readable->is_damaged = readable->view->warm->has_damaged_pages || readable->is_inexact;
     warm_copy_position(copy, &readable->position);
     int error = report_losses(readable);
-    readable->is_damaged |= readable->view->twins_differ;
+    readable->is_damaged |= readable->view->duplicates_differ;
     if (error == 0 && readable->lacks_vital) {
         error = DAMAGE_FOUND(TIERS_CORRUPT);
     } else if (error == 0 && !readable->is_damaged) {
@@ -512,7 +512,7 @@ int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_option
     }
     *ret_lacks_vital = readable->lacks_vital;
     if (error) {
-        readable->view->passes_damage = false;
+        readable->view->skips_damage = false;
         warm_readable_close(readable);
         return error;
     }

@@ -28,11 +28,11 @@
 #include "cold/header.h"
 #include "recover/draft.h"
 #include "recover/reindex.h"
+#include "warm/duplicates.h"
 #include "warm/filter_file.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/layout.h"
-#include "warm/twins.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -194,7 +194,7 @@ static void prepare_totals(struct warm_reindex *reindex)
     if (warm->format < WARM_FORMAT_RUNS) {
         totals->system_keys = n_system;
         totals->rows = totals->keys += n_short;
-        warm->census.counted = false;
+        warm->sweep_state.counted = false;
     }
     reindex->n_long_rows = totals->rows - number_least(totals->rows, n_short);
     totals->rows = 0;
@@ -249,9 +249,9 @@ static uint64_t value_revision(const MDB_val *row)
 }
 
 /* Stores a large value under the number `id`. A key may have two rows: if damage kept a write from
- * finding the key, the newer row wins. With `may_have_twin`, a row of the same revision is stored
- * as the second copy (warm/twins.h). */
-static int put_value(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
+ * finding the key, the newer row wins. With `may_have_duplicate`, a row of the same revision is stored
+ * as the second copy (warm/duplicates.h). */
+static int put_value(struct warm_reindex *reindex, uint64_t id, bool may_have_duplicate,
                      const MDB_val *row)
 {
     assert(reindex->write != NULL);
@@ -265,10 +265,10 @@ static int put_value(struct warm_reindex *reindex, uint64_t id, bool may_have_tw
     if (value_revision(row) > value_revision(&other)) {
         return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, 0);
     }
-    warm_segment_key(id | WARM_TWIN_VALUE, bytes);
-    if (may_have_twin && value_revision(row) == value_revision(&other) &&
+    warm_segment_key(id | WARM_DUPLICATE_VALUE, bytes);
+    if (may_have_duplicate && value_revision(row) == value_revision(&other) &&
         warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0) {
-        return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id | WARM_TWIN_VALUE);
+        return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id | WARM_DUPLICATE_VALUE);
     }
     return 0;
 }

@@ -309,7 +309,7 @@ static int move_rows_to_run(struct warm_reindex *reindex, size_t run_index, stru
                                .takes_rows = true,
                                .bytes = WARM_MERGE_BYTES,
                                .last = last != NULL ? &key : NULL,
-                               .hand = &from};
+                               .progress = &from};
     int error = 0;
     while (error == 0 && !range.is_done && (error = warm_reindex_begin(reindex)) == 0) {
         error = warm_merge_range(reindex->write, &range);

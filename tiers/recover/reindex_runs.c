@@ -9,7 +9,7 @@
  *    the *span* of each damaged page: the range of names that it held.
  * 2. If a run is not whole, search the pages that no tree reaches for more blocks.
  * 3. Restore missing blocks from the second copies that a single node keeps of
- *    system keys (warm/twins.h).
+ *    system keys (warm/duplicates.h).
  * 4. If a run is still not whole, add a *stopgap* wherever a block may be missing. A stopgap is a
  *    row that fails its check, so reads of its keys fail as with a damaged block. Without it, a
  *    look-up would return an outdated version from an older run.
@@ -38,9 +38,9 @@
 #include "base/damage_site.h"
 #include "base/number.h"
 #include "recover/reindex.h"
+#include "warm/duplicates.h"
 #include "warm/find.h"
 #include "warm/layout.h"
-#include "warm/twins.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -49,7 +49,7 @@ struct copy {
     struct warm_reindex *reindex;
     struct warm_name name; /* The name of the block that was identified last */
     /* The number of entries copied, indexed by the id of the run. */
-    uint64_t entries[WARM_TWIN_RUN];
+    uint64_t entries[WARM_DUPLICATE_RUN];
     struct warm_spans spans;         /* The ranges of names that damaged pages held */
     struct warm_name *damaged_names; /* The names of the blocks that fail their check */
     size_t n_damaged, damaged_capacity;
@@ -75,7 +75,7 @@ static int copy_block(struct copy *copy, MDB_val *data)
     if (entries == 0) {
         return TIERS_NOT_FOUND;
     }
-    if (copy->name.bytes[0] < WARM_TWIN_RUN) {
+    if (copy->name.bytes[0] < WARM_DUPLICATE_RUN) {
         copy->entries[copy->name.bytes[0]] += entries;
     }
     return warm_reindex_put(copy->reindex, WARM_TREE_BLOCKS, &name, data,
@@ -152,7 +152,7 @@ static int on_damaged_page(void *context, const MDB_val *low, const MDB_val *hig
 /* Restores each missing block of the run that has a second copy. */
 static int restore_from_second_copies(struct copy *copy, uint8_t run)
 {
-    struct warm_name second_copy = {.len = 1, .bytes = {run ^ WARM_TWIN_RUN}};
+    struct warm_name second_copy = {.len = 1, .bytes = {run ^ WARM_DUPLICATE_RUN}};
     for (;;) {
         MDB_val name = warm_name_whole(&second_copy), data;
         int error = warm_find_block(&copy->reindex->write->view, true, &name, &data);
@@ -164,7 +164,7 @@ static int restore_from_second_copies(struct copy *copy, uint8_t run)
         copy->name.bytes[0] = run;
         name = warm_name_whole(&copy->name);
         data.mv_data = memcpy(copy->block, data.mv_data, data.mv_size);
-        (void)warm_block_name(&name, &data);
+        (void)warm_block_check_set(&name, &data);
         if (!block_exists(copy->reindex, &name) && (error = copy_block(copy, &data)) != 0) {
             return error;
         }
@@ -208,8 +208,8 @@ static bool is_in_span(const struct copy *copy, const struct warm_name *after,
  * checks the count of system keys, unless they may be long: the count omits long keys. */
 static bool system_keys_are_safe(const struct copy *copy, uint8_t run)
 {
-    const struct warm_name first = {.len = 1, .bytes = {run + WARM_TWIN_RUN}},
-                           end = {.len = 1, .bytes = {run + WARM_TWIN_RUN + 1}};
+    const struct warm_name first = {.len = 1, .bytes = {run + WARM_DUPLICATE_RUN}},
+                           end = {.len = 1, .bytes = {run + WARM_DUPLICATE_RUN + 1}};
     bool has_all = copy->had_all_second_copies && !is_in_span(copy, &first, &end);
     for (size_t i = 0; i < copy->n_damaged; i++) {
         has_all &= copy->damaged_names[i].bytes[0] != first.bytes[0];
@@ -381,7 +381,7 @@ static int copy_runs(struct copy *copy)
     if (error != 0) {
         return error;
     }
-    error = warm_twins_doubt(reindex->write, &copy->had_all_second_copies);
+    error = warm_duplicates_mark_incomplete(reindex->write, &copy->had_all_second_copies);
     if (error != 0) {
         return error;
     }
@@ -406,7 +406,7 @@ static int copy_runs(struct copy *copy)
         }
     }
     /* A count that is left belongs to a run that is not in the list. */
-    for (size_t id = 0; id < WARM_TWIN_RUN; id++) {
+    for (size_t id = 0; id < WARM_DUPLICATE_RUN; id++) {
         if (copy->entries[id] != 0) {
             return DAMAGE_FOUND(TIERS_CORRUPT);
         }

@@ -4,10 +4,10 @@
 
 #include "base/bytes.h"
 #include "base/number.h"
+#include "warm/duplicates.h"
 #include "warm/find.h"
 #include "warm/private.h"
 #include "warm/scrub.h"
-#include "warm/twins.h"
 
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part)
 {
@@ -52,10 +52,10 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
     write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
     write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
     warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, &data));
-    if (!warm_twin_is_possible(&name)) {
+    if (!warm_duplicate_is_possible(&name)) {
         return 0;
     }
-    return warm_twins_add(write, &name);
+    return warm_duplicates_add(write, &name);
 }
 
 int warm_append(struct warm_write *write, struct warm_appender *appender,

@@ -384,7 +384,7 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
     return true;
 }
 
-uint64_t warm_block_name(const MDB_val *name, const MDB_val *data)
+uint64_t warm_block_check_set(const MDB_val *name, const MDB_val *data)
 {
     unsigned char *out = data->mv_data;
     const uint64_t check =
@@ -402,7 +402,7 @@ uint64_t warm_builder_end(struct warm_builder *builder, const MDB_val *ret_data)
     memset(mempcpy(out, builder->items, builder->item_bytes), 0,
            ret_data->mv_size - warm_builder_size(builder));
     const MDB_val name = {.mv_size = builder->name.len, .mv_data = builder->name.bytes};
-    const uint64_t check = warm_block_name(&name, ret_data);
+    const uint64_t check = warm_block_check_set(&name, ret_data);
     warm_builder_begin(builder, builder->name.bytes[0]);
     return check;
 }

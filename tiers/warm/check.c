@@ -34,7 +34,7 @@ struct walk {
 };
 
 /* The state of the walk through one tree. */
-struct tour {
+struct tree_state {
     enum content content;
     struct tree expected;
     struct tree counted;
@@ -66,24 +66,24 @@ static int page_use(struct walk *walk, uint64_t page, uint64_t n)
 
 /* Whether `key` is in order after the previous key; if so, remembers it. Keys must ascend. Only the
  * key after a `separator`, the key of a branch node, may equal its predecessor. */
-static bool key_in_order(struct tour *tour, const MDB_val *key, bool separator)
+static bool key_in_order(struct tree_state *tree_state, const MDB_val *key, bool separator)
 {
     int order = 1;
-    if (tour->started && tour->content == CONTENT_FREE) {
-        uint64_t last = number_get(tour->last, 0, 8);
+    if (tree_state->started && tree_state->content == CONTENT_FREE) {
+        uint64_t last = number_get(tree_state->last, 0, 8);
         uint64_t now = key->mv_size == 8 ? number_get(key->mv_data, 0, 8) : 0;
         order = (now > last) - (now < last);
-    } else if (tour->started) {
-        order = key_compare(key->mv_data, key->mv_size, tour->last, tour->last_len);
+    } else if (tree_state->started) {
+        order = key_compare(key->mv_data, key->mv_size, tree_state->last, tree_state->last_len);
     }
-    if (key->mv_size == 0 || order < 0 || (order == 0 && !tour->may_equal) ||
-        (tour->content == CONTENT_FREE && key->mv_size != 8)) {
+    if (key->mv_size == 0 || order < 0 || (order == 0 && !tree_state->may_equal) ||
+        (tree_state->content == CONTENT_FREE && key->mv_size != 8)) {
         return false;
     }
-    memcpy(tour->last, key->mv_data, key->mv_size);
-    tour->last_len = key->mv_size;
-    tour->may_equal = separator;
-    tour->started = true;
+    memcpy(tree_state->last, key->mv_data, key->mv_size);
+    tree_state->last_len = key->mv_size;
+    tree_state->may_equal = separator;
+    tree_state->started = true;
     return true;
 }
 
@@ -133,10 +133,10 @@ static int named_tree_walk(struct walk *walk, uint64_t number, const MDB_val *na
     return warm_pages_damaged(&walk->pages, number, "names an unknown tree");
 }
 
-static int content_check(struct walk *walk, const struct tour *tour, uint64_t number,
+static int content_check(struct walk *walk, const struct tree_state *tree_state, uint64_t number,
                          const struct warm_node *node, const MDB_val *data)
 {
-    switch (tour->content) {
+    switch (tree_state->content) {
     case CONTENT_FREE:
         return free_list_check(walk, number, data);
     case CONTENT_MAIN:
@@ -153,8 +153,8 @@ static int content_check(struct walk *walk, const struct tour *tour, uint64_t nu
 /* Checks data on overflow pages. Reads a free list whole, but only the first page of
  * anything else. A value may own more pages than it needs. LMDB leaves
  * them if a shorter value replaces a longer one within a transaction. */
-static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number,
-                           const struct warm_node *node)
+static int overflow_check(struct walk *walk, struct tree_state *tree_state, uint64_t number,
+                          const struct warm_node *node)
 {
     uint32_t page_bytes = walk->pages.meta.page_bytes;
     uint64_t first = number_get(node->data, 0, 8);
@@ -164,8 +164,8 @@ static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number
     if (error) {
         return error;
     }
-    if (walk->is_lenient && tour->content == CONTENT_ROWS) {
-        tour->counted.overflow_pages = tour->expected.overflow_pages;
+    if (walk->is_lenient && tree_state->content == CONTENT_ROWS) {
+        tree_state->counted.overflow_pages = tree_state->expected.overflow_pages;
         if (first + needed > walk->pages.file_pages) {
             return warm_pages_damaged(&walk->pages, first, "lies beyond the end of the file");
         }
@@ -183,10 +183,10 @@ static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number
     if (error) {
         return error;
     }
-    tour->counted.overflow_pages += n;
+    tree_state->counted.overflow_pages += n;
     MDB_val data = {.mv_size = node->data_len, .mv_data = page + PAGE_HEADER_BYTES};
-    if (n == 1 || tour->content != CONTENT_FREE) {
-        return content_check(walk, tour, number, node, &data);
+    if (n == 1 || tree_state->content != CONTENT_FREE) {
+        return content_check(walk, tree_state, number, node, &data);
     }
     unsigned char *list = malloc(node->data_len);
     if (list == NULL) {
@@ -196,29 +196,29 @@ static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number
     error = warm_pages_read(&walk->pages, list, node->data_len,
                             first * page_bytes + (uint64_t)PAGE_HEADER_BYTES);
     if (error == 0) {
-        error = content_check(walk, tour, number, node, &data);
+        error = content_check(walk, tree_state, number, node, &data);
     }
     free(list);
     return error;
 }
 
 /* Checks the order, the kind and the content of the `n` nodes of a leaf page, and counts them. */
-static int leaf_check(struct walk *walk, struct tour *tour, uint64_t number,
+static int leaf_check(struct walk *walk, struct tree_state *tree_state, uint64_t number,
                       const unsigned char *page, size_t n)
 {
-    tour->counted.leaf_pages++;
+    tree_state->counted.leaf_pages++;
     int error = 0;
     for (size_t i = 0; i < n && error == 0; i++) {
         struct warm_node node = warm_page_node(&walk->pages, page, i, false);
-        if (!key_in_order(tour, &node.key, false)) {
+        if (!key_in_order(tree_state, &node.key, false)) {
             return warm_pages_damaged(&walk->pages, number, "has keys out of order");
         }
-        tour->counted.entries++;
+        tree_state->counted.entries++;
         MDB_val data = {.mv_size = node.data_len, .mv_data = (void *)(uintptr_t)node.data};
         if (node.flags == NODE_ELSEWHERE) {
-            error = elsewhere_check(walk, tour, number, &node);
-        } else if (node.flags == 0 || tour->content == CONTENT_MAIN) {
-            error = content_check(walk, tour, number, &node, &data);
+            error = overflow_check(walk, tree_state, number, &node);
+        } else if (node.flags == 0 || tree_state->content == CONTENT_MAIN) {
+            error = content_check(walk, tree_state, number, &node, &data);
         } else {
             error = warm_pages_damaged(&walk->pages, number, "has a node of kind %u", node.flags);
         }
@@ -230,10 +230,11 @@ static int leaf_check(struct walk *walk, struct tour *tour, uint64_t number,
 
 /* Checks a branch or leaf page, and all pages below it. The root has level 1.
  * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
-static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsigned level)
+static int page_walk(struct walk *walk, struct tree_state *tree_state, uint64_t number,
+                     unsigned level)
 {
     unsigned char *page = walk->levels + (size_t)level * walk->pages.meta.page_bytes;
-    bool branch = level < tour->expected.depth;
+    bool branch = level < tree_state->expected.depth;
     int error = page_use(walk, number, 1);
     if (error) {
         return error;
@@ -248,19 +249,20 @@ static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsi
         return error;
     }
     if (!branch) {
-        return leaf_check(walk, tour, number, page, n);
+        return leaf_check(walk, tree_state, number, page, n);
     }
-    tour->counted.branch_pages++;
+    tree_state->counted.branch_pages++;
     for (size_t i = 0; i < n && error == 0; i++) {
         struct warm_node node = warm_page_node(&walk->pages, page, i, true);
-        if (i > 0 && !key_in_order(tour, &node.key, true)) {
+        if (i > 0 && !key_in_order(tree_state, &node.key, true)) {
             return warm_pages_damaged(&walk->pages, number, "has keys out of order");
         }
-        if (i > 0 && !walk->whole && tour->content == CONTENT_ROWS && warm_long_is_row(&node.key)) {
-            tour->is_cut = true;
+        if (i > 0 && !walk->whole && tree_state->content == CONTENT_ROWS &&
+            warm_long_is_row(&node.key)) {
+            tree_state->is_cut = true;
             break;
         }
-        error = page_walk(walk, tour, node.page, level + 1);
+        error = page_walk(walk, tree_state, node.page, level + 1);
     }
     return error;
 }
@@ -269,9 +271,9 @@ static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsi
  * NOLINTNEXTLINE(misc-no-recursion): the main tree holds trees, those hold none */
 static int tree_walk(struct walk *walk, const struct tree *tree, enum content content)
 {
-    struct tour *tour = calloc(1, sizeof(*tour));
+    struct tree_state *tree_state = calloc(1, sizeof(*tree_state));
     unsigned char *levels = walk->levels;
-    if (tour == NULL) {
+    if (tree_state == NULL) {
         return TIERS_NO_MEMORY;
     }
     unsigned char *own = NULL;
@@ -286,29 +288,29 @@ static int tree_walk(struct walk *walk, const struct tree *tree, enum content co
         }
         walk->levels = own;
     }
-    *tour = (struct tour){.content = content, .expected = *tree};
-    tour->counted.depth = tree->depth;
-    tour->counted.root = tree->root;
+    *tree_state = (struct tree_state){.content = content, .expected = *tree};
+    tree_state->counted.depth = tree->depth;
+    tree_state->counted.root = tree->root;
     error = warm_pages_tree_check(&walk->pages, tree, content == CONTENT_FREE);
     if (error) {
         goto done;
     }
     if (tree->depth > 0) {
-        error = page_walk(walk, tour, tree->root, 1);
+        error = page_walk(walk, tree_state, tree->root, 1);
         if (error) {
             goto done;
         }
     }
-    if (!tour->is_cut && (tour->counted.branch_pages != tree->branch_pages ||
-                          tour->counted.leaf_pages != tree->leaf_pages ||
-                          tour->counted.overflow_pages != tree->overflow_pages ||
-                          tour->counted.entries != tree->entries)) {
+    if (!tree_state->is_cut && (tree_state->counted.branch_pages != tree->branch_pages ||
+                                tree_state->counted.leaf_pages != tree->leaf_pages ||
+                                tree_state->counted.overflow_pages != tree->overflow_pages ||
+                                tree_state->counted.entries != tree->entries)) {
         error =
             warm_pages_damaged(&walk->pages, tree->root, "is the root of a tree with wrong counts");
     }
 done:
     free(own);
-    free(tour);
+    free(tree_state);
     walk->levels = levels;
     return error;
 }

@@ -54,7 +54,7 @@ void warm_encoder_free(struct warm_encoder *encoder)
 static void sample_add(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                        const MDB_val *key, const void *value, size_t value_len)
 {
-    unsigned trainings = set->n + encoder->trainings_in_vain;
+    unsigned trainings = set->n + encoder->failed_trainings;
     uint64_t wait_bytes = WAIT_BYTES
                           << (trainings < WAIT_DOUBLINGS_MAX ? trainings : WAIT_DOUBLINGS_MAX);
     encoder->passed_bytes += value_len;
@@ -126,7 +126,7 @@ int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionar
     cold_samples_free(encoder->samples);
     encoder->samples = NULL;
     encoder->passed_bytes = 0;
-    encoder->trainings_in_vain += error != 0;
+    encoder->failed_trainings += error != 0;
     return error;
 }
 

@@ -36,7 +36,7 @@ struct warm_encoder {
     struct cold_samples *samples; /* NULL: no samples are being gathered */
     /* Bytes of values offered as samples since the opening or the last training. */
     uint64_t passed_bytes;
-    unsigned trainings_in_vain;
+    unsigned failed_trainings;
 };
 
 void warm_encoder_free(struct warm_encoder *encoder);

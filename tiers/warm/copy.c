@@ -194,7 +194,7 @@ static int shares_count(struct warm_copy *copy)
         }
     }
     copy->has_shares = error == TIERS_NOT_FOUND ||
-                       (error == TIERS_CORRUPT && warm_read_view(copy->read)->passes_damage);
+                       (error == TIERS_CORRUPT && warm_read_view(copy->read)->skips_damage);
     return copy->has_shares ? 0 : error;
 }
 
@@ -379,7 +379,7 @@ int warm_fill_commit(struct warm_fill *fill)
 
 /* Writes placeholder rows for the next segment id and the position. Without these rows, an index
  * with keys and segments cannot be opened again. */
-static int stand_ins_put(struct warm_write *write)
+static int placeholders_put(struct warm_write *write)
 {
     unsigned char next[WARM_NEXT_SEGMENT_ROW_BYTES];
     MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
@@ -409,7 +409,7 @@ int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
     if (error) {
         return error;
     }
-    error = stand_ins_put(fill->write);
+    error = placeholders_put(fill->write);
     if (error || dictionaries == NULL) {
         return error;
     }

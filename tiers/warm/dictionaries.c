@@ -93,24 +93,24 @@ int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row)
     return error;
 }
 
-static MDB_val key_of(bool is_twin)
+static MDB_val key_of(bool is_duplicate)
 {
-    const char *name = is_twin ? WARM_META_DICTIONARIES_TWIN : WARM_META_DICTIONARIES;
+    const char *name = is_duplicate ? WARM_META_DICTIONARIES_DUPLICATE : WARM_META_DICTIONARIES;
     return warm_val(name, strlen(name));
 }
 
 int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row)
 {
-    MDB_val key = key_of(false), twin_key = key_of(true), twin;
+    MDB_val key = key_of(false), duplicate_key = key_of(true), duplicate;
     const int rc = mdb_get(txn, meta, &key, ret_row);
     if (rc == 0 && !warm_dictionaries_intact(ret_row) &&
-        mdb_get(txn, meta, &twin_key, &twin) == 0) {
-        *ret_row = twin;
+        mdb_get(txn, meta, &duplicate_key, &duplicate) == 0) {
+        *ret_row = duplicate;
     }
     return rc;
 }
 
-bool warm_dictionaries_have_twin(MDB_txn *txn, MDB_dbi meta)
+bool warm_dictionaries_have_duplicate(MDB_txn *txn, MDB_dbi meta)
 {
     MDB_val key = key_of(true), row;
     return mdb_get(txn, meta, &key, &row) == 0;
@@ -131,16 +131,16 @@ static int copy_put(const struct warm_dictionaries *set, MDB_val key, MDB_txn *t
     return rc;
 }
 
-int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_twin, MDB_txn *txn,
+int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_duplicate, MDB_txn *txn,
                           MDB_dbi meta)
 {
-    MDB_val twin_key = key_of(true);
+    MDB_val duplicate_key = key_of(true);
     int rc = copy_put(set, key_of(false), txn, meta);
     if (rc == 0) {
-        if (with_twin) {
-            rc = copy_put(set, twin_key, txn, meta);
+        if (with_duplicate) {
+            rc = copy_put(set, duplicate_key, txn, meta);
         } else {
-            rc = mdb_del(txn, meta, &twin_key, NULL);
+            rc = mdb_del(txn, meta, &duplicate_key, NULL);
         }
     }
     return rc == MDB_NOTFOUND ? 0 : rc;

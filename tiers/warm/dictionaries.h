@@ -5,7 +5,7 @@
  * readers need no lock. Each dictionary takes 60 KiB of memory.
  *
  * The row has, for each dictionary, its size as a little-endian u32 and its bytes. It ends with the
- * XXH3-64 of all bytes before. A second row may hold a duplicate (warm/twins.h).
+ * XXH3-64 of all bytes before. A second row may hold a duplicate (warm/duplicates.h).
  */
 #ifndef TIERS_WARM_DICTIONARIES_H
 #define TIERS_WARM_DICTIONARIES_H
@@ -14,9 +14,9 @@
 
 #include <lmdb.h>
 
-#define WARM_META_DICTIONARIES      "dictionaries"
-#define WARM_META_DICTIONARIES_TWIN WARM_META_DICTIONARIES "/twin"
-#define WARM_DICTIONARIES_MAX       16
+#define WARM_META_DICTIONARIES           "dictionaries"
+#define WARM_META_DICTIONARIES_DUPLICATE WARM_META_DICTIONARIES "/twin"
+#define WARM_DICTIONARIES_MAX            16
 
 /* A set of dictionaries. A zeroed struct is the empty set. */
 struct warm_dictionaries {
@@ -25,7 +25,7 @@ struct warm_dictionaries {
     uint32_t ids[WARM_DICTIONARIES_MAX]; /* See cold_dictionary_id */
     /* Only the thread of the write transaction uses the following fields. */
     uint64_t checksums[WARM_DICTIONARIES_MAX];
-    /* The dictionaries are to be removed, so new frames use none: see warm_dictionaries_judge. */
+    /* The dictionaries are to be removed, so new frames use none: see warm_dictionaries_retire_if_needed. */
     bool are_retiring;
     struct cold_dictionary *newest;  /* NULL if the set is empty */
     struct ZSTD_CDict_s *compressor; /* Compresses with the newest dictionary */
@@ -45,9 +45,9 @@ int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row);
 bool warm_dictionaries_intact(const MDB_val *row);
 /* Gets the row, or its duplicate if the row is damaged and has one. Returns an error of LMDB. */
 int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row);
-bool warm_dictionaries_have_twin(MDB_txn *txn, MDB_dbi meta);
+bool warm_dictionaries_have_duplicate(MDB_txn *txn, MDB_dbi meta);
 /* Writes the row, and writes or deletes its duplicate. Returns an error of LMDB. */
-int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_twin, MDB_txn *txn,
+int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_duplicate, MDB_txn *txn,
                           MDB_dbi meta);
 
 #endif

@@ -20,7 +20,7 @@ struct warm_filter {
     atomic_uint references;
     /* The position of the major merge when the filter was made. Keys that the merge has passed
      * since then have left the run, although the filter still has them. */
-    struct warm_hand since;
+    struct warm_merge_progress since;
     size_t n_words;
     _Atomic uint64_t words[];
 };

@@ -24,7 +24,7 @@ static MDB_val words_of(const struct warm_filter *filter)
     return warm_val((const void *)(uintptr_t)filter->words, filter->n_words * sizeof(uint64_t));
 }
 
-int warm_filter_files_name(const struct warm_view *view)
+int warm_filter_files_row_put(const struct warm_view *view)
 {
     struct warm_runs *runs = view->runs;
     uint64_t numbers[WARM_RUNS_MAX] = {mdb_txn_id(view->txn)}, any = 0;
@@ -48,7 +48,7 @@ int warm_filter_files_name(const struct warm_view *view)
 }
 
 /* Whether `run` has a filter file that no run of the list `runs` has. */
-static bool file_is_foreign(const struct warm_run *run, const struct warm_runs *runs)
+static bool file_is_unlisted(const struct warm_run *run, const struct warm_runs *runs)
 {
     for (size_t i = 1; i < runs->n; i++) {
         if (runs->runs[i].id == run->id && runs->runs[i].file_check == run->file_check) {
@@ -64,13 +64,13 @@ void warm_filter_files_save(const struct warm *warm, const struct warm_runs *bef
     const char *directory = "";
     (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
     for (size_t i = 1; i < before->n; i++) {
-        if (file_is_foreign(&before->runs[i], warm->runs)) {
+        if (file_is_unlisted(&before->runs[i], warm->runs)) {
             (void)file_unlink(AT_FDCWD, path_of(directory, &before->runs[i], path));
         }
     }
     for (size_t i = 1; i < warm->runs->n; i++) {
         const struct warm_run *run = &warm->runs->runs[i];
-        if (!file_is_foreign(run, before)) {
+        if (!file_is_unlisted(run, before)) {
             continue;
         }
         const int fd = file_open(AT_FDCWD, path_of(directory, run, path),

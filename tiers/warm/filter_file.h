@@ -1,5 +1,5 @@
 /* Keeps the Bloom filter of each run in a file "filter.ID" beside the index, on a node without
- * peers (warm/twins.h). Only the thread of the write transaction uses it.
+ * peers (warm/duplicates.h). Only the thread of the write transaction uses it.
  *
  * The filter of a run with a damaged block cannot be computed again. Without a filter, that block
  * would make every key in its range unreadable, not only its own few keys.
@@ -15,7 +15,7 @@
 #include "warm/table.h"
 
 /* Writes the row "filters". Call it before a commit. Returns an error of LMDB. */
-int warm_filter_files_name(const struct warm_view *view);
+int warm_filter_files_row_put(const struct warm_view *view);
 /* Writes the files of new runs, and removes those of runs that are gone. Call it after a commit;
  * `before` is the previous list of runs. */
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before);

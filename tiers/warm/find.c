@@ -8,22 +8,22 @@
  * 4. If no run has the key, try the rows of an earlier format.
  *
  * A damaged block ends the look-up with TIERS_CORRUPT, because an older run could have an outdated
- * entry. Only a view with `passes_damage` goes on.
+ * entry. Only a view with `skips_damage` goes on.
  */
 #include "warm/find.h"
 
 #include "base/bytes.h"
 #include "warm/batch.h"
+#include "warm/direct_read.h"
+#include "warm/duplicates.h"
 #include "warm/gaps.h"
 #include "warm/item.h"
-#include "warm/leaves.h"
 #include "warm/private.h"
-#include "warm/twins.h"
 
-int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data)
+int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name, MDB_val *ret_data)
 {
     const unsigned char run = *(const unsigned char *)name->mv_data;
-    const int rc = warm_table_seek(view, WARM_TREE_BLOCKS, behind, name, ret_data);
+    const int rc = warm_table_seek(view, WARM_TREE_BLOCKS, strictly_after, name, ret_data);
     if (rc != 0) {
         return warm_error(rc);
     }
@@ -86,13 +86,13 @@ static int run_find(struct warm_view *view, const struct warm_name *name,
     int error = warm_find_block(view, false, &block_name, &data);
     bool is_in_gap = error == TIERS_NOT_FOUND;
     if (error == 0) {
-        if (view->leaves != NULL) {
-            leaves_use(view->leaves, view->runs->transaction, &data);
+        if (view->direct != NULL) {
+            direct_pages_use(view->direct, view->runs->transaction, &data);
         }
         MDB_val chosen = block_name;
-        if (warm_twin_is_possible(&chosen)) {
-            warm_twin_choose(view, name->bytes[1] == TIERS_SPACE_SYSTEM || view->passes_damage,
-                             &chosen, &data);
+        if (warm_duplicate_is_possible(&chosen)) {
+            warm_duplicate_choose(view, name->bytes[1] == TIERS_SPACE_SYSTEM || view->skips_damage,
+                                  &chosen, &data);
         }
         if (finger != NULL && warm_block_open(&chosen, &data, &finger->block) == 0) {
             finger->name.bytes[0] = name->bytes[0];
@@ -132,7 +132,7 @@ int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_
         if ((selected >> i & 1) != 0) {
             name->bytes[0] = runs->runs[i].id;
             error = run_find(view, name, ret_entry);
-            if (error == TIERS_CORRUPT && view->passes_damage) {
+            if (error == TIERS_CORRUPT && view->skips_damage) {
                 error = TIERS_NOT_FOUND;
             }
         }
@@ -161,7 +161,7 @@ int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry)
     return 0;
 }
 
-bool warm_value_row_holds(const MDB_val *row)
+bool warm_value_row_is_sound(const MDB_val *row)
 {
     struct warm_entry entry;
     struct warm_item item;
@@ -189,7 +189,7 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
         return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
     }
     if (warm_key_space(&entry->key) == TIERS_SPACE_SYSTEM) {
-        warm_twin_choose_value(view, &entry->item, &row);
+        warm_duplicate_choose_value(view, &entry->item, &row);
     }
     const int error = warm_value_row_decode(&row, &large);
     if (error) {

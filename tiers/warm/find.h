@@ -23,9 +23,9 @@ struct warm_finger {
     struct warm_name name;
 };
 
-/* Finds the first block of a run whose name is at least *name, or above *name if `behind` is set.
+/* Finds the first block of a run whose name is at least *name, or above *name if `strictly_after` is set.
  * Sets *name to the block's name. Does not read the block. */
-int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data);
+int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name, MDB_val *ret_data);
 /* Finds the key of `name` in the given block. Sets *ret_is_in_gap if the key lies outside the
  * block's range. The block then does not prove that its run lacks the key (warm/gaps.h). */
 int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, const MDB_val *data,
@@ -43,6 +43,6 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
 /* Splits a row of the tree "values" into its key and its encoded item. */
 int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry);
 /* Whether the item in a row of the tree "values" passes its checksum. */
-bool warm_value_row_holds(const MDB_val *row);
+bool warm_value_row_is_sound(const MDB_val *row);
 
 #endif

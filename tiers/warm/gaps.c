@@ -16,9 +16,9 @@
 
 #include "warm/block.h"
 #include "warm/cursor.h"
+#include "warm/duplicates.h"
 #include "warm/pages.h"
 #include "warm/private.h"
-#include "warm/twins.h"
 
 #include <stdlib.h>
 
@@ -27,16 +27,16 @@
 
 /* ---- The pages ---- */
 
-static _Thread_local bool was_unread;
+static _Thread_local bool read_failed;
 
-bool warm_gap_was_unread(void)
+bool warm_gap_read_failed(void)
 {
-    return was_unread;
+    return read_failed;
 }
 
 void warm_gap_forget(void)
 {
-    was_unread = false;
+    read_failed = false;
 }
 
 /* A lower or upper bound for the keys of a page. A length of 0 means no bound. */
@@ -199,7 +199,7 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
     }
 done:
     free(page);
-    was_unread = error == TIERS_IO;
+    read_failed = error == TIERS_IO;
     return error;
 }
 
@@ -238,15 +238,16 @@ static bool ascend(const struct warm_gap_row *first, const struct warm_gap_row *
 
 /* A name that ends with a zero byte is not trusted, because the check of the pages would not notice
  * that its end was zeroed. */
-bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data)
+bool warm_gap_name_is_sound(const MDB_val *name, const MDB_val *data)
 {
     return ((const char *)name->mv_data)[name->mv_size - 1] != 0 &&
            data->mv_size <= WARM_WIDE_BYTES_MAX && !warm_block_is_misnamed(data);
 }
 
-/* Checks that the name of a row is undamaged. Sets *doubts if the block fails its checksum: the
+/* Checks that the name of a row is undamaged. Sets *needs_page_check if the block fails its checksum: the
  * caller must then check the pages too. */
-static int name_check(struct warm_view *view, const struct warm_gap_row *row, bool *doubts)
+static int name_check(struct warm_view *view, const struct warm_gap_row *row,
+                      bool *needs_page_check)
 {
     struct warm_block block;
     struct warm_long_leaf leaf;
@@ -256,8 +257,8 @@ static int name_check(struct warm_view *view, const struct warm_gap_row *row, bo
     if (warm_block_open(&row->name, &row->data, &block) == 0) {
         return 0;
     }
-    *doubts = true;
-    return warm_gap_name_holds(&row->name, &row->data) || warm_twin_exists(view, &row->name)
+    *needs_page_check = true;
+    return warm_gap_name_is_sound(&row->name, &row->data) || warm_duplicate_exists(view, &row->name)
                ? 0
                : TIERS_CORRUPT;
 }
@@ -288,17 +289,19 @@ static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
     return 0;
 }
 
-int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, struct warm_gap *gap)
+int warm_gap_find(struct warm_view *view, const MDB_val *from, bool strictly_after,
+                  struct warm_gap *gap)
 {
     MDB_cursor *cursor = view->cursors[WARM_TREE_BLOCKS];
     const MDB_val bound = warm_short_bound(from);
-    behind |= bound.mv_size < from->mv_size;
+    strictly_after |= bound.mv_size < from->mv_size;
     gap->after.name = bound;
     int error = row_get(cursor, MDB_SET_RANGE, &gap->after);
     if (error) {
         return error;
     }
-    if (behind && is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) == 0) {
+    if (strictly_after && is_there(&gap->after) &&
+        warm_val_compare(&gap->after.name, &bound) == 0) {
         error = row_get(cursor, MDB_NEXT, &gap->after);
         if (error) {
             return error;
@@ -308,22 +311,22 @@ int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, stru
     if (error) {
         return error;
     }
-    if (is_there(&gap->before) && warm_val_compare(&gap->before.name, &bound) >= behind) {
+    if (is_there(&gap->before) && warm_val_compare(&gap->before.name, &bound) >= strictly_after) {
         return TIERS_CORRUPT;
     }
-    if (is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) < behind) {
+    if (is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) < strictly_after) {
         return TIERS_CORRUPT;
     }
     return 0;
 }
 
 /* Runs steps 1 to 4 of the list at the top of this file for the name `from`. */
-static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
+static int rows_check(struct warm_view *view, const MDB_val *from, bool strictly_after,
                       const MDB_val *found)
 {
     struct warm_gap gap;
-    bool doubts = false;
-    int error = warm_gap_find(view, from, behind, &gap);
+    bool needs_page_check = false;
+    int error = warm_gap_find(view, from, strictly_after, &gap);
     if (error) {
         return error;
     }
@@ -339,7 +342,7 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
         return error;
     }
     if (is_there(&gap.before)) {
-        error = name_check(view, &gap.before, &doubts);
+        error = name_check(view, &gap.before, &needs_page_check);
         if (error) {
             return error;
         }
@@ -347,9 +350,9 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     /* A row of one byte is the placeholder of a reindex for lost blocks (recover/reindex_runs.c).
      * It hides no key of another run, so it is no error here. */
     if (is_there(&gap.after) && gap.after.data.mv_size == 1 && !is_of_run(&gap.after.name, from)) {
-        doubts = true;
+        needs_page_check = true;
     } else if (is_there(&gap.after) && gap.after.name.mv_data != found->mv_data) {
-        error = name_check(view, &gap.after, &doubts);
+        error = name_check(view, &gap.after, &needs_page_check);
         if (error) {
             return error;
         }
@@ -359,12 +362,13 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
                                view->runs->transaction};
     /* Sound neighbours in the same leaf need no check of the pages. A row of a long name always
      * does, because it is unknown where the search for that name ended. */
-    if (!doubts && leaves[0] == leaves[1] && is_there(&gap.before) && !warm_long_is_row(from)) {
+    if (!needs_page_check && leaves[0] == leaves[1] && is_there(&gap.before) &&
+        !warm_long_is_row(from)) {
         return 0;
     }
     const uint64_t hash = XXH3_64bits(leaves, sizeof(leaves));
     uint64_t *checked = &view->leaves_checked[hash % WARM_LEAVES_CHECKED];
-    if (!doubts && *checked == hash) {
+    if (!needs_page_check && *checked == hash) {
         return 0;
     }
     error = leaves_check(view, from);
@@ -372,15 +376,16 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     return error;
 }
 
-int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, const MDB_val *found)
+int warm_gap_check(struct warm_view *view, const MDB_val *from, bool strictly_after,
+                   const MDB_val *found)
 {
-    if (view->passes_damage) {
+    if (view->skips_damage) {
         return 0;
     }
-    if (found->mv_size > 0 && warm_val_compare(found, from) < behind) {
+    if (found->mv_size > 0 && warm_val_compare(found, from) < strictly_after) {
         return TIERS_CORRUPT;
     }
-    int error = rows_check(view, from, behind, found);
+    int error = rows_check(view, from, strictly_after, found);
     if (!atomic_load(&view->warm->has_long_keys[WARM_TREE_BLOCKS])) {
         return error;
     }

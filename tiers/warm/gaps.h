@@ -21,21 +21,23 @@ struct warm_gap {
 
 /* Whether the name of a block that fails its checksum seems undamaged. If so, the gap after the
  * block is real. */
-bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data);
+bool warm_gap_name_is_sound(const MDB_val *name, const MDB_val *data);
 
 /* Finds the two rows around `from` that warm_gap_check would read. The errors and the use of the
  * cursor are those of warm_gap_check. */
-int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, struct warm_gap *gap);
+int warm_gap_find(struct warm_view *view, const MDB_val *from, bool strictly_after,
+                  struct warm_gap *gap);
 
 /* Checks the gap from the name `from` up to the next block. `found` is the name of that block,
  * which has passed its checksum; it is empty if the run seemed to end. Call it after a seek in the
  * tree "blocks"; it moves that tree's cursor. Returns 0, TIERS_CORRUPT, TIERS_IO or
  * TIERS_NO_MEMORY. */
-int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, const MDB_val *found);
+int warm_gap_check(struct warm_view *view, const MDB_val *from, bool strictly_after,
+                   const MDB_val *found);
 /* Whether this thread's last check of pages failed to read them. With this, a caller can
  * distinguish that TIERS_IO from a failed write. */
-bool warm_gap_was_unread(void);
-/* Resets warm_gap_was_unread. A thread calls it when it opens another index. */
+bool warm_gap_read_failed(void);
+/* Resets warm_gap_read_failed. A thread calls it when it opens another index. */
 void warm_gap_forget(void);
 
 #endif

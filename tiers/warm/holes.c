@@ -30,7 +30,7 @@
 
 /* Callback for mdb_reader_list: lowers *context to the reader's transaction id. The line ends with
  * that id if the reader has a snapshot. */
-static int reader_see(const char *line, void *context)
+static int note_oldest_reader(const char *line, void *context)
 {
     size_t *oldest = context;
     const char *last = strrchr(line, ' ');
@@ -48,7 +48,7 @@ static int reader_see(const char *line, void *context)
 static size_t snapshot_oldest(struct warm *warm)
 {
     size_t oldest = warm->runs->transaction;
-    return mdb_reader_list(warm->env, reader_see, &oldest) >= 0 ? oldest : 0;
+    return mdb_reader_list(warm->env, note_oldest_reader, &oldest) >= 0 ? oldest : 0;
 }
 
 bool warm_is_pinned(struct warm *warm)
@@ -110,15 +110,15 @@ static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
     return cause;
 }
 
-/* Punches holes for the marked pages, and advances *hand. If the file system has no holes, writes
+/* Punches holes for the marked pages, and advances *next_page. If the file system has no holes, writes
  * zeros with `wipes`, and else returns TIERS_NOT_FOUND. */
-static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *hand)
+static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *next_page)
 {
     mdb_filehandle_t fd;
     int cause = mdb_env_get_fd(warm->env, &fd);
     size_t at = 0;
     for (size_t holes = 0; at < STEP_PAGES && holes < STEP_HOLES && cause == 0;) {
-        const uint64_t offset = (*hand + at) * warm->page_bytes;
+        const uint64_t offset = (*next_page + at) * warm->page_bytes;
         size_t n = 0;
         while (at + n < STEP_PAGES && is_free[at + n]) {
             n++;
@@ -137,7 +137,7 @@ static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint6
             at += n > 0 ? n : 1;
         }
     }
-    *hand += at;
+    *next_page += at;
     return cause == EOPNOTSUPP ? TIERS_NOT_FOUND : warm_error(cause);
 }
 
@@ -173,7 +173,7 @@ int warm_transaction_leave(struct warm *warm, uint64_t transaction)
     return snapshot_oldest(warm) > transaction ? 0 : TIERS_PENDING;
 }
 
-static int pages_clear(struct warm *warm, bool wipes, uint64_t *hand)
+static int pages_clear(struct warm *warm, bool wipes, uint64_t *next_page)
 {
     struct warm_usage usage;
     warm_usage(warm, &usage);
@@ -182,28 +182,28 @@ static int pages_clear(struct warm *warm, bool wipes, uint64_t *hand)
     if (is_free == NULL) {
         return TIERS_NO_MEMORY;
     }
-    int error = free_pages_find(warm, *hand, end, is_free);
+    int error = free_pages_find(warm, *next_page, end, is_free);
     if (error == 0) {
-        error = holes_punch(warm, is_free, wipes, hand);
+        error = holes_punch(warm, is_free, wipes, next_page);
     }
     free(is_free);
-    return error == 0 && *hand >= end ? TIERS_NOT_FOUND : error;
+    return error == 0 && *next_page >= end ? TIERS_NOT_FOUND : error;
 }
 
-int warm_holes_step(struct warm *warm, uint64_t *hand)
+int warm_holes_step(struct warm *warm, uint64_t *next_page)
 {
-    if (*hand == 0) {
+    if (*next_page == 0) {
         const int error = warm_pages_release(warm);
         if (error) {
             return error;
         }
     }
-    return pages_clear(warm, false, hand);
+    return pages_clear(warm, false, next_page);
 }
 
-int warm_holes_wipe(struct warm *warm, uint64_t *hand)
+int warm_holes_wipe(struct warm *warm, uint64_t *next_page)
 {
-    const int error = pages_clear(warm, true, hand);
+    const int error = pages_clear(warm, true, next_page);
     if (error == TIERS_NOT_FOUND && mdb_env_sync(warm->env, 0) != 0) {
         return TIERS_IO;
     }

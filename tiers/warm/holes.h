@@ -19,12 +19,12 @@ uint64_t warm_transaction(const struct warm *warm);
  * still the last one. The errors are those of warm_write_commit. */
 int warm_transaction_leave(struct warm *warm, uint64_t transaction);
 
-/* Punches holes into the next part of the file. *hand is the page to start at, 0 at first, and is
+/* Punches holes into the next part of the file. *next_page is the page to start at, 0 at first, and is
  * advanced. Returns 0 if more remains, and TIERS_NOT_FOUND at the end of the file or if the file
  * system has no holes. Fails with TIERS_NO_MEMORY, TIERS_NO_SPACE, TIERS_CORRUPT or TIERS_IO. */
-int warm_holes_step(struct warm *warm, uint64_t *hand);
+int warm_holes_step(struct warm *warm, uint64_t *next_page);
 /* Works like warm_holes_step, but writes zeros if the file system has no holes, and syncs the file
  * after the last step. */
-int warm_holes_wipe(struct warm *warm, uint64_t *hand);
+int warm_holes_wipe(struct warm *warm, uint64_t *next_page);
 
 #endif

@@ -181,7 +181,7 @@ static int leaf_first(const struct warm_long_keys *keys, MDB_val row_key, MDB_va
     return warm_long_decode(&row_key, &data, ret_leaf);
 }
 
-int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool behind,
+int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool strictly_after,
                    MDB_val *ret_key, MDB_val *ret_item)
 {
     struct path path;
@@ -189,7 +189,7 @@ int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool 
     MDB_val row_key;
     MDB_val data;
     int rc = path_find(keys, from, &path);
-    if (rc == 0 && !behind && warm_key_is_long(from->mv_size)) {
+    if (rc == 0 && !strictly_after && warm_key_is_long(from->mv_size)) {
         row_key = warm_val(path.rows[path.n - 1].bytes, path.rows[path.n - 1].len);
         rc = mdb_get(keys->txn, keys->tree, &row_key, &data);
     } else if (rc == 0) {

@@ -51,12 +51,12 @@ static int range_step(struct warm_write *write, struct warm_range *range)
     /* Store the major merge's position in the list of runs. Look-ups rely on that position, so it
      * must change together with the commit. */
     if (range->target == 0 && range->last == NULL) {
-        struct warm_hand *hand = &write->view.runs->hand;
-        hand->next = *range->hand;
+        struct warm_merge_progress *progress = &write->view.runs->progress;
+        progress->next = *range->progress;
         if (range->is_done && range->pause != NULL) {
-            warm_name_key_set(&hand->next, range->pause);
+            warm_name_key_set(&progress->next, range->pause);
         } else {
-            hand->rounds += range->is_done;
+            progress->rounds += range->is_done;
         }
     }
     return warm_write_commit(write);
@@ -65,7 +65,7 @@ static int range_step(struct warm_write *write, struct warm_range *range)
 /* ---- Minor merges ---- */
 
 /* Returns the index of the oldest run that a minor merge may take. */
-static size_t free_first(const struct warm *warm)
+static size_t first_unfrozen(const struct warm *warm)
 {
     return number_most(warm->n_frozen, 1);
 }
@@ -75,7 +75,7 @@ static size_t free_first(const struct warm *warm)
 static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
 {
     size_t end = runs->n;
-    while (end > free_first(warm) && runs->runs[end - 1].into == 0) {
+    while (end > first_unfrozen(warm) && runs->runs[end - 1].into == 0) {
         end--;
     }
     return end;
@@ -86,7 +86,7 @@ static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
 bool warm_runs_freeze(struct warm *warm)
 {
     const struct warm_runs *runs = warm->runs;
-    size_t place = free_first(warm);
+    size_t place = first_unfrozen(warm);
     while (place < runs->n && runs->runs[place].id != warm->unreadable_run) {
         place++;
     }
@@ -119,7 +119,7 @@ static size_t group_find(const struct warm *warm, const struct warm_runs *runs, 
 
 bool warm_minor_due(const struct warm *warm, size_t runs_max)
 {
-    return merged_end(warm, warm->runs) > free_first(warm) ||
+    return merged_end(warm, warm->runs) > first_unfrozen(warm) ||
            group_find(warm, warm->runs, runs_max) != 0;
 }
 
@@ -152,9 +152,10 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
     if (first != 0) {
         error = group_begin(runs, first);
     }
-    struct warm_name hand;
-    struct warm_range range = {.end = merged_end(warm, runs), .bytes = bytes, .hand = &hand};
-    if (error || range.end <= free_first(warm)) {
+    struct warm_name progress;
+    struct warm_range range = {
+        .end = merged_end(warm, runs), .bytes = bytes, .progress = &progress};
+    if (error || range.end <= first_unfrozen(warm)) {
         warm_write_abort(write);
         return error;
     }
@@ -163,7 +164,7 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
         range.target--;
     }
     /* Always start at the lowest key: earlier steps have removed the keys that they merged. */
-    warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
+    warm_name_set(&progress, TIERS_SPACE_USER, NULL, 0);
     return range_step(write, &range);
 }
 
@@ -193,12 +194,12 @@ int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last)
 int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
                        bool *ret_is_last)
 {
-    struct warm_name hand = warm->runs->hand.next, name;
+    struct warm_name progress = warm->runs->progress.next, name;
     warm_name_set(&name, TIERS_SPACE_USER, key, key_len);
-    const MDB_val first = warm_name_key(&hand), pause = warm_name_key(&name);
+    const MDB_val first = warm_name_key(&progress), pause = warm_name_key(&name);
     struct warm_range range = {.bytes = bytes,
                                .pause = warm_val_compare(&first, &pause) < 0 ? &pause : NULL,
-                               .hand = &hand};
+                               .progress = &progress};
     const int error = major_step(warm, &range);
     if (error == 0) {
         *ret_is_last = range.is_done && range.pause == NULL;
@@ -230,46 +231,46 @@ struct warm_span *warm_span_new_kept(void)
 
 int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done)
 {
-    struct warm_name hand = span->first;
+    struct warm_name progress = span->first;
     const MDB_val last = warm_name_key(&span->last);
-    struct warm_range range = {.bytes = bytes, .last = &last, .hand = &hand};
+    struct warm_range range = {.bytes = bytes, .last = &last, .progress = &progress};
     const int error = major_step(warm, &range);
     if (error == 0) {
-        span->first = hand;
+        span->first = progress;
         *ret_is_done = range.is_done;
     }
     return error;
 }
 
-void warm_litter_note(struct warm *warm, const struct warm_name *first, const MDB_val *last)
+void warm_tombstones_report(struct warm *warm, const struct warm_name *first, const MDB_val *last)
 {
     static const unsigned char behind_all = UINT8_MAX;
     const MDB_val end = last != NULL ? *last : warm_val(&behind_all, 1);
     pthread_mutex_lock(&warm->mutex);
-    if (!warm->litter.is_noted) {
-        warm->litter.is_noted = true;
-        warm->litter.span.first = *first;
-        warm_name_key_set(&warm->litter.span.last, &end);
+    if (!warm->tombstones.is_noted) {
+        warm->tombstones.is_noted = true;
+        warm->tombstones.span.first = *first;
+        warm_name_key_set(&warm->tombstones.span.last, &end);
     }
     pthread_mutex_unlock(&warm->mutex);
 }
 
-bool warm_litter_due(struct warm *warm)
+bool warm_tombstones_due(struct warm *warm)
 {
     pthread_mutex_lock(&warm->mutex);
-    const bool is_noted = warm->litter.is_noted;
+    const bool is_noted = warm->tombstones.is_noted;
     pthread_mutex_unlock(&warm->mutex);
     return is_noted;
 }
 
 /* Uses the span without the mutex, because readers do not change it while `is_noted` is set. */
-int warm_litter_step(struct warm *warm, uint64_t bytes)
+int warm_tombstones_step(struct warm *warm, uint64_t bytes)
 {
     bool is_done = false;
-    const int error = warm_span_step(warm, &warm->litter.span, bytes, &is_done);
+    const int error = warm_span_step(warm, &warm->tombstones.span, bytes, &is_done);
     if (error == 0) {
         pthread_mutex_lock(&warm->mutex);
-        warm->litter.is_noted = !is_done;
+        warm->tombstones.is_noted = !is_done;
         pthread_mutex_unlock(&warm->mutex);
     }
     return error;
@@ -294,19 +295,19 @@ static size_t unfiltered_find(const struct warm_runs *runs)
 
 bool warm_filters_due(const struct warm *warm)
 {
-    return unfiltered_find(warm->runs) >= free_first(warm);
+    return unfiltered_find(warm->runs) >= first_unfrozen(warm);
 }
 
-/* Adds the run's keys after `hand` to its filter, until *bytes is used up. Starts at the first key
- * if `hand` has another run id. Returns TIERS_NOT_FOUND once the filter is complete. */
-static int filter_fill(struct warm_view *view, const struct warm_run *run, struct warm_name *hand,
-                       uint64_t *bytes)
+/* Adds the run's keys after `progress` to its filter, until *bytes is used up. Starts at the first key
+ * if `progress` has another run id. Returns TIERS_NOT_FOUND once the filter is complete. */
+static int filter_fill(struct warm_view *view, const struct warm_run *run,
+                       struct warm_name *progress, uint64_t *bytes)
 {
     struct warm_source source;
-    if (hand->bytes[0] != run->id) {
-        warm_name_set(hand, TIERS_SPACE_USER, NULL, 0);
+    if (progress->bytes[0] != run->id) {
+        warm_name_set(progress, TIERS_SPACE_USER, NULL, 0);
     }
-    const MDB_val after = warm_name_key(hand);
+    const MDB_val after = warm_name_key(progress);
     warm_source_begin(&source, run->id);
     int error = warm_source_enter(&source, view, &after, true);
     while (error == 0 && !source.is_done) {
@@ -314,7 +315,7 @@ static int filter_fill(struct warm_view *view, const struct warm_run *run, struc
         if (warm_block_is_at_end(&source.block)) {
             *bytes -= *bytes < WARM_BLOCK_BYTES_MAX ? *bytes : WARM_BLOCK_BYTES_MAX;
             if (*bytes == 0) {
-                *hand = source.name;
+                *progress = source.name;
                 return 0;
             }
         }
@@ -342,7 +343,7 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
     error = warm_read_begin(read);
     while (error == 0 && bytes > 0 && unfiltered_find(runs) != 0) {
         struct warm_run *run = &runs->runs[unfiltered_find(runs)];
-        error = filter_fill(warm_read_view(read), run, &warm->filter_hand, &bytes);
+        error = filter_fill(warm_read_view(read), run, &warm->last_filtered, &bytes);
         run->is_filtered = error == TIERS_NOT_FOUND;
         error = run->is_filtered ? 0 : error;
         warm->unreadable_run = error ? run->id : 0;

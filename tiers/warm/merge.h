@@ -42,15 +42,16 @@ struct warm_span *warm_span_new_kept(void);
 int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done);
 
 /* Whether a reader has reported a range with many tombstones, the entries of deleted keys. */
-bool warm_litter_due(struct warm *warm);
+bool warm_tombstones_due(struct warm *warm);
 /* Does one step of a major merge over the reported range, which removes its tombstones. */
-int warm_litter_step(struct warm *warm, uint64_t bytes);
+int warm_tombstones_step(struct warm *warm, uint64_t bytes);
 struct warm_name;
 struct MDB_val;
 /* Reports a range in which a reader had to skip many tombstones. The report is ignored while
  * another range is pending. `last` begins with the byte of its space; NULL means no end. Any thread
  * may call it. */
-void warm_litter_note(struct warm *warm, const struct warm_name *first, const struct MDB_val *last);
+void warm_tombstones_report(struct warm *warm, const struct warm_name *first,
+                            const struct MDB_val *last);
 
 /* Returns the number of reads of bounded ranges of user keys since the last call. Each such read
  * had to search every run. */

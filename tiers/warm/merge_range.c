@@ -22,12 +22,12 @@
 #include "warm/merge_range.h"
 
 #include "base/number.h"
+#include "warm/duplicates.h"
 #include "warm/filter.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/source.h"
 #include "warm/spill.h"
-#include "warm/twins.h"
 
 #include <stdlib.h>
 
@@ -59,10 +59,10 @@ struct merge {
 };
 
 /* Moves source `i` as warm_source_enter does, and deletes the entered block from the tree. */
-static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool behind)
+static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool strictly_after)
 {
     struct warm_source *source = &merge->sources[i];
-    const int error = warm_source_enter(source, &merge->write->view, key, behind);
+    const int error = warm_source_enter(source, &merge->write->view, key, strictly_after);
     if (error && i != ROWS) {
         merge->write->view.warm->unreadable_run = source->name.bytes[0];
     }
@@ -74,8 +74,8 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
                           source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
     merge->at_fence = (merge->at_fence & ~(UINT64_C(1) << i)) | (uint64_t)is_fence << i;
     merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
-    if (warm_twin_is_possible(&source->block_name)) {
-        return warm_twins_delete(merge->write, &source->block_name);
+    if (warm_duplicate_is_possible(&source->block_name)) {
+        return warm_duplicates_delete(merge->write, &source->block_name);
     }
     return warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
                            source->block.check);
@@ -143,7 +143,7 @@ static int fence_keep(struct merge *merge, size_t i)
 }
 
 /* Deletes the current row of an earlier format, and advances to the next row. */
-static int row_pass(struct merge *merge)
+static int row_delete_and_advance(struct merge *merge)
 {
     const struct warm_entry *entry = &merge->sources[ROWS].entry;
     const MDB_val key = warm_key_plain(&entry->key);
@@ -163,11 +163,11 @@ static int row_pass(struct merge *merge)
 }
 
 /* Drops the current entry of source `i`, and advances, into the next block if necessary. */
-static int source_pass(struct merge *merge, size_t i)
+static int source_advance(struct merge *merge, size_t i)
 {
     const struct warm_source *source = &merge->sources[i];
     if (i == ROWS) {
-        return row_pass(merge);
+        return row_delete_and_advance(merge);
     }
     merge->cut |= UINT64_C(1) << i;
     const int error = entry_leave(merge, i);
@@ -224,7 +224,7 @@ static int key_move(struct merge *merge, uint64_t sources)
     }
     sources &= ~(UINT64_C(1) << TARGET);
     for (; sources != 0 && error == 0; sources &= sources - 1) {
-        error = source_pass(merge, (size_t)__builtin_ctzll(sources));
+        error = source_advance(merge, (size_t)__builtin_ctzll(sources));
     }
     return error;
 }
@@ -277,12 +277,12 @@ static int keys_move(struct merge *merge, struct warm_range *range)
         range->is_done =
             key == NULL || (range->last != NULL && warm_val_compare(key, range->last) > 0);
         if (range->is_done) {
-            warm_name_set(range->hand, TIERS_SPACE_USER, NULL, 0);
+            warm_name_set(range->progress, TIERS_SPACE_USER, NULL, 0);
             break;
         }
         if (merge->bytes >= range->bytes ||
             (range->pause != NULL && warm_val_compare(key, range->pause) > 0)) {
-            warm_name_key_set(range->hand, key);
+            warm_name_key_set(range->progress, key);
             break;
         }
         int error = target_reach(merge, key, &target_has_more);
@@ -316,7 +316,7 @@ static int keys_move(struct merge *merge, struct warm_range *range)
 static int sources_merge(struct merge *merge, struct warm_range *range)
 {
     struct warm_runs *runs = merge->write->view.runs;
-    const MDB_val first = warm_name_key(range->hand);
+    const MDB_val first = warm_name_key(range->progress);
     warm_source_begin(&merge->sources[ROWS], WARM_SOURCE_ROWS);
     int error;
     if (range->takes_rows && runs->totals.rows > 0) {

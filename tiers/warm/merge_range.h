@@ -15,7 +15,7 @@ struct warm_range {
     const MDB_val *last; /* The last key of the range, with its space byte. NULL: no end */
     /* In: the first key of the range. Out: the first key that was not merged, or the lowest
      * possible key if the range is done. */
-    struct warm_name *hand;
+    struct warm_name *progress;
     bool is_done; /* Result: nothing is left in the range */
 };
 

@@ -4,10 +4,10 @@
 #define TIERS_WARM_PRIVATE_H
 
 #include "warm/append.h"
-#include "warm/census.h"
 #include "warm/codec.h"
 #include "warm/long_keys.h"
 #include "warm/row.h"
+#include "warm/sweep_state.h"
 #include "warm/warm.h"
 #include "warm/written.h"
 
@@ -24,7 +24,7 @@
  *   FRAMES     a compressed value, or a dictionary
  *   LONG_KEYS  a long key (warm/long_keys.h)
  *   RUNS       permission to write runs (warm_runs_begin)
- *   KEPT       a kept version (tiers/kept.h), or a duplicate row (warm/twins.h)
+ *   KEPT       a kept version (tiers/kept.h), or a duplicate row (warm/duplicates.h)
  *   WIDE       a wide block (warm/block.h)
  */
 #define WARM_FORMAT           2
@@ -37,8 +37,8 @@
 
 #define WARM_NOT_OPENED (-2)
 /* With this many runs, a transaction that may add a run must merge first. */
-#define WARM_RUNS_URGENT (WARM_RUNS_MAX - 8)
-#define WARM_MOVES       (1u << 18)
+#define WARM_RUNS_URGENT  (WARM_RUNS_MAX - 8)
+#define WARM_LAST_CHANGES (1u << 18)
 
 /* A range of keys that is still to be merged into the base: see warm/merge.h. */
 struct warm_span {
@@ -52,10 +52,11 @@ struct warm {
     MDB_dbi segments;
     MDB_dbi meta;
     int lock_fd;
-    _Atomic int direct_fd;  /* The O_DIRECT descriptor of warm/leaves.c; WARM_NOT_OPENED at first */
-    bool is_checked;        /* The whole file was checked at opening: see warm_checked */
-    bool adds_up;           /* The digests matched the state hash at opening: see warm_adds_up */
-    bool has_damaged_pages; /* The file has passed warm_check only with `is_lenient` */
+    _Atomic int
+        direct_fd;   /* The O_DIRECT descriptor of warm/direct_read.c; WARM_NOT_OPENED at first */
+    bool is_checked; /* The whole file was checked at opening: see warm_checked */
+    bool adds_up;    /* The digests matched the state hash at opening: see warm_adds_up */
+    bool has_damaged_pages;   /* The file has passed warm_check only with `is_lenient` */
     struct warm_scrub *scrub; /* The scrubber, which the mover thread owns, or NULL */
     uint64_t page_bytes;
     uint64_t map_bytes;
@@ -74,17 +75,17 @@ struct warm {
     bool dictionaries_due; /* The next commit must write the row of the dictionaries */
     bool has_vital;        /* The file with copies of pages may exist: see warm/vital.h */
     struct warm_encoder encoder;
-    struct warm_census census;
+    struct warm_sweep_state sweep_state;
     /* A table indexed by the hash of a key. Holds the low bits of the last transaction that has
      * changed such a key other than by a flush. See warm/put.c. */
-    uint32_t *moves;
+    uint32_t *last_changes;
     size_t n_frozen; /* Number of oldest runs that minor merges skip: see warm_runs_freeze */
     /* Id of the run in which the last merge or filter step met damage. 0: unknown. */
     uint8_t unreadable_run;
-    struct warm_name filter_hand; /* The run and the key that warm_filters_step has added last */
-    /* The last block that warm_twins_step has handled. With a length of 0, only the run id is
+    struct warm_name last_filtered; /* The run and the key that warm_filters_step has added last */
+    /* The last block that warm_duplicates_step has handled. With a length of 0, only the run id is
      * valid. */
-    struct warm_name twins_hand;
+    struct warm_name last_duplicated;
     /* The mutex guards the following fields, which describe the last committed transaction. Only
      * the writing thread changes them, except that readers report a range of tombstones. */
     pthread_mutex_t mutex;
@@ -100,7 +101,7 @@ struct warm {
     struct {
         bool is_noted;
         struct warm_span span;
-    } litter;
+    } tombstones;
 };
 
 /* Changes to a segment's live records that are not yet in its row. */
@@ -128,7 +129,7 @@ struct warm_write {
     struct warm_kept kept;
     uint64_t next_segment;
     uint64_t format;
-    struct warm_census census;
+    struct warm_sweep_state sweep_state;
     /* Change of warm_totals.sum in rows that the scrubber has already passed. */
     uint64_t passed_sum;
     uint64_t changed_bytes; /* Estimated bytes changed since the last spill (warm/spill.h) */
@@ -140,7 +141,7 @@ struct warm_write {
 };
 
 /* Whether no peer has a copy of the state, so that the index keeps duplicates of important rows
- * (warm/twins.h). This also needs warm_wide_begin, because earlier releases would not update the
+ * (warm/duplicates.h). This also needs warm_wide_begin, because earlier releases would not update the
  * duplicates. */
 static inline bool warm_is_alone(const struct warm *warm)
 {

@@ -8,24 +8,25 @@
 
 #include <xxhash.h>
 
-#define META_PURGED  "purged"
-#define META_ORIGINS "origins/"
+#define META_PURGED      "purged"
+#define META_SAMPLE_KEYS "origins/"
 
-#define PREFIX_BYTES      (sizeof(META_ORIGINS) - 1)
-#define ORIGINS_KEY_BYTES (PREFIX_BYTES + 8)
-#define ORIGINS_ROWS_MAX  64
-#define CHECK_BYTES       8
+#define PREFIX_BYTES         (sizeof(META_SAMPLE_KEYS) - 1)
+#define ROW_KEY_BYTES        (PREFIX_BYTES + 8)
+#define SAMPLE_KEYS_ROWS_MAX 64
+#define CHECK_BYTES          8
 
-static bool names_origins(const MDB_val *key)
+static bool names_sample_keys(const MDB_val *key)
 {
-    return key->mv_size == ORIGINS_KEY_BYTES &&
-           memcmp(key->mv_data, META_ORIGINS, PREFIX_BYTES) == 0;
+    return key->mv_size == ROW_KEY_BYTES &&
+           memcmp(key->mv_data, META_SAMPLE_KEYS, PREFIX_BYTES) == 0;
 }
 
 bool warm_purge_has_row(const void *key, size_t key_len)
 {
     const MDB_val name = warm_val(key, key_len);
-    return names_origins(&name) || key_compare(key, key_len, META_PURGED, strlen(META_PURGED)) == 0;
+    return names_sample_keys(&name) ||
+           key_compare(key, key_len, META_PURGED, strlen(META_PURGED)) == 0;
 }
 
 /* Commits, unless LMDB has returned an error. */
@@ -70,14 +71,14 @@ int warm_purged_put(struct warm *warm, uint64_t serial)
 
 /* ---- Sample keys of dictionaries ---- */
 
-static MDB_val origins_key(uint64_t checksum, unsigned char bytes[ORIGINS_KEY_BYTES])
+static MDB_val row_key_of(uint64_t checksum, unsigned char bytes[ROW_KEY_BYTES])
 {
-    little_endian_put(mempcpy(bytes, META_ORIGINS, PREFIX_BYTES), checksum, 8);
-    return warm_val(bytes, ORIGINS_KEY_BYTES);
+    little_endian_put(mempcpy(bytes, META_SAMPLE_KEYS, PREFIX_BYTES), checksum, 8);
+    return warm_val(bytes, ROW_KEY_BYTES);
 }
 
 /* Whether a row of sample keys may contain one of `keys`. A damaged row may contain any key. */
-static bool origins_may_have(const MDB_val *row, const struct key_ranges *keys)
+static bool row_may_have(const MDB_val *row, const struct key_ranges *keys)
 {
     const unsigned char *in = row->mv_data;
     const size_t n = row->mv_size - CHECK_BYTES;
@@ -87,7 +88,7 @@ static bool origins_may_have(const MDB_val *row, const struct key_ranges *keys)
     }
     for (size_t at = 0; at < n; at += 1u + in[at]) {
         if (in[at] >= n - at ||
-            key_ranges_have(keys, in + at + 1, in[at], in[at] == COLD_ORIGIN_BYTES_MAX)) {
+            key_ranges_have(keys, in + at + 1, in[at], in[at] == COLD_SAMPLE_KEY_BYTES_MAX)) {
             return true;
         }
     }
@@ -96,17 +97,17 @@ static bool origins_may_have(const MDB_val *row, const struct key_ranges *keys)
 
 /* Deletes the rows of sample keys that may contain one of `keys`, and all but the first `rows_max`
  * other rows. Returns an error of LMDB. */
-static int origins_delete(struct warm_write *write, const struct key_ranges *keys, size_t rows_max)
+static int rows_delete(struct warm_write *write, const struct key_ranges *keys, size_t rows_max)
 {
     MDB_cursor *cursor = NULL;
-    MDB_val key = warm_val(META_ORIGINS, PREFIX_BYTES), row;
+    MDB_val key = warm_val(META_SAMPLE_KEYS, PREFIX_BYTES), row;
     int rc = mdb_cursor_open(write->view.txn, write->view.warm->meta, &cursor);
     if (rc != 0) {
         return rc;
     }
     rc = warm_cursor_get(cursor, &key, &row, MDB_SET_RANGE);
-    for (size_t rows = 0; rc == 0 && names_origins(&key);) {
-        if (origins_may_have(&row, keys) || ++rows > rows_max) {
+    for (size_t rows = 0; rc == 0 && names_sample_keys(&key);) {
+        if (row_may_have(&row, keys) || ++rows > rows_max) {
             rc = mdb_cursor_del(cursor, 0);
             if (rc != 0) {
                 break;
@@ -118,39 +119,39 @@ static int origins_delete(struct warm_write *write, const struct key_ranges *key
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-int warm_origins_put(struct warm *warm, const struct cold_dictionary *dictionary)
+int warm_sample_keys_put(struct warm *warm, const struct cold_dictionary *dictionary)
 {
     struct warm_write *write = NULL;
     const int error = warm_transaction_begin(warm, &write);
     if (error) {
         return error;
     }
-    const size_t n = dictionary->origins_bytes;
-    unsigned char bytes[ORIGINS_KEY_BYTES];
-    MDB_val key = origins_key(dictionary->checksum, bytes), row = {.mv_size = n + CHECK_BYTES};
-    int rc = origins_delete(write, &(struct key_ranges){0}, ORIGINS_ROWS_MAX - 1);
+    const size_t n = dictionary->sample_keys_bytes;
+    unsigned char bytes[ROW_KEY_BYTES];
+    MDB_val key = row_key_of(dictionary->checksum, bytes), row = {.mv_size = n + CHECK_BYTES};
+    int rc = rows_delete(write, &(struct key_ranges){0}, SAMPLE_KEYS_ROWS_MAX - 1);
     if (rc == 0 && (rc = mdb_put(write->view.txn, warm->meta, &key, &row, MDB_RESERVE)) == 0) {
-        little_endian_put(mempcpy(row.mv_data, dictionary->origins, n),
-                          XXH3_64bits(dictionary->origins, n), CHECK_BYTES);
+        little_endian_put(mempcpy(row.mv_data, dictionary->sample_keys, n),
+                          XXH3_64bits(dictionary->sample_keys, n), CHECK_BYTES);
     }
     return transaction_end(write, rc);
 }
 
-int warm_origins_forget(struct warm *warm, const struct key_ranges *keys)
+int warm_sample_keys_forget(struct warm *warm, const struct key_ranges *keys)
 {
     struct warm_write *write = NULL;
     const int error = warm_transaction_begin(warm, &write);
     if (error) {
         return error;
     }
-    return transaction_end(write, origins_delete(write, keys, SIZE_MAX));
+    return transaction_end(write, rows_delete(write, keys, SIZE_MAX));
 }
 
-int warm_origins_find(struct warm *warm, uint64_t checksum)
+int warm_sample_keys_find(struct warm *warm, uint64_t checksum)
 {
     MDB_txn *txn = NULL;
-    unsigned char bytes[ORIGINS_KEY_BYTES];
-    MDB_val key = origins_key(checksum, bytes), row;
+    unsigned char bytes[ROW_KEY_BYTES];
+    MDB_val key = row_key_of(checksum, bytes), row;
     int rc = mdb_txn_begin(warm->env, NULL, MDB_RDONLY, &txn);
     if (rc == 0) {
         rc = mdb_get(txn, warm->meta, &key, &row);
@@ -159,12 +160,13 @@ int warm_origins_find(struct warm *warm, uint64_t checksum)
     return warm_error(rc);
 }
 
-bool warm_origins_may_have(struct warm_read *read, uint64_t checksum, const struct key_ranges *keys)
+bool warm_sample_keys_may_have(struct warm_read *read, uint64_t checksum,
+                               const struct key_ranges *keys)
 {
     const struct warm_view *view = warm_read_view(read);
-    unsigned char bytes[ORIGINS_KEY_BYTES];
-    MDB_val key = origins_key(checksum, bytes), row;
-    return mdb_get(view->txn, view->warm->meta, &key, &row) != 0 || origins_may_have(&row, keys);
+    unsigned char bytes[ROW_KEY_BYTES];
+    MDB_val key = row_key_of(checksum, bytes), row;
+    return mdb_get(view->txn, view->warm->meta, &key, &row) != 0 || row_may_have(&row, keys);
 }
 
 bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges *keys)
@@ -178,7 +180,7 @@ bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges 
     }
     bool may_have = warm_dictionaries_load(&set, &row) != 0;
     for (unsigned i = 0; i < set.n && !may_have; i++) {
-        may_have = warm_origins_may_have(read, set.checksums[i], keys);
+        may_have = warm_sample_keys_may_have(read, set.checksums[i], keys);
     }
     warm_dictionaries_free(&set);
     return may_have;

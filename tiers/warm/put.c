@@ -14,13 +14,13 @@
 #include "base/array.h"
 #include "record/record.h"
 #include "tiers/repair.h"
+#include "warm/duplicates.h"
 #include "warm/filter.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/page_cache.h"
 #include "warm/private.h"
 #include "warm/spill.h"
-#include "warm/twins.h"
 
 #include <stdlib.h>
 
@@ -112,35 +112,37 @@ int warm_write_get(struct warm_write *write, enum tiers_space space, const void 
     return warm_find_item(&write->view, &entry, ret_item);
 }
 
-static uint32_t *move_of(const struct warm *warm, const MDB_val *key)
+static uint32_t *last_change_of(const struct warm *warm, const MDB_val *key)
 {
-    return &warm->moves[warm_filter_hash(key) % WARM_MOVES];
+    return &warm->last_changes[warm_filter_hash(key) % WARM_LAST_CHANGES];
 }
 
 /* Records that this transaction changes the key other than by a flush. That invalidates older
  * summaries of its item. */
-static int move_note(struct warm_write *write, const MDB_val *key)
+static int last_change_note(struct warm_write *write, const MDB_val *key)
 {
     struct warm *warm = write->view.warm;
-    if (warm->moves == NULL && (warm->moves = calloc(WARM_MOVES, sizeof(*warm->moves))) == NULL) {
+    if (warm->last_changes == NULL &&
+        (warm->last_changes = calloc(WARM_LAST_CHANGES, sizeof(*warm->last_changes))) == NULL) {
         return TIERS_NO_MEMORY;
     }
-    *move_of(warm, key) = (uint32_t)mdb_txn_id(write->view.txn);
+    *last_change_of(warm, key) = (uint32_t)mdb_txn_id(write->view.txn);
     return 0;
 }
 
 /* Whether `former` still describes the key's item. The 32-bit transaction ids may wrap around, and
  * a summary lasts as long as its record is in memory. So summaries are trusted only during the
  * first 2^31 transactions after the opening. */
-static bool former_holds(const struct warm *warm, const MDB_val *key,
-                         const struct record_former *former)
+static bool former_is_valid(const struct warm *warm, const MDB_val *key,
+                            const struct record_former *former)
 {
     return former->kind != RECORD_FORMER_UNKNOWN && warm->commits < UINT32_MAX / 2 &&
-           (warm->moves == NULL || former->transaction - *move_of(warm, key) < UINT32_MAX / 2);
+           (warm->last_changes == NULL ||
+            former->transaction - *last_change_of(warm, key) < UINT32_MAX / 2);
 }
 
 /* Fills `old` from a summary. Sets only the fields that the counts need. */
-static void old_recall(const MDB_val *key, const struct record_former *former, struct old *old)
+static void old_from_former(const MDB_val *key, const struct record_former *former, struct old *old)
 {
     *old = (struct old){
         .has_entry = former->kind != RECORD_FORMER_NONE,
@@ -159,7 +161,7 @@ void warm_flush_fetch(struct warm_write *write, const struct tiers_record *recor
     warm_name_set(&name, record->space, tiers_record_key(record), record->key_len);
     const MDB_val key = warm_name_key(&name);
     const struct record_former former = record_former_get(record);
-    if (former_holds(write->view.warm, &key, &former)) {
+    if (former_is_valid(write->view.warm, &key, &former)) {
         return;
     }
     void *page = warm_find_page(&write->view, &name);
@@ -183,7 +185,7 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
     } else if (space == TIERS_SPACE_SYSTEM) {
         totals->system_keys += (uint64_t)sign;
     }
-    warm_census_follow(&write->census, space, &plain, item, sign);
+    warm_sweep_state_count(&write->sweep_state, space, &plain, item, sign);
     if (!item->cold) {
         return 0;
     }
@@ -235,7 +237,7 @@ static int hash_keep(struct warm_write *write, const MDB_val *key)
 
 /* Subtracts the old entry from the live totals, and deletes its row in the tree "values", if it has
  * one. */
-static int old_leave(struct warm_write *write, const struct old *old)
+static int old_remove(struct warm_write *write, const struct old *old)
 {
     unsigned char id[WARM_VALUE_KEY_BYTES];
     warm_live_count(write, &old->entry, &old->item, -1);
@@ -243,7 +245,7 @@ static int old_leave(struct warm_write *write, const struct old *old)
         return 0;
     }
     if (warm_key_space(&old->entry.key) == TIERS_SPACE_SYSTEM) {
-        return warm_twins_delete_value(write, warm_segment_id(&old->entry.item));
+        return warm_duplicates_delete_value(write, warm_segment_id(&old->entry.item));
     }
     const MDB_val key = warm_val(memcpy(id, old->entry.item.mv_data, sizeof(id)), sizeof(id));
     return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));
@@ -261,7 +263,7 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
                                .item = warm_val(room, item != NULL ? warm_item_size(item) : 0),
                                .is_first = !old->has_entry};
     if (old->has_item && !old->entry.is_row) {
-        const int error = old_leave(write, old);
+        const int error = old_remove(write, old);
         if (error) {
             return error;
         }
@@ -318,15 +320,15 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
         flushed != NULL ? record_former_get(flushed) : (struct record_former){0};
     int error = 0;
     if (flushed == NULL && !fills) {
-        error = move_note(write, &key);
+        error = last_change_note(write, &key);
         if (error) {
             return error;
         }
     }
     if (fills) {
         old = (struct old){0};
-    } else if (former_holds(write->view.warm, &key, &former)) {
-        old_recall(&key, &former, &old);
+    } else if (former_is_valid(write->view.warm, &key, &former)) {
+        old_from_former(&key, &former, &old);
     } else {
         error = old_find(write, name, &old);
     }
@@ -386,7 +388,7 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
     if (record->has_claims) {
         item.claims = *tiers_record_claims(record);
     }
-    if (write->census.compresses && record->space == TIERS_SPACE_USER) {
+    if (write->sweep_state.compresses && record->space == TIERS_SPACE_USER) {
         const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
         (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, item.value, &item);
     }

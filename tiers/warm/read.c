@@ -8,7 +8,7 @@
 
 #include "record/record.h"
 #include "warm/cursor.h"
-#include "warm/leaves.h"
+#include "warm/direct_read.h"
 #include "warm/page_cache.h"
 #include "warm/read_ahead.h"
 #include "warm/walk.h"
@@ -57,7 +57,7 @@ void warm_read_close(struct warm_read *read)
     if (read->view.txn != NULL) {
         mdb_txn_abort(read->view.txn);
     }
-    warm_leaves_free(read);
+    warm_direct_pages_free(read);
     warm_walk_free(&read->walk);
     warm_decoder_free(&read->decoder);
     free(read);
@@ -228,7 +228,7 @@ bool warm_pages_fetch(struct warm_read *read, void *const pages[], size_t n, siz
     if (n == n_cached || (begins && warm_read_begin(read) != 0)) {
         return false;
     }
-    const bool has_read = leaves_read(&read->view, pages + n_cached, n - n_cached);
+    const bool has_read = direct_pages_read(&read->view, pages + n_cached, n - n_cached);
     pages_cache(read, pages + n_cached, has_read ? 0 : n - n_cached);
     if (begins) {
         warm_read_end(read);
@@ -236,10 +236,10 @@ bool warm_pages_fetch(struct warm_read *read, void *const pages[], size_t n, siz
     return has_read;
 }
 
-void warm_leaves_free(struct warm_read *read)
+void warm_direct_pages_free(struct warm_read *read)
 {
-    leaves_free(read->view.leaves);
-    read->view.leaves = NULL;
+    direct_pages_free(read->view.direct);
+    read->view.direct = NULL;
 }
 
 void warm_value_prefetch(const struct warm_item *item)
@@ -312,14 +312,14 @@ void warm_next_limit(struct warm_read *read, const void *to, size_t to_len)
     read->walk.passed = 0;
 }
 
-size_t warm_next_passed(const struct warm_read *read)
+size_t warm_next_skipped(const struct warm_read *read)
 {
     return read->walk.passed;
 }
 
-void warm_read_pass_damage(struct warm_read *read)
+void warm_read_skip_damage(struct warm_read *read)
 {
-    read->view.passes_damage = true;
+    read->view.skips_damage = true;
 }
 
 int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
@@ -330,7 +330,7 @@ int warm_next_readable(struct warm_read *read, enum tiers_space space, const voi
     int error = warm_next(read, space, after, after_len, ret_key, ret_key_len, ret_item);
     /* Continue after the damage. If the walk is still at a key, only that key's item is damaged.
      * Otherwise skip the damaged block. */
-    while (error == TIERS_CORRUPT && (walk->present != 0 || warm_walk_pass_damage(walk))) {
+    while (error == TIERS_CORRUPT && (walk->present != 0 || warm_walk_skip_damage(walk))) {
         if (walk->name.bytes[1] != space) {
             return TIERS_NOT_FOUND;
         }

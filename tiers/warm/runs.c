@@ -20,9 +20,9 @@ struct warm_runs *warm_runs_copy(const struct warm_runs *runs)
         return NULL;
     }
     atomic_init(&copy->references, 1);
-    warm_name_set(&copy->hand.next, TIERS_SPACE_USER, NULL, 0);
+    warm_name_set(&copy->progress.next, TIERS_SPACE_USER, NULL, 0);
     if (runs != NULL) {
-        copy->hand = runs->hand;
+        copy->progress = runs->progress;
         copy->transaction = runs->transaction;
         copy->has_kept = runs->has_kept;
         copy->totals = runs->totals;
@@ -65,7 +65,7 @@ void warm_runs_insert(struct warm_runs *runs, size_t at, const struct warm_run *
     memmove(&runs->runs[at + 1], &runs->runs[at], (runs->n++ - at) * sizeof(*run));
     runs->runs[at] = *run;
     if (run->filter != NULL) {
-        run->filter->since = runs->hand;
+        run->filter->since = runs->progress;
     }
 }
 
@@ -83,10 +83,10 @@ void warm_runs_tidy(struct warm_runs *runs)
 }
 
 /* Returns how often the major merge has passed the key, when it is at this position. */
-static uint64_t passes(const struct warm_hand *hand, const MDB_val *key)
+static uint64_t passes(const struct warm_merge_progress *progress, const MDB_val *key)
 {
-    const MDB_val next = warm_name_key(&hand->next);
-    return hand->rounds + (hand->next.len > 0 && warm_val_compare(key, &next) < 0);
+    const MDB_val next = warm_name_key(&progress->next);
+    return progress->rounds + (progress->next.len > 0 && warm_val_compare(key, &next) < 0);
 }
 
 /* Tests the Bloom filters of all runs. No test depends on another, so the CPU overlaps their cache
@@ -100,7 +100,7 @@ uint64_t warm_runs_select(const struct warm_runs *runs, const MDB_val *key)
         const struct warm_run *run = &runs->runs[i];
         selected |= (uint64_t)(run->is_filtered ? warm_filter_has(run->filter, hash) : true) << i;
     }
-    const uint64_t passed = selected > 1 ? passes(&runs->hand, key) : 0;
+    const uint64_t passed = selected > 1 ? passes(&runs->progress, key) : 0;
     for (uint64_t rest = selected & ~UINT64_C(1); rest != 0 && passed > 0; rest &= rest - 1) {
         const int i = __builtin_ctzll(rest);
         selected ^= (uint64_t)(passes(&runs->runs[i].filter->since, key) < passed) << i;

@@ -24,7 +24,7 @@
 
 /* The progress of the major merge (warm/merge.h) since the opening. All zeros: the merge has not
  * begun. */
-struct warm_hand {
+struct warm_merge_progress {
     uint64_t rounds;
     struct warm_name next; /* The next key to merge */
 };
@@ -57,7 +57,7 @@ struct warm_runs {
     struct warm_totals totals;
     size_t n;
     struct warm_run runs[WARM_RUNS_MAX]; /* The oldest first */
-    struct warm_hand hand;               /* Progress of the major merge. Not stored */
+    struct warm_merge_progress progress; /* Progress of the major merge. Not stored */
 };
 
 /* Returns a copy of `runs` with one reference, or an empty list if `runs` is NULL. Returns NULL if

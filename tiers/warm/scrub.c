@@ -10,20 +10,20 @@
  * 4. After the last tree, compare the running sum with the stored sum.
  *
  * A damaged value is reported through a callback, and the step goes on. A damaged block or item
- * fails the step with TIERS_CORRUPT, unless warm_scrub_endure was called. A damaged branch or leaf
+ * fails the step with TIERS_CORRUPT, unless warm_scrub_tolerate was called. A damaged branch or leaf
  * page always fails it.
  */
 #include "warm/scrub.h"
 
 #include "base/file.h"
 #include "record/record.h"
+#include "warm/duplicates.h"
 #include "warm/find.h"
+#include "warm/hidden_keys.h"
 #include "warm/item.h"
-#include "warm/namer.h"
 #include "warm/pages.h"
 #include "warm/private.h"
 #include "warm/slack.h"
-#include "warm/twins.h"
 #include "warm/vital.h"
 
 #include <assert.h>
@@ -64,15 +64,15 @@ struct warm_scrub {
     void *context;
     /* Whether damaged blocks and items are tolerated, and whether one was met. After that, the sum
      * is not compared. */
-    bool endures, has_endured;
+    bool tolerates, has_tolerated;
     bool lacks_rows; /* Rows of the tree "values" may be damaged or missing */
     uint64_t n_items_damaged;
     unsigned char run; /* Run id of the block that is being checked */
-    struct warm_namer namer;
+    struct warm_hidden_keys hidden_keys;
 
-    unsigned tree;                           /* The current tree */
-    unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The last key that was checked */
-    size_t hand_len;                         /* 0: no key of this tree was checked yet */
+    unsigned tree;                                   /* The current tree */
+    unsigned char last_checked[TIERS_KEY_BYTES_MAX]; /* The last key that was checked */
+    size_t last_checked_len;                         /* 0: no key of this tree was checked yet */
     uint64_t sum; /* Sum over the rows checked so far, as of the last commit */
 };
 
@@ -129,7 +129,7 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
         error = warm_error(errno);
         goto failed;
     }
-    scrub->warm = scrub->namer.warm = warm;
+    scrub->warm = scrub->hidden_keys.warm = warm;
     scrub->wipes = wipes;
     scrub->lacks_rows = warm_is_inexact(warm);
     *ret_scrub = scrub;
@@ -182,18 +182,19 @@ static int tree_keys_compare(unsigned tree, const MDB_val *a, const MDB_val *b)
     return warm_val_compare(a, b);
 }
 
-static MDB_val hand_get(const struct warm_scrub *scrub)
+static MDB_val last_checked_get(const struct warm_scrub *scrub)
 {
-    return (MDB_val){.mv_data = (void *)(uintptr_t)scrub->hand, .mv_size = scrub->hand_len};
+    return (MDB_val){.mv_data = (void *)(uintptr_t)scrub->last_checked,
+                     .mv_size = scrub->last_checked_len};
 }
 
 static bool is_passed(const struct warm_scrub *scrub, unsigned tree, const void *key,
                       size_t key_len)
 {
-    MDB_val hand = hand_get(scrub);
+    MDB_val last_checked = last_checked_get(scrub);
     MDB_val this = {.mv_data = (void *)(uintptr_t)key, .mv_size = key_len};
-    return tree < scrub->tree ||
-           (tree == scrub->tree && hand.mv_size > 0 && tree_keys_compare(tree, &this, &hand) <= 0);
+    return tree < scrub->tree || (tree == scrub->tree && last_checked.mv_size > 0 &&
+                                  tree_keys_compare(tree, &this, &last_checked) <= 0);
 }
 
 /* Compares the row with the scrubber's position. A long key counts as checked once its leaf row
@@ -279,25 +280,25 @@ static int scrubbed_free_list_check(struct warm_scrub *scrub, uint64_t number, c
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context)
 {
     scrub->damaged = damaged;
-    scrub->context = scrub->namer.context = context;
+    scrub->context = scrub->hidden_keys.context = context;
 }
 
-void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden)
+void warm_scrub_tolerate(struct warm_scrub *scrub, warm_scrub_hidden hidden)
 {
-    scrub->endures = true;
-    scrub->namer.tell = hidden;
+    scrub->tolerates = true;
+    scrub->hidden_keys.report = hidden;
 }
 
 /* Returns 0 in place of `error` if this damage to a block or an item is tolerated, and records it.
  * That is safe because every reader of the block or item detects the damage itself. The error text
  * is already written. */
-static int damage_pass(struct warm_scrub *scrub, int error)
+static int tolerate_if_allowed(struct warm_scrub *scrub, int error)
 {
-    if (!scrub->endures || scrub->tree < VALUES || error != TIERS_CORRUPT) {
+    if (!scrub->tolerates || scrub->tree < VALUES || error != TIERS_CORRUPT) {
         return error;
     }
     scrub->lacks_rows |= scrub->tree == VALUES;
-    scrub->has_endured = scrub->piece.index_damaged = true;
+    scrub->has_tolerated = scrub->piece.index_damaged = true;
     return 0;
 }
 
@@ -328,7 +329,7 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
      * space byte in a row of the tree "values". */
     if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
         scrub->n_items_damaged++;
-        return damage_pass(
+        return tolerate_if_allowed(
             scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
     *sum += item.digest;
@@ -375,7 +376,7 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
      * key, but the block that refers to the row still has it. */
     if (scrub->tree == BLOCKS &&
         (entry->is_elsewhere ? scrub->lacks_rows : scrub->n_items_damaged > n_before)) {
-        warm_namer_item_doubt(&scrub->namer, &entry->key);
+        warm_hidden_keys_on_suspect_item(&scrub->hidden_keys, &entry->key);
     }
     return error;
 }
@@ -391,11 +392,11 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
     bool is_intact = warm_block_open(name, data, &block) == 0;
     int error = 0;
     last.bytes[0] = *(const unsigned char *)name->mv_data;
-    scrub->run = is_intact ? *(const unsigned char *)name->mv_data % WARM_TWIN_RUN : 0;
+    scrub->run = is_intact ? *(const unsigned char *)name->mv_data % WARM_DUPLICATE_RUN : 0;
     while (error == 0 && is_intact && !warm_block_is_at_end(&block)) {
         is_intact = warm_block_next(&block, &last, &entry) == 0;
         if (is_intact) {
-            warm_namer_entry_pass(&scrub->namer, &last);
+            warm_hidden_keys_on_entry(&scrub->hidden_keys, &last);
             error = entry_check(scrub, number, &entry);
         }
     }
@@ -404,10 +405,10 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
         if (warm_block_is_misnamed(data)) {
             return error;
         }
-        warm_namer_block_fail(&scrub->namer, name, data);
-        return damage_pass(scrub, error);
+        warm_hidden_keys_on_damaged_block(&scrub->hidden_keys, name, data);
+        return tolerate_if_allowed(scrub, error);
     }
-    warm_namer_block_pass(&scrub->namer, name);
+    warm_hidden_keys_on_sound_block(&scrub->hidden_keys, name);
     *sum += block.check;
     return error;
 }
@@ -420,7 +421,7 @@ static int scrubbed_value_check(struct warm_scrub *scrub, uint64_t number, const
         return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
     }
     if (warm_value_row_decode(data, &entry) != 0) {
-        return damage_pass(
+        return tolerate_if_allowed(
             scrub, warm_pages_damaged(&scrub->pages, number, "has a row that fails its check"));
     }
     *sum += warm_segment_id(key);
@@ -498,8 +499,8 @@ static int value_reserve(struct warm_scrub *scrub, size_t bytes)
 }
 
 /* Reads data from overflow pages. */
-static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struct warm_node *node,
-                          MDB_val *ret_data)
+static int overflow_read(struct warm_scrub *scrub, uint64_t number, const struct warm_node *node,
+                         MDB_val *ret_data)
 {
     struct warm_pages *pages = &scrub->pages;
     uint32_t page_bytes = pages->meta.page_bytes;
@@ -520,13 +521,13 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
     /* A zeroed sector destroys the page header together with the row. Accept the damaged header
      * only if the row fails its checksum too: such a row is never deleted, so LMDB never uses the
      * header. */
-    if (error == TIERS_CORRUPT && scrub->endures && scrub->tree >= VALUES &&
+    if (error == TIERS_CORRUPT && scrub->tolerates && scrub->tree >= VALUES &&
         !warm_long_is_row(&node->key)) {
         struct warm_block block;
         memset(scrub->value + page_bytes, 0, (n - 1) * page_bytes);
         *ret_data = warm_val(scrub->value + PAGE_HEADER_BYTES, node->data_len);
         if (scrub->tree == VALUES) {
-            return warm_value_row_holds(ret_data) ? error : 0;
+            return warm_value_row_is_sound(ret_data) ? error : 0;
         }
         return warm_block_open(&node->key, ret_data, &block) == 0 ? error : 0;
     }
@@ -551,7 +552,7 @@ static int node_check(struct warm_scrub *scrub, uint64_t number, const struct wa
     MDB_val data = {.mv_size = node->data_len, .mv_data = (void *)(uintptr_t)node->data};
     int error = 0;
     if (node->flags == NODE_ELSEWHERE) {
-        error = elsewhere_read(scrub, number, node, &data);
+        error = overflow_read(scrub, number, node, &data);
     } else if (node->flags != 0) {
         error = warm_pages_damaged(&scrub->pages, number, "has a node of kind %u", node->flags);
     }
@@ -582,11 +583,12 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
     const struct level *leaf = &scrub->levels[scrub->depth - 1];
     uint64_t number = number_get(leaf->page, 0, 8);
     uint64_t sum = 0;
-    MDB_val hand = hand_get(scrub);
+    MDB_val last_checked = last_checked_get(scrub);
     MDB_val last = {0};
     for (size_t i = 0; i < leaf->n; i++) {
         struct warm_node node = warm_page_node(&scrub->pages, leaf->page, i, false);
-        if (hand.mv_size > 0 && tree_keys_compare(scrub->tree, &node.key, &hand) <= 0) {
+        if (last_checked.mv_size > 0 &&
+            tree_keys_compare(scrub->tree, &node.key, &last_checked) <= 0) {
             continue;
         }
         int error = node_check(scrub, number, &node, &sum);
@@ -599,8 +601,8 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
         }
     }
     if (last.mv_size > 0) {
-        memcpy(scrub->hand, last.mv_data, last.mv_size);
-        scrub->hand_len = last.mv_size;
+        memcpy(scrub->last_checked, last.mv_data, last.mv_size);
+        scrub->last_checked_len = last.mv_size;
         scrub->sum += sum;
     }
     return 0;
@@ -633,17 +635,17 @@ static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
     return 0;
 }
 
-/* Descends from the page at `level` to a leaf: with `to_hand` to the leaf of the last checked key,
+/* Descends from the page at `level` to a leaf: with `to_last_checked` to the leaf of the last checked key,
  * otherwise to the first leaf. */
-static int leaf_enter(struct warm_scrub *scrub, unsigned level, bool to_hand)
+static int leaf_enter(struct warm_scrub *scrub, unsigned level, bool to_last_checked)
 {
-    MDB_val hand = hand_get(scrub);
+    MDB_val last_checked = last_checked_get(scrub);
     int error = 0;
     for (; error == 0 && level + 1 < scrub->depth; level++) {
         struct level *at = &scrub->levels[level];
-        while (to_hand && hand.mv_size > 0 && at->at + 1 < at->n) {
+        while (to_last_checked && last_checked.mv_size > 0 && at->at + 1 < at->n) {
             MDB_val next = warm_page_node(&scrub->pages, at->page, at->at + 1, true).key;
-            if (tree_keys_compare(scrub->tree, &next, &hand) > 0) {
+            if (tree_keys_compare(scrub->tree, &next, &last_checked) > 0) {
                 break;
             }
             at->at++;
@@ -773,10 +775,10 @@ static int scrub_pass_end(struct warm_scrub *scrub)
 {
     uint64_t sum = scrub->sum;
     scrub->tree = 0;
-    scrub->namer.passed.len = 0;
+    scrub->hidden_keys.last_sound.len = 0;
     scrub->sum = 0;
     warm_vital_save(scrub->warm, true);
-    if (scrub->wipes || scrub->has_endured || sum == scrub->warm->runs->totals.sum) {
+    if (scrub->wipes || scrub->has_tolerated || sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;
     }
     snprintf(scrub->error_text, sizeof(scrub->error_text),
@@ -797,7 +799,7 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
     while (error == 0 && !step_is_full(scrub, bytes)) {
         error = tree_scrub(scrub, &trees[scrub->tree], bytes);
         if (error == TIERS_NOT_FOUND) {
-            scrub->hand_len = 0;
+            scrub->last_checked_len = 0;
             scrub->tree++;
             error = 0;
             if (scrub->tree == N_TREES) {

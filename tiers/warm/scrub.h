@@ -34,7 +34,7 @@ struct warm_scrub_piece {
     uint64_t values_damaged;   /* Inline values that do not fit their digest. */
     uint64_t values_hidden;    /* Damaged values that a newer run has replaced. They do no harm */
     uint64_t damaged_revision; /* Revision of the first damaged value that is not replaced */
-    bool index_damaged;        /* A damaged block or item was tolerated: see warm_scrub_endure */
+    bool index_damaged;        /* A damaged block or item was tolerated: see warm_scrub_tolerate */
     bool dictionaries_damaged;
 };
 
@@ -55,7 +55,7 @@ void warm_scrub_close(struct warm_scrub *scrub); /* NULL is ignored */
 typedef void (*warm_scrub_hidden)(void *context, const struct tiers_hidden *hidden);
 /* Makes later steps tolerate blocks and items that fail their checksums. warm_scrub_error_text
  * describes the last such damage. `hidden` may be NULL. */
-void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden);
+void warm_scrub_tolerate(struct warm_scrub *scrub, warm_scrub_hidden hidden);
 
 /* Checks about `bytes` more, and always sets *ret_piece. Returns 0 if more remains, and
  * TIERS_NOT_FOUND when the pass is complete; the next call then begins another.

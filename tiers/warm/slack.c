@@ -45,8 +45,8 @@ static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page
         return rc;
     }
     while ((rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
-        unsigned char *behind = (unsigned char *)data.mv_data + data.mv_size;
-        end = end == NULL || behind > end ? behind : end;
+        unsigned char *node_end = (unsigned char *)data.mv_data + data.mv_size;
+        end = end == NULL || node_end > end ? node_end : end;
     }
     mdb_cursor_close(cursor);
     if (rc != MDB_NOTFOUND || end == NULL) {

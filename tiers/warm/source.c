@@ -2,10 +2,10 @@
  * these steps:
  *
  * 1. Find the next block of the run, and prefetch later ones.
- * 2. If the block is damaged and has a duplicate (warm/twins.h), take the duplicate.
+ * 2. If the block is damaged and has a duplicate (warm/duplicates.h), take the duplicate.
  * 3. Verify the block's checksum, and that damage hides no block before it (warm/gaps.h).
  *
- * Damage ends the iteration with TIERS_CORRUPT. Only a view with `passes_damage` goes on with the
+ * Damage ends the iteration with TIERS_CORRUPT. Only a view with `skips_damage` goes on with the
  * next block.
  *
  * The kernel's own read-ahead is off, because look-ups need single pages, and the blocks of a run
@@ -15,10 +15,10 @@
 #include "warm/source.h"
 
 #include "base/prefetch.h"
+#include "warm/duplicates.h"
 #include "warm/gaps.h"
 #include "warm/page_cache.h"
 #include "warm/private.h"
-#include "warm/twins.h"
 
 #define FETCH_AFTER_BLOCKS 3
 #define FETCHED_MAX        128
@@ -64,15 +64,15 @@ static void blocks_fetch(struct warm_source *source, struct warm_view *view)
 
 /* Enters the block for the key in source->name, by the steps at the top of this file. Returns
  * TIERS_NOT_FOUND at the end of the run. */
-static int block_enter(struct warm_source *source, struct warm_view *view, bool behind)
+static int block_enter(struct warm_source *source, struct warm_view *view, bool strictly_after)
 {
     const MDB_val from = warm_val(source->name.bytes, source->name.len);
     const MDB_val key = warm_name_key(&source->name);
     MDB_val data;
     source->block_name = from;
-    int error = warm_find_block(view, behind, &source->block_name, &data);
+    int error = warm_find_block(view, strictly_after, &source->block_name, &data);
     if (error == TIERS_NOT_FOUND) {
-        const int gap_error = warm_gap_check(view, &from, behind, &(MDB_val){0});
+        const int gap_error = warm_gap_check(view, &from, strictly_after, &(MDB_val){0});
         if (gap_error) {
             return gap_error;
         }
@@ -84,11 +84,11 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
         blocks_fetch(source, view);
     }
     MDB_val chosen = source->block_name;
-    if (warm_twin_is_possible(&chosen)) {
-        warm_twin_choose(view,
-                         warm_key_space(&key) == TIERS_SPACE_SYSTEM || source->copy != NULL ||
-                             view->passes_damage,
-                         &chosen, &data);
+    if (warm_duplicate_is_possible(&chosen)) {
+        warm_duplicate_choose(view,
+                              warm_key_space(&key) == TIERS_SPACE_SYSTEM || source->copy != NULL ||
+                                  view->skips_damage,
+                              &chosen, &data);
     }
     if (source->copy != NULL && data.mv_size <= WARM_WIDE_BYTES_MAX) {
         data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
@@ -101,12 +101,12 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
         return error;
     }
     if (!warm_block_spans(&source->block, &source->block_name, &key)) {
-        error = warm_gap_check(view, &from, behind, &source->block_name);
+        error = warm_gap_check(view, &from, strictly_after, &source->block_name);
         if (error) {
             return error;
         }
     }
-    if (!behind) {
+    if (!strictly_after) {
         return warm_block_next(&source->block, &source->name, &source->entry);
     }
     error = warm_block_seek(&source->block, &key, &source->name, &source->entry);
@@ -116,7 +116,7 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
 
 /* Moves to the row of an earlier format for the key in source->name. The system keys follow the
  * user keys. */
-static int row_enter(struct warm_source *source, struct warm_view *view, bool behind)
+static int row_enter(struct warm_source *source, struct warm_view *view, bool strictly_after)
 {
     const MDB_val from = warm_name_key(&source->name);
     enum tiers_space space = warm_key_space(&from);
@@ -124,7 +124,7 @@ static int row_enter(struct warm_source *source, struct warm_view *view, bool be
     if (space >= WARM_SPACE_KEPT) {
         return TIERS_NOT_FOUND;
     }
-    int rc = warm_table_seek(view, (enum warm_tree)space, behind, &key, &item);
+    int rc = warm_table_seek(view, (enum warm_tree)space, strictly_after, &key, &item);
     if (rc == MDB_NOTFOUND && space == TIERS_SPACE_USER) {
         space = TIERS_SPACE_SYSTEM;
         key.mv_size = 0;
@@ -143,17 +143,17 @@ static int row_enter(struct warm_source *source, struct warm_view *view, bool be
 }
 
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
-                      bool behind)
+                      bool strictly_after)
 {
     warm_name_key_set(&source->name, key);
     const bool has_rows = source->name.bytes[0] == WARM_SOURCE_ROWS;
     int error;
     if (has_rows) {
-        error = row_enter(source, view, behind);
+        error = row_enter(source, view, strictly_after);
     } else {
-        error = block_enter(source, view, behind);
+        error = block_enter(source, view, strictly_after);
     }
-    while (error == TIERS_CORRUPT && view->passes_damage && !has_rows) {
+    while (error == TIERS_CORRUPT && view->skips_damage && !has_rows) {
         const MDB_val from = warm_name_key(&source->name),
                       last = warm_key_plain(&source->block_name);
         if (last.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&last, &from) <= 0) {

@@ -11,7 +11,7 @@
 
 struct warm_source {
     bool is_done; /* The source has no current entry */
-    /* A damaged block was skipped, in a view with `passes_damage`. The caller resets this flag. */
+    /* A damaged block was skipped, in a view with `skips_damage`. The caller resets this flag. */
     bool has_passed;
     struct warm_entry entry; /* The current entry */
     struct warm_block block;
@@ -25,11 +25,11 @@ struct warm_source {
 };
 
 void warm_source_begin(struct warm_source *source, uint8_t run);
-/* Positions the source. With `behind`, moves to the first entry above `key`. Otherwise moves to the
+/* Positions the source. With `strictly_after`, moves to the first entry above `key`. Otherwise moves to the
  * start of the first block that ends at or after `key`, so the entry may be below `key`. Among
  * rows, which have no blocks, it then moves to the first row at or after `key`. */
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
-                      bool behind);
+                      bool strictly_after);
 
 static inline int warm_source_next(struct warm_source *source, struct warm_view *view)
 {

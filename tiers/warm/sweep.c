@@ -47,7 +47,7 @@ int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary)
     int error = warm_dictionaries_add(&warm->dictionaries, dictionary);
     if (error == 0) {
         warm->dictionaries_due = true;
-        warm_census_pass_add(&warm->census);
+        warm_sweep_state_pass_add(&warm->sweep_state);
     }
     return error;
 }
@@ -63,16 +63,16 @@ void warm_samples_forget(struct warm *warm)
     warm->encoder.samples = NULL;
 }
 
-int warm_dictionaries_judge(struct warm *warm)
+int warm_dictionaries_retire_if_needed(struct warm *warm)
 {
     struct warm_dictionaries *set = &warm->dictionaries;
     int error = 0;
     for (unsigned i = 0; i < set->n && error == 0; i++) {
-        error = warm_origins_find(warm, set->checksums[i]);
+        error = warm_sample_keys_find(warm, set->checksums[i]);
     }
     if (error == TIERS_NOT_FOUND) {
         set->are_retiring = true;
-        warm_census_pass_add(&warm->census);
+        warm_sweep_state_pass_add(&warm->sweep_state);
     }
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -90,17 +90,18 @@ int warm_dictionaries_drop(struct warm *warm)
     int error = warm_transaction_begin(warm, &write);
     if (error == 0 && (error = warm_write_commit(write)) == 0) {
         warm->dictionaries.are_retiring = false;
-        warm->encoder.trainings_in_vain = 0;
-        warm_census_pass_add(&warm->census);
+        warm->encoder.failed_trainings = 0;
+        warm_sweep_state_pass_add(&warm->sweep_state);
     }
     return error;
 }
 
 bool warm_sweep_due(const struct warm *warm)
 {
-    const struct warm_census *census = &warm->census;
-    return census->passes > 0 || warm->dictionaries_due ||
-           (atomic_load(&warm->compresses) && !census->compresses && census->sums.value_bytes > 0);
+    const struct warm_sweep_state *sweep_state = &warm->sweep_state;
+    return sweep_state->passes > 0 || warm->dictionaries_due ||
+           (atomic_load(&warm->compresses) && !sweep_state->compresses &&
+            sweep_state->sums.value_bytes > 0);
 }
 
 struct sweep {
@@ -111,7 +112,8 @@ struct sweep {
 
 static bool may_shrink(const struct warm_write *write, const struct warm_item *item)
 {
-    if (!write->census.compresses || item->cold || write->view.warm->dictionaries.are_retiring) {
+    if (!write->sweep_state.compresses || item->cold ||
+        write->view.warm->dictionaries.are_retiring) {
         return false;
     }
     return item->frame == NULL || (item->value_len <= COLD_DICTIONARY_VALUE_MAX &&
@@ -124,11 +126,11 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
 {
     struct warm_write *write = sweep->write;
     struct warm *warm = write->view.warm;
-    struct warm_census *census = &write->census;
-    memcpy(census->hand, key->mv_data, key->mv_size);
-    census->hand_len = key->mv_size;
-    if (!census->counted) {
-        warm_census_follow(census, TIERS_SPACE_USER, key, item, 1);
+    struct warm_sweep_state *sweep_state = &write->sweep_state;
+    memcpy(sweep_state->last_key, key->mv_data, key->mv_size);
+    sweep_state->last_key_len = key->mv_size;
+    if (!sweep_state->counted) {
+        warm_sweep_state_count(sweep_state, TIERS_SPACE_USER, key, item, 1);
     }
     sweep->work_bytes += key->mv_size + warm_item_size(item);
     const bool must_change = warm->dictionaries.are_retiring && item->dictionary != 0;
@@ -157,7 +159,7 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
 /* Sweeps about STEP_BYTES of items. Ends the pass after the last key. */
 static int pass_continue(struct warm_write *write)
 {
-    struct warm_census *census = &write->census;
+    struct warm_sweep_state *sweep_state = &write->sweep_state;
     struct sweep sweep = {.write = write};
     int error = warm_read_open(write->view.warm, &sweep.read);
     if (error) {
@@ -168,8 +170,8 @@ static int pass_continue(struct warm_write *write)
         const void *key = NULL;
         size_t key_len = 0;
         struct warm_item item;
-        error = warm_next_readable(sweep.read, TIERS_SPACE_USER, census->hand, census->hand_len,
-                                   &key, &key_len, &item);
+        error = warm_next_readable(sweep.read, TIERS_SPACE_USER, sweep_state->last_key,
+                                   sweep_state->last_key_len, &key, &key_len, &item);
         if (error) {
             break;
         }
@@ -178,9 +180,9 @@ static int pass_continue(struct warm_write *write)
     }
     warm_read_close(sweep.read);
     if (error == TIERS_NOT_FOUND) {
-        census->passes--;
-        census->counted = true;
-        census->hand_len = 0;
+        sweep_state->passes--;
+        sweep_state->counted = true;
+        sweep_state->last_key_len = 0;
     }
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -192,7 +194,7 @@ int warm_sweep_step(struct warm *warm)
     if (error) {
         return error;
     }
-    if (write->census.passes > 0) {
+    if (write->sweep_state.passes > 0) {
         error = pass_continue(write);
     }
     if (error) {

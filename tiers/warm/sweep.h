@@ -3,7 +3,7 @@
  *
  * A pass of the sweep goes through the user keys, and compresses the values that were written without
  * compression or without the newest dictionary. One pass is due when compression begins, and one after
- * each new dictionary. A pass also counts the values of an index that has no sums (warm/census.h).
+ * each new dictionary. A pass also counts the values of an index that has no sums (warm/sweep_state.h).
  * It continues after a restart.
  */
 #ifndef TIERS_WARM_SWEEP_H
@@ -33,7 +33,7 @@ void warm_samples_forget(struct warm *warm);
 /* Starts to *retire* all dictionaries if one of them has no row of sample keys (warm/purge.h). New
  * frames then use no dictionary, and a pass is scheduled to rewrite the frames that do. A restart
  * forgets this state. The errors are those of warm_read_begin. */
-int warm_dictionaries_judge(struct warm *warm);
+int warm_dictionaries_retire_if_needed(struct warm *warm);
 bool warm_dictionaries_are_retiring(const struct warm *warm);
 /* Removes all dictionaries. Call it only when no run of any snapshot needs them. The next pass
  * gathers samples for a new dictionary. The errors are those of warm_write_commit; retry after an

@@ -50,11 +50,11 @@ int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_ke
     return warm_cursor_get(view->cursors[tree], ret_key, ret_data, MDB_NEXT);
 }
 
-static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
-                      MDB_val *ret_data)
+static int short_seek(struct warm_view *view, enum warm_tree tree, bool strictly_after,
+                      MDB_val *key, MDB_val *ret_data)
 {
     const MDB_val from = warm_short_bound(key);
-    behind |= from.mv_size < key->mv_size;
+    strictly_after |= from.mv_size < key->mv_size;
     *key = from;
     int rc = cursor_prepare(view, tree);
     if (rc != 0) {
@@ -65,7 +65,7 @@ static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, 
     if (rc != 0) {
         return rc;
     }
-    if (behind && warm_val_compare(key, &from) == 0) {
+    if (strictly_after && warm_val_compare(key, &from) == 0) {
         rc = warm_table_step(view, tree, key, ret_data);
         if (rc != 0) {
             return rc;
@@ -74,17 +74,17 @@ static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, 
     return key->mv_size == 0 ? MDB_CORRUPTED : 0;
 }
 
-int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
+int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool strictly_after, MDB_val *key,
                     MDB_val *ret_data)
 {
     const MDB_val from = *key;
-    const int rc = short_seek(view, tree, behind, key, ret_data);
+    const int rc = short_seek(view, tree, strictly_after, key, ret_data);
     if (!atomic_load(&view->warm->has_long_keys[tree]) || (rc != 0 && rc != MDB_NOTFOUND)) {
         return rc;
     }
     const struct warm_long_keys keys = warm_table_long_keys(view, tree);
     MDB_val long_key, long_data;
-    const int long_rc = warm_long_seek(&keys, &from, behind, &long_key, &long_data);
+    const int long_rc = warm_long_seek(&keys, &from, strictly_after, &long_key, &long_data);
     if (long_rc == 0 && (rc != 0 || warm_val_compare(&long_key, key) < 0)) {
         *key = long_key;
         *ret_data = long_data;

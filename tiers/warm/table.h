@@ -23,14 +23,15 @@ struct warm_view {
     struct warm_runs *runs;
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
-    struct warm_leaves *leaves; /* Blocks read without the page cache (warm/leaves.h), or NULL */
+    struct warm_direct_pages
+        *direct; /* Blocks read without the page cache (warm/direct_read.h), or NULL */
     struct warm_finger *finger; /* End of the last look-up (warm/find.h), or NULL */
     /* Results of a batch (warm/batch.h), or NULL. Freed with the snapshot. */
     struct warm_batch *batch;
     /* Reads skip damaged blocks, and do not check gaps (warm/gaps.h). This serves
      * recover/readable.h, which detects losses by counting the entries of each run. */
-    bool passes_damage;
-    bool twins_differ; /* A row that was read differs from its duplicate (warm/twins.h) */
+    bool skips_damage;
+    bool duplicates_differ; /* A row that was read differs from its duplicate (warm/duplicates.h) */
     /* The pairs of leaves that warm/gaps.c has checked, each hashed with the transaction id. */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED];
     /* An optional cache for one transaction, so that warm/gaps.c need not check a page twice. It
@@ -42,9 +43,9 @@ struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum wa
 
 int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
                    MDB_val *ret_data);
-/* Finds the first row at or after *key, or strictly after it if `behind` is set. *key may be empty,
+/* Finds the first row at or after *key, or strictly after it if `strictly_after` is set. *key may be empty,
  * and is replaced by the row's key. */
-int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
+int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool strictly_after, MDB_val *key,
                     MDB_val *ret_data);
 /* Moves to the row after the one that the last call has found. Leaves out long keys. */
 int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_key,

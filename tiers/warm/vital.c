@@ -19,9 +19,9 @@
 #include "base/file.h"
 #include "base/number.h"
 #include "tiers/reindex.h"
+#include "warm/duplicates.h"
 #include "warm/pages.h"
 #include "warm/private.h"
-#include "warm/twins.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -69,10 +69,10 @@ static const struct part parts[] = {
     {.tree = WARM_META_TREE, .to = {1, {0xFF}}},
     {.tree = WARM_SEGMENTS_TREE},
     {.tree = WARM_SYSTEM_TREE},
-    {WARM_BLOCKS_TREE, {1, {WARM_TWIN_RUN}}, {1, {0xFF}}},
+    {WARM_BLOCKS_TREE, {1, {WARM_DUPLICATE_RUN}}, {1, {0xFF}}},
     /* Duplicates with long names, reached through their first links (warm/long_keys.h) */
-    {WARM_BLOCKS_TREE, {9, {0xFF, [8] = WARM_TWIN_RUN}}, {8, {0xFF, [7] = 1}}},
-    {.tree = WARM_VALUES_TREE, .from = {1, {WARM_TWIN_VALUE >> 56}}},
+    {WARM_BLOCKS_TREE, {9, {0xFF, [8] = WARM_DUPLICATE_RUN}}, {8, {0xFF, [7] = 1}}},
+    {.tree = WARM_VALUES_TREE, .from = {1, {WARM_DUPLICATE_VALUE >> 56}}},
     {.tree = NULL}};
 
 static const MDB_val seed = {0};

@@ -1,5 +1,5 @@
 /* Keeps copies of the *vital pages*, on which all keys depend, in the file "vital" beside the
- * index. Only a node without peers does so (warm/twins.h).
+ * index. Only a node without peers does so (warm/duplicates.h).
  *
  * LMDB writes the pages of a transaction side by side. So one damaged stretch of its file can
  * destroy both meta pages, the top of every tree, or a row together with its duplicate. The file

@@ -17,7 +17,7 @@
 #include <stdlib.h>
 
 /* A walk that skips this many deleted keys in a row requests a merge of their range. */
-#define LITTER_KEYS 1024
+#define TOMBSTONES_REPORTED_MIN 1024
 
 void warm_walk_free(struct warm_walk *walk)
 {
@@ -51,7 +51,7 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
 }
 
 /* Advances each source whose bit is set in `passed`. */
-static int sources_pass(struct warm_walk *walk, struct warm_view *view, uint64_t passed)
+static int sources_advance(struct warm_walk *walk, struct warm_view *view, uint64_t passed)
 {
     int error = 0;
     for (; passed != 0 && error == 0; passed &= passed - 1) {
@@ -64,7 +64,7 @@ static int sources_pass(struct warm_walk *walk, struct warm_view *view, uint64_t
     return error;
 }
 
-bool warm_walk_pass_damage(struct warm_walk *walk)
+bool warm_walk_skip_damage(struct warm_walk *walk)
 {
     const MDB_val after = warm_name_key(&walk->name);
     if (walk->failed == NULL || walk->failed->name.bytes[0] == WARM_SOURCE_ROWS) {
@@ -89,7 +89,7 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
     if (present != 0 && name->bytes[1] == space && name->len == 2 + after->mv_size &&
         (after->mv_data == name->bytes + 2 ||
          memcmp(after->mv_data, name->bytes + 2, after->mv_size) == 0)) {
-        error = sources_pass(walk, view, present);
+        error = sources_advance(walk, view, present);
     } else {
         warm_name_set(name, space, after->mv_data, after->mv_size);
         error = sources_seek(walk, view);
@@ -111,14 +111,14 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
             break;
         }
         deleted++;
-        error = sources_pass(walk, view, least);
+        error = sources_advance(walk, view, least);
     }
     if (error) {
         return error;
     }
     walk->passed += deleted;
-    if (deleted >= LITTER_KEYS) {
-        warm_litter_note(view->warm, name, entry != NULL ? &entry->key : NULL);
+    if (deleted >= TOMBSTONES_REPORTED_MIN) {
+        warm_tombstones_report(view->warm, name, entry != NULL ? &entry->key : NULL);
     }
     if (is_over || entry == NULL || warm_key_space(&entry->key) != space) {
         return TIERS_NOT_FOUND;

@@ -25,6 +25,6 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
                    const MDB_val *after, struct warm_entry *ret_entry);
 /* Skips the damaged block after TIERS_CORRUPT, by setting walk->name to the block's last key.
  * Returns false if no block was the cause. */
-bool warm_walk_pass_damage(struct warm_walk *walk);
+bool warm_walk_skip_damage(struct warm_walk *walk);
 
 #endif

@@ -586,10 +586,10 @@ static int dictionaries_load(struct warm *warm, MDB_txn *txn)
 static int usage_load(struct warm *warm, MDB_txn *txn)
 {
     const struct warm_view view = {.warm = warm, .txn = txn, .runs = warm->runs};
-    warm_census_load(&warm->census, txn, warm->meta,
-                     warm->runs->totals.keys > warm->runs->totals.system_keys);
-    warm->usage.sums = warm->census.sums;
-    atomic_store(&warm->compresses, warm->census.compresses);
+    warm_sweep_state_load(&warm->sweep_state, txn, warm->meta,
+                          warm->runs->totals.keys > warm->runs->totals.system_keys);
+    warm->usage.sums = warm->sweep_state.sums;
+    atomic_store(&warm->compresses, warm->sweep_state.compresses);
     return warm_usage_measure(&view, &warm->usage);
 }
 
@@ -729,14 +729,14 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
 /* Scrubs the whole index, and returns 0 if the engine can serve despite any damage found. A damaged
  * header of an overflow page is acceptable only if its row is damaged too. Such a row is never
  * deleted, whereas deleting a sound row would make LMDB trust the header. */
-static int pages_endure(struct warm *warm, bool *ret_has_damaged_blocks, char *error_text,
-                        size_t error_text_size)
+static int scrub_whole_index(struct warm *warm, bool *ret_has_damaged_blocks, char *error_text,
+                             size_t error_text_size)
 {
     struct warm_scrub *scrub = NULL;
     struct warm_scrub_piece piece = {0};
     int error = warm_scrub_open(warm, &scrub);
     if (error == 0) {
-        warm_scrub_endure(scrub, NULL);
+        warm_scrub_tolerate(scrub, NULL);
         error = warm_scrub_step(scrub, UINT64_MAX, &piece);
         if (*warm_scrub_error_text(scrub) != '\0') {
             error_text_print(error_text, error_text_size, "%s", warm_scrub_error_text(scrub));
@@ -744,17 +744,17 @@ static int pages_endure(struct warm *warm, bool *ret_has_damaged_blocks, char *e
         warm_scrub_close(scrub);
     }
     *ret_has_damaged_blocks = piece.index_damaged || warm->is_inexact;
-    const bool is_endured =
+    const bool is_tolerable =
         piece.index_damaged ? warm->runs->totals.rows == 0 : !warm->has_damaged_pages;
     if (error != TIERS_NOT_FOUND) {
         return error;
     }
-    return is_endured ? 0 : TIERS_CORRUPT;
+    return is_tolerable ? 0 : TIERS_CORRUPT;
 }
 
 /* How much damage an opening accepts: none; damaged blocks and items; or the same, without reading
  * any block. */
-enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
+enum opening { OPEN_SOUND, OPEN_TOLERANT, OPEN_UNREAD };
 
 /* Accepts an index with damaged blocks or items. Returns TIERS_CORRUPT if it still has rows of an
  * earlier format, or if a damaged page makes it unsafe to change. */
@@ -767,7 +767,7 @@ static int damage_accept(struct warm *warm)
     if (!warm->has_damaged_pages) {
         return 0;
     }
-    return pages_endure(warm, &(bool){false}, NULL, 0);
+    return scrub_whole_index(warm, &(bool){false}, NULL, 0);
 }
 
 /* Runs the steps at the top of this file. After a failure the caller closes `warm`. */
@@ -801,7 +801,7 @@ static int index_load(struct warm *warm, const char *directory, uint64_t map_byt
     }
     if (opening != OPEN_UNREAD) {
         error = items_load(warm, directory, error_text, error_text_size);
-        if (opening == OPEN_ENDURED && (error == 0 || error == TIERS_CORRUPT)) {
+        if (opening == OPEN_TOLERANT && (error == 0 || error == TIERS_CORRUPT)) {
             error = damage_accept(warm);
         }
         if (error) {
@@ -857,7 +857,7 @@ int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *
     error_text_print(error_text, error_text_size, "%s/data.mdb does not pass its check", directory);
     int error = warm_open_damaged(directory, &warm, error_text, error_text_size);
     if (error == 0) {
-        error = pages_endure(warm, ret_has_damaged_blocks, error_text, error_text_size);
+        error = scrub_whole_index(warm, ret_has_damaged_blocks, error_text, error_text_size);
         warm_close(warm);
     }
     return error;
@@ -868,11 +868,11 @@ int warm_structure_check(const char *directory)
     return warm_index_check(directory, &(bool){false}, NULL, 0);
 }
 
-int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
-                      struct warm **ret_warm)
+int warm_open_tolerant(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+                       struct warm **ret_warm)
 {
     char ignored[1];
-    return index_open(directory, map_bytes, check_bytes_max, OPEN_ENDURED, ret_warm, ignored,
+    return index_open(directory, map_bytes, check_bytes_max, OPEN_TOLERANT, ret_warm, ignored,
                       sizeof(ignored));
 }
 
@@ -924,7 +924,7 @@ void warm_close(struct warm *warm)
     if (warm->direct_fd >= 0) {
         close(warm->direct_fd);
     }
-    free(warm->moves);
+    free(warm->last_changes);
     warm_runs_release(warm->runs);
     warm_encoder_free(&warm->encoder);
     warm_dictionaries_free(&warm->dictionaries);

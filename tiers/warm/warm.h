@@ -112,14 +112,14 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
               struct warm **ret_warm, char *error_text, size_t error_text_size);
 /* Opens an index for which warm_open has returned TIERS_CORRUPT. Succeeds if only blocks or items
  * are damaged, and LMDB's trees are sound. */
-int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
-                      struct warm **ret_warm);
+int warm_open_tolerant(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+                       struct warm **ret_warm);
 void warm_close(struct warm *warm);
 /* Whether the digests of all items added up to the state hash at opening. If not, keys are lost.
  * True if the file was too large to check. */
 bool warm_adds_up(const struct warm *warm);
 /* Sets whether a user key may be changed although its old item is unreadable, as on a node without
- * peers. The index then also keeps duplicates of important rows (warm/twins.h). Any thread may call
+ * peers. The index then also keeps duplicates of important rows (warm/duplicates.h). Any thread may call
  * it. */
 void warm_overwrite_allow(struct warm *warm, bool is_allowed);
 /* Decides whether a change may go on after the look-up of its old item has failed with `error`. If
@@ -206,7 +206,7 @@ struct warm_residency {
 bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,
                    const void *key, size_t key_len);
 /* The most pages that one warm_pages_fetch can read without the page cache. */
-#define WARM_LEAVES_MAX 16
+#define WARM_DIRECT_PAGES_MAX 16
 /* Reads several pages of the map at once. Prefetches the first `n_cached` into the page cache.
  * Reads the others into private buffers, bypassing that cache, and waits for them. Until the next
  * call or commit, warm_get finds their blocks without the disk. Returns false if no page has
@@ -214,7 +214,7 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
 bool warm_pages_fetch(struct warm_read *read, void *const pages[], size_t n, size_t n_cached);
 /* Frees the resources of warm_pages_fetch. This may block for tens of milliseconds, so several
  * threads should call it in parallel, not one after another. */
-void warm_leaves_free(struct warm_read *read);
+void warm_direct_pages_free(struct warm_read *read);
 /* Starts to read all pages of a long inline value at once. Copying the value would read them one by
  * one. Needs an open snapshot. */
 void warm_value_prefetch(const struct warm_item *item);
@@ -247,11 +247,11 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
  * end. */
 void warm_next_limit(struct warm_read *read, const void *to, size_t to_len);
 /* Returns the number of deleted keys that warm_next has skipped since warm_next_limit. */
-size_t warm_next_passed(const struct warm_read *read);
+size_t warm_next_skipped(const struct warm_read *read);
 
 /* Makes all later reads skip damaged blocks. An older run may then answer for their keys, with
  * outdated items. */
-void warm_read_pass_damage(struct warm_read *read);
+void warm_read_skip_damage(struct warm_read *read);
 /* Works like warm_next, but skips the keys that a damaged block or item makes unreadable. */
 int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
                        size_t after_len, const void **ret_key, size_t *ret_key_len,

@@ -101,10 +101,10 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     write->kept = warm->kept;
     write->next_segment = warm->next_segment;
     write->format = warm->format;
-    write->census = warm->census;
-    if (!write->census.compresses && atomic_load(&warm->compresses)) {
-        write->census.compresses = true;
-        warm_census_pass_add(&write->census);
+    write->sweep_state = warm->sweep_state;
+    if (!write->sweep_state.compresses && atomic_load(&warm->compresses)) {
+        write->sweep_state.compresses = true;
+        warm_sweep_state_pass_add(&write->sweep_state);
     }
     warm_name_set(&write->last, TIERS_SPACE_USER, NULL, 0);
     write->run.id = warm_runs_id_free(runs);
@@ -129,7 +129,7 @@ static int trees_add(struct warm *warm)
     }
     write->format = WARM_FORMAT_RUNS;
     /* Sweep again, because earlier releases left short values uncompressed. */
-    warm_census_pass_add(&write->census);
+    warm_sweep_state_pass_add(&write->sweep_state);
     return warm_write_commit(write);
 }
 
@@ -236,13 +236,13 @@ static int meta_rows_put(struct warm_write *write)
         if (rc != 0) {
             return rc;
         }
-        rc = warm_filter_files_name(&write->view);
+        rc = warm_filter_files_row_put(&write->view);
         if (rc != 0) {
             return rc;
         }
     }
-    write->usage.sums = write->census.sums;
-    return warm_census_put(&write->census, txn, warm->meta);
+    write->usage.sums = write->sweep_state.sums;
+    return warm_sweep_state_put(&write->sweep_state, txn, warm->meta);
 }
 
 /* Writes everything that the transaction still holds in memory, and measures its new usage. */
@@ -295,7 +295,7 @@ int warm_write_commit(struct warm_write *write)
     }
     pthread_mutex_unlock(&warm->mutex);
     if (error == 0) {
-        warm->census = write->census;
+        warm->sweep_state = write->sweep_state;
         warm->dictionaries_due = false;
         atomic_fetch_add(&warm->commits, 1);
         warm_written_count(write, used_bytes);

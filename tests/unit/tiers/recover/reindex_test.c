@@ -10,10 +10,10 @@
 #include "tiers/record/record.h"
 #include "tiers/reindex.h"
 #include "tiers/salvage.h"
+#include "tiers/warm/duplicates.h"
 #include "tiers/warm/layout.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
-#include "tiers/warm/twins.h"
 #include "tiers/warm/vital.h"
 #include "unit/tiers/warm/fixture.h"
 
@@ -144,8 +144,8 @@ static void file_put(const char *path, const void *bytes, size_t n, size_t size)
 static void alone_set(struct fixture *f)
 {
     warm_overwrite_allow(f->warm, true);
-    while (warm_twins_due(f->warm)) {
-        assert_int_equal(warm_twins_step(f->warm, UINT32_MAX), 0);
+    while (warm_duplicates_due(f->warm)) {
+        assert_int_equal(warm_duplicates_step(f->warm, UINT32_MAX), 0);
     }
 }
 
@@ -210,7 +210,7 @@ static size_t keys_expect(struct fixture *f)
     struct warm_read *read = NULL;
     memset(story.n_failed, 0, sizeof(story.n_failed));
     /* Only a sound index may still have rows of an earlier format. */
-    assert_true(warm_open_endured(f->folder, MAP_BYTES, 0, &f->warm) == 0 ||
+    assert_true(warm_open_tolerant(f->folder, MAP_BYTES, 0, &f->warm) == 0 ||
                 warm_open(f->folder, MAP_BYTES, 0, &f->warm, NULL, 0) == 0);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
@@ -683,7 +683,7 @@ static void rows_damage(struct fixture *f, bool is_migrating)
         damage_put(first + (is_zeroed ? 0 : random_below(&story.random, PAGE_BYTES)),
                    is_zeroed ? PAGE_BYTES : 0);
         const int error = reindex(f, &result);
-        /* Without twins, the small blocks of runs lie in their leaves. */
+        /* Without duplicates, the small blocks of runs lie in their leaves. */
         const bool has_blocks =
             is_leaf &&
             (signed char)page[number_get(page, PAGE_HEADER_BYTES, 2) + NODE_HEADER_BYTES] < ' ';

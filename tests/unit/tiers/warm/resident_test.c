@@ -164,13 +164,13 @@ static void blocks_that_are_read_directly_serve_until_the_next_commit(void **sta
     struct fixture *f = *state;
     static struct warm_residency residency;
     struct warm_read *read = NULL;
-    char keys[WARM_LEAVES_MAX][16];
-    void *pages[WARM_LEAVES_MAX];
+    char keys[WARM_DIRECT_PAGES_MAX][16];
+    void *pages[WARM_DIRECT_PAGES_MAX];
     size_t n = 0;
     fill(f);
     forget(f);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
-    for (unsigned i = 0; i < N_KEYS && n < WARM_LEAVES_MAX; i += 10) {
+    for (unsigned i = 0; i < N_KEYS && n < WARM_DIRECT_PAGES_MAX; i += 10) {
         const size_t key_len = key_of(i, keys[n]);
         assert_int_equal(warm_read_begin(read), 0);
         const bool is_there = warm_resident(read, &residency, TIERS_SPACE_USER, keys[n], key_len);
@@ -181,7 +181,7 @@ static void blocks_that_are_read_directly_serve_until_the_next_commit(void **sta
             assert_int_equal(digest_of(read, keys[n]), 77); /* Brings the branches */
         }
     }
-    if (n < WARM_LEAVES_MAX || !warm_pages_fetch(read, pages, n, 0)) {
+    if (n < WARM_DIRECT_PAGES_MAX || !warm_pages_fetch(read, pages, n, 0)) {
         print_message("left out: the file system has no direct reads\n");
         warm_read_close(read);
         skip();

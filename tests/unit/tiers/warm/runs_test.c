@@ -480,7 +480,7 @@ static void a_walk_passes_no_deleted_key_behind_its_limit(void **state)
     assert_int_equal(warm_read_begin(read), 0);
     warm_next_limit(read, "q/00010", 7);
     assert_int_equal(warm_next(read, TIERS_SPACE_USER, "a", 1, &key, &len, &item), TIERS_NOT_FOUND);
-    assert_int_equal(warm_next_passed(read), 10);
+    assert_int_equal(warm_next_skipped(read), 10);
     warm_read_end(read);
     assert_int_equal(warm_read_begin(read), 0);
     assert_int_equal(warm_next(read, TIERS_SPACE_USER, "a", 1, &key, &len, &item), 0);

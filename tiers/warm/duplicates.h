@@ -2,7 +2,7 @@
  * peer has a copy of the state to rebuild it from.
  *
  *   row                                   its duplicate
- *   a block with system keys              the same block, with WARM_TWIN_RUN added to its run id
+ *   a block with system keys              the same block, with WARM_DUPLICATE_RUN added to its run id
  *   a run's first block of kept versions  likewise. Only this block shows where system keys end
  *   a system key's row in "values"        the same row, with the highest bit of its key set
  *   the dictionaries                      see warm/dictionaries.h
@@ -10,18 +10,18 @@
  * A duplicate is deleted in the same transaction as its row. Any row may lack its duplicate, unless
  * the tree "meta" has the empty row "twins". The errors are those of warm/append.h.
  */
-#ifndef TIERS_WARM_TWINS_H
-#define TIERS_WARM_TWINS_H
+#ifndef TIERS_WARM_DUPLICATES_H
+#define TIERS_WARM_DUPLICATES_H
 
 #include "warm/block.h"
 #include "warm/table.h"
 #include "warm/warm.h"
 
-#define WARM_META_TWINS "twins"
-#define WARM_TWIN_RUN   64
-#define WARM_TWIN_VALUE (UINT64_C(1) << 63)
+#define WARM_META_DUPLICATES "twins"
+#define WARM_DUPLICATE_RUN   64
+#define WARM_DUPLICATE_VALUE (UINT64_C(1) << 63)
 
-static inline bool warm_twin_is_possible(const MDB_val *name)
+static inline bool warm_duplicate_is_possible(const MDB_val *name)
 {
     return name->mv_size > 1 && ((const unsigned char *)name->mv_data)[1] != TIERS_SPACE_USER;
 }
@@ -29,32 +29,32 @@ static inline bool warm_twin_is_possible(const MDB_val *name)
 /* Replaces *name and *data by the block's duplicate, if the block is damaged and the duplicate is
  * better. Without `needs_items`, only damage in the block's directory counts, which saves reading
  * the duplicate. Moves the tree's cursor. The thread of any snapshot may call it. */
-void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data);
+void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data);
 /* Replaces *row, a system key's row in the tree "values", by its duplicate if the two differ and
  * the duplicate is sound. */
-void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row);
+void warm_duplicate_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row);
 /* Whether this block has a duplicate, or is the duplicate of another. If so, its name is correct
  * even if the block fails its checksum. */
-bool warm_twin_exists(struct warm_view *view, const MDB_val *name);
+bool warm_duplicate_exists(struct warm_view *view, const MDB_val *name);
 
 /* Adds the duplicates that this block and its rows in "values" should have. `name` must not point
  * into LMDB's map. */
-int warm_twins_add(struct warm_write *write, const MDB_val *name);
+int warm_duplicates_add(struct warm_write *write, const MDB_val *name);
 /* Deletes a block and its duplicate. Returns TIERS_CORRUPT if one of them fails its checksum,
  * because LMDB may then be unable to free its page. */
-int warm_twins_delete(struct warm_write *write, const MDB_val *name);
+int warm_duplicates_delete(struct warm_write *write, const MDB_val *name);
 /* Deletes a row of the tree "values" and its duplicate. A copy that fails its checksum stays in the
  * tree, unused. */
-int warm_twins_delete_value(struct warm_write *write, uint64_t id);
+int warm_duplicates_delete_value(struct warm_write *write, uint64_t id);
 
 /* Records that some duplicates may be missing, by deleting the row "twins". *ret_were_all tells
  * whether that row existed; the pointer may be NULL. */
-int warm_twins_doubt(struct warm_write *write, bool *ret_were_all);
+int warm_duplicates_mark_incomplete(struct warm_write *write, bool *ret_were_all);
 
 /* Whether the pass is unfinished that adds duplicates for rows from before the index was alone.
  * Call it on the writing thread. */
-bool warm_twins_due(const struct warm *warm);
+bool warm_duplicates_due(const struct warm *warm);
 /* Continues that pass with one transaction of about `bytes`. */
-int warm_twins_step(struct warm *warm, uint64_t bytes);
+int warm_duplicates_step(struct warm *warm, uint64_t bytes);
 
 #endif

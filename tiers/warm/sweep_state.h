@@ -7,8 +7,8 @@
  * Releases 0.1 and 0.2 ignore the row; an old transaction id reveals that they have written since.
  * A missing, damaged or outdated row is no error: the sweep then counts again.
  */
-#ifndef TIERS_WARM_CENSUS_H
-#define TIERS_WARM_CENSUS_H
+#ifndef TIERS_WARM_SWEEP_STATE_H
+#define TIERS_WARM_SWEEP_STATE_H
 
 #include "warm/warm.h"
 
@@ -16,25 +16,26 @@
 
 #define WARM_META_SUMS "sums"
 
-struct warm_census {
+struct warm_sweep_state {
     struct warm_sums sums;
-    bool counted;    /* False: the sums cover only the keys that the sweep has seen */
-    bool compresses; /* Values are compressed: see warm_compression_begin */
-    unsigned passes; /* Passes over all keys that are due, including the current one */
-    size_t hand_len; /* 0: the sweep is before the first key */
-    unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that the sweep has seen */
+    bool counted;        /* False: the sums cover only the keys that the sweep has seen */
+    bool compresses;     /* Values are compressed: see warm_compression_begin */
+    unsigned passes;     /* Passes over all keys that are due, including the current one */
+    size_t last_key_len; /* 0: the sweep is before the first key */
+    unsigned char last_key[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that the sweep has seen */
 };
 
 /* Schedules a whole pass over all keys, unless there is no value to compress. */
-void warm_census_pass_add(struct warm_census *census);
+void warm_sweep_state_pass_add(struct warm_sweep_state *sweep_state);
 
 /* Updates the sums when the item of a key is added (`sign` 1) or removed (-1). */
-void warm_census_follow(struct warm_census *census, enum tiers_space space, const MDB_val *key,
-                        const struct warm_item *item, int sign);
+void warm_sweep_state_count(struct warm_sweep_state *sweep_state, enum tiers_space space,
+                            const MDB_val *key, const struct warm_item *item, int sign);
 
 /* Loads the row "sums". If it is unusable, schedules a new count. `txn` is a write transaction. */
-void warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, bool has_user_keys);
+void warm_sweep_state_load(struct warm_sweep_state *sweep_state, MDB_txn *txn, MDB_dbi meta,
+                           bool has_user_keys);
 /* Stores the row "sums" in a write transaction. Returns an error of LMDB. */
-int warm_census_put(const struct warm_census *census, MDB_txn *txn, MDB_dbi meta);
+int warm_sweep_state_put(const struct warm_sweep_state *sweep_state, MDB_txn *txn, MDB_dbi meta);
 
 #endif

@@ -1,20 +1,20 @@
 /* Holds copies of blocks that were read without the page cache: see warm_pages_fetch in
  * warm/warm.h. The copies belong to one thread. */
-#ifndef TIERS_WARM_LEAVES_H
-#define TIERS_WARM_LEAVES_H
+#ifndef TIERS_WARM_DIRECT_READ_H
+#define TIERS_WARM_DIRECT_READ_H
 
 #include "warm/table.h"
 
-struct warm_leaves;
+struct warm_direct_pages;
 
 /* Frees the copies and the AIO context. This blocks in the kernel for some tens of milliseconds.
  * NULL is ignored. */
-void leaves_free(struct warm_leaves *leaves);
+void direct_pages_free(struct warm_direct_pages *direct);
 /* Reads the pages at these addresses of the map, and replaces the view's previous copies. Returns
  * false if no read could be started. */
-bool leaves_read(struct warm_view *view, void *const pages[], size_t n);
+bool direct_pages_read(struct warm_view *view, void *const pages[], size_t n);
 /* Redirects `data` from the map into a copy, if one copy contains all of it and was read in the
  * transaction `id`. */
-void leaves_use(const struct warm_leaves *leaves, size_t id, MDB_val *data);
+void direct_pages_use(const struct warm_direct_pages *direct, size_t id, MDB_val *data);
 
 #endif

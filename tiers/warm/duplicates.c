@@ -1,4 +1,4 @@
-/* Reads, writes and deletes the duplicates of rows that all keys depend on. See warm/twins.h.
+/* Reads, writes and deletes the duplicates of rows that all keys depend on. See warm/duplicates.h.
  *
  * - A read compares a block with its duplicate. If they differ, it takes the one with fewer damaged
  *   items.
@@ -6,7 +6,7 @@
  * - A background pass goes through all run ids, adds missing duplicates, and then writes the row
  *   "twins". Damage ends the pass without that row.
  */
-#include "warm/twins.h"
+#include "warm/duplicates.h"
 
 #include "base/number.h"
 #include "record/record.h"
@@ -16,7 +16,7 @@
 
 #include <stdlib.h>
 
-_Static_assert(WARM_RUNS_MAX < WARM_TWIN_RUN, "no run has the id of a twin");
+_Static_assert(WARM_RUNS_MAX < WARM_DUPLICATE_RUN, "no run has the id of a duplicate");
 
 /* Copies a block's name into `room`, and XORs its run id with `run_flipped`. */
 static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)
@@ -66,48 +66,49 @@ static bool items_equal(const struct warm_block *a, const struct warm_block *b)
                   number_least((size_t)(a->end - a->item), (size_t)(b->end - b->item))) == 0;
 }
 
-void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)
+void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)
 {
-    struct warm_block block, twin;
+    struct warm_block block, duplicate;
     struct warm_name room;
     if (!needs_items && warm_block_open(name, data, &block) == 0) {
         return;
     }
-    const MDB_val wanted = name_copy(name, WARM_TWIN_RUN, &room);
-    MDB_val twin_name = wanted, twin_data;
-    if (warm_find_block(view, false, &twin_name, &twin_data) != 0 ||
-        warm_val_compare(&twin_name, &wanted) != 0) {
+    const MDB_val wanted = name_copy(name, WARM_DUPLICATE_RUN, &room);
+    MDB_val duplicate_name = wanted, duplicate_data;
+    if (warm_find_block(view, false, &duplicate_name, &duplicate_data) != 0 ||
+        warm_val_compare(&duplicate_name, &wanted) != 0) {
         return;
     }
     const bool opens = warm_block_open(name, data, &block) == 0;
-    const bool twin_opens = warm_block_open(&twin_name, &twin_data, &twin) == 0;
-    if (opens && twin_opens && items_equal(&block, &twin)) {
+    const bool duplicate_opens = warm_block_open(&duplicate_name, &duplicate_data, &duplicate) == 0;
+    if (opens && duplicate_opens && items_equal(&block, &duplicate)) {
         return;
     }
-    view->twins_differ = true;
-    if (twin_opens && (!opens || faults_count(twin) < faults_count(block))) {
-        *name = twin_name;
-        *data = twin_data;
+    view->duplicates_differ = true;
+    if (duplicate_opens && (!opens || faults_count(duplicate) < faults_count(block))) {
+        *name = duplicate_name;
+        *data = duplicate_data;
     }
 }
 
-void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row)
+void warm_duplicate_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(warm_segment_id(id) | WARM_TWIN_VALUE, room);
-    MDB_val twin;
+    const MDB_val key = value_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
+    MDB_val duplicate;
     struct warm_entry entry;
-    if (warm_table_get(view, WARM_TREE_VALUES, &key, &twin) == 0 &&
-        warm_val_compare(row, &twin) != 0) {
-        view->twins_differ = true;
-        *row = warm_value_row_decode(&twin, &entry) == 0 && entry_is_sound(&entry) ? twin : *row;
+    if (warm_table_get(view, WARM_TREE_VALUES, &key, &duplicate) == 0 &&
+        warm_val_compare(row, &duplicate) != 0) {
+        view->duplicates_differ = true;
+        *row = warm_value_row_decode(&duplicate, &entry) == 0 && entry_is_sound(&entry) ? duplicate
+                                                                                        : *row;
     }
 }
 
-bool warm_twin_exists(struct warm_view *view, const MDB_val *name)
+bool warm_duplicate_exists(struct warm_view *view, const MDB_val *name)
 {
     struct warm_name room;
-    MDB_val other = name_copy(name, WARM_TWIN_RUN, &room), data;
+    MDB_val other = name_copy(name, WARM_DUPLICATE_RUN, &room), data;
     return warm_table_get(view, WARM_TREE_BLOCKS, &other, &data) == 0;
 }
 
@@ -137,8 +138,8 @@ static bool row_is_absent(struct warm_write *write, enum warm_tree tree, const M
     return warm_table_get(&write->view, tree, key, &row) == MDB_NOTFOUND;
 }
 
-static int twin_put(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
-                    const MDB_val *copy, uint64_t part)
+static int duplicate_put(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                         const MDB_val *copy, uint64_t part)
 {
     MDB_val row = {.mv_size = copy->mv_size};
     const int rc = warm_table_reserve(&write->view, tree, key, &row);
@@ -151,10 +152,10 @@ static int twin_put(struct warm_write *write, enum warm_tree tree, const MDB_val
     return warm_write_error(write, rc);
 }
 
-static int value_twin_add(struct warm_write *write, const MDB_val *id)
+static int value_duplicate_add(struct warm_write *write, const MDB_val *id)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(warm_segment_id(id) | WARM_TWIN_VALUE, room);
+    const MDB_val key = value_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
     MDB_val copy = {0};
     /* Skip the row if it has a duplicate already, or if it was deleted because its entry is
      * replaced. */
@@ -166,14 +167,14 @@ static int value_twin_add(struct warm_write *write, const MDB_val *id)
     if (error) {
         return error;
     }
-    error = twin_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
+    error = duplicate_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
     free(copy.mv_data);
     return error;
 }
 
 /* Whether a block outside the user space needs a duplicate: it ends with a system key, or is its
  * run's first block of kept versions. */
-static bool twin_is_wanted(struct warm_view *view, const MDB_val *name)
+static bool duplicate_is_wanted(struct warm_view *view, const MDB_val *name)
 {
     const MDB_val key = warm_key_plain(name);
     MDB_val first = warm_val(name->mv_data, 2), data;
@@ -182,9 +183,9 @@ static bool twin_is_wanted(struct warm_view *view, const MDB_val *name)
             warm_val_compare(&first, name) == 0);
 }
 
-int warm_twins_doubt(struct warm_write *write, bool *ret_were_all)
+int warm_duplicates_mark_incomplete(struct warm_write *write, bool *ret_were_all)
 {
-    MDB_val key = warm_val(WARM_META_TWINS, strlen(WARM_META_TWINS));
+    MDB_val key = warm_val(WARM_META_DUPLICATES, strlen(WARM_META_DUPLICATES));
     const int rc = mdb_del(write->view.txn, write->view.warm->meta, &key, NULL);
     if (ret_were_all != NULL) {
         *ret_were_all = rc == 0;
@@ -195,7 +196,7 @@ int warm_twins_doubt(struct warm_write *write, bool *ret_were_all)
     return warm_write_error(write, rc);
 }
 
-int warm_twins_add(struct warm_write *write, const MDB_val *name)
+int warm_duplicates_add(struct warm_write *write, const MDB_val *name)
 {
     struct warm *warm = write->view.warm;
     struct warm_name room;
@@ -203,12 +204,12 @@ int warm_twins_add(struct warm_write *write, const MDB_val *name)
     struct warm_entry entry;
     MDB_val copy = {0};
     if (!warm_is_alone(warm)) {
-        warm->twins_hand.bytes[0] = warm->twins_hand.len = 0;
-        return warm_twins_doubt(write, NULL);
+        warm->last_duplicated.bytes[0] = warm->last_duplicated.len = 0;
+        return warm_duplicates_mark_incomplete(write, NULL);
     }
-    const MDB_val twin_name = name_copy(name, WARM_TWIN_RUN, &room);
-    if (!twin_is_wanted(&write->view, name) ||
-        !row_is_absent(write, WARM_TREE_BLOCKS, &twin_name)) {
+    const MDB_val duplicate_name = name_copy(name, WARM_DUPLICATE_RUN, &room);
+    if (!duplicate_is_wanted(&write->view, name) ||
+        !row_is_absent(write, WARM_TREE_BLOCKS, &duplicate_name)) {
         return 0;
     }
     int error = row_copy(write, WARM_TREE_BLOCKS, name, &copy);
@@ -217,13 +218,13 @@ int warm_twins_add(struct warm_write *write, const MDB_val *name)
     }
     if (warm_block_open(name, &copy, &block) == 0) {
         copy.mv_size = number_most(copy.mv_size, WARM_BLOCK_PADDED_BYTES);
-        const uint64_t check = warm_block_name(&twin_name, &copy);
-        error = twin_put(write, WARM_TREE_BLOCKS, &twin_name, &copy, check);
+        const uint64_t check = warm_block_check_set(&duplicate_name, &copy);
+        error = duplicate_put(write, WARM_TREE_BLOCKS, &duplicate_name, &copy, check);
     }
     while (error == 0 && !warm_block_is_at_end(&block) &&
            (error = warm_block_next(&block, &room, &entry)) == 0) {
         if (entry.is_elsewhere && warm_key_space(&entry.key) == TIERS_SPACE_SYSTEM) {
-            error = value_twin_add(write, &entry.item);
+            error = value_duplicate_add(write, &entry.item);
         }
     }
     free(copy.mv_data);
@@ -245,13 +246,13 @@ static int block_delete(struct warm_write *write, const MDB_val *name)
     return warm_row_delete(write, WARM_TREE_BLOCKS, name, block.check);
 }
 
-int warm_twins_delete(struct warm_write *write, const MDB_val *name)
+int warm_duplicates_delete(struct warm_write *write, const MDB_val *name)
 {
     struct warm_name room;
-    const MDB_val twin_name = name_copy(name, WARM_TWIN_RUN, &room);
+    const MDB_val duplicate_name = name_copy(name, WARM_DUPLICATE_RUN, &room);
     int error = block_delete(write, name);
-    if (error == 0 && !row_is_absent(write, WARM_TREE_BLOCKS, &twin_name)) {
-        error = block_delete(write, &twin_name);
+    if (error == 0 && !row_is_absent(write, WARM_TREE_BLOCKS, &duplicate_name)) {
+        error = block_delete(write, &duplicate_name);
     }
     return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
 }
@@ -262,63 +263,65 @@ static int value_delete(struct warm_write *write, uint64_t id)
     const MDB_val key = value_key(id, room);
     MDB_val row;
     const int error = warm_error(warm_table_get(&write->view, WARM_TREE_VALUES, &key, &row));
-    if (error || !warm_value_row_holds(&row)) {
+    if (error || !warm_value_row_is_sound(&row)) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
     return warm_row_delete(write, WARM_TREE_VALUES, &key, id);
 }
 
-int warm_twins_delete_value(struct warm_write *write, uint64_t id)
+int warm_duplicates_delete_value(struct warm_write *write, uint64_t id)
 {
     const int error = value_delete(write, id);
     if (error) {
         return error;
     }
-    return value_delete(write, id | WARM_TWIN_VALUE);
+    return value_delete(write, id | WARM_DUPLICATE_VALUE);
 }
 
 /* ---- The pass that adds missing duplicates ---- */
 
-bool warm_twins_due(const struct warm *warm)
+bool warm_duplicates_due(const struct warm *warm)
 {
-    return warm->twins_hand.bytes[0] <= WARM_RUNS_MAX && warm->runs->n > 0 && warm_is_alone(warm);
+    return warm->last_duplicated.bytes[0] <= WARM_RUNS_MAX && warm->runs->n > 0 &&
+           warm_is_alone(warm);
 }
 
-/* Advances `hand` to the next block of its run that needs a duplicate, and adds that duplicate. If
+/* Advances `last_block` to the next block of its run that needs a duplicate, and adds that duplicate. If
  * there is no such block, advances to the next run id. */
-static int hand_move(struct warm_write *write, struct warm_name *hand)
+static int duplicate_next_block(struct warm_write *write, struct warm_name *last_block)
 {
-    if (hand->len == 0) {
-        warm_name_set(hand, TIERS_SPACE_SYSTEM, NULL, 0);
+    if (last_block->len == 0) {
+        warm_name_set(last_block, TIERS_SPACE_SYSTEM, NULL, 0);
     }
-    MDB_val name = warm_val(hand->bytes, hand->len), data;
-    if (hand->bytes[1] != TIERS_SPACE_SYSTEM ||
+    MDB_val name = warm_val(last_block->bytes, last_block->len), data;
+    if (last_block->bytes[1] != TIERS_SPACE_SYSTEM ||
         warm_find_block(&write->view, true, &name, &data) != 0) {
-        hand->bytes[0]++;
-        hand->len = 0;
+        last_block->bytes[0]++;
+        last_block->len = 0;
         return 0;
     }
-    name = name_copy(&name, 0, hand);
-    return warm_twins_add(write, &name);
+    name = name_copy(&name, 0, last_block);
+    return warm_duplicates_add(write, &name);
 }
 
-int warm_twins_step(struct warm *warm, uint64_t bytes)
+int warm_duplicates_step(struct warm *warm, uint64_t bytes)
 {
     struct warm_write *write = NULL;
-    struct warm_name hand = warm->twins_hand;
+    struct warm_name last_block = warm->last_duplicated;
     int error = warm_transaction_begin(warm, &write);
     if (error) {
         return error;
     }
     warm->dictionaries_due |=
-        warm->dictionaries.n > 0 && !warm_dictionaries_have_twin(write->view.txn, warm->meta);
-    for (size_t n = 0; error == 0 && hand.bytes[0] <= WARM_RUNS_MAX &&
+        warm->dictionaries.n > 0 && !warm_dictionaries_have_duplicate(write->view.txn, warm->meta);
+    for (size_t n = 0; error == 0 && last_block.bytes[0] <= WARM_RUNS_MAX &&
                        n * WARM_BLOCK_BYTES_MAX + write->changed_bytes < bytes;
          n++) {
-        error = hand_move(write, &hand);
+        error = duplicate_next_block(write, &last_block);
     }
-    if (error == 0 && hand.bytes[0] > WARM_RUNS_MAX && warm_is_alone(warm)) {
-        MDB_val key = warm_val(WARM_META_TWINS, strlen(WARM_META_TWINS)), row = warm_val("", 0);
+    if (error == 0 && last_block.bytes[0] > WARM_RUNS_MAX && warm_is_alone(warm)) {
+        MDB_val key = warm_val(WARM_META_DUPLICATES, strlen(WARM_META_DUPLICATES)),
+                row = warm_val("", 0);
         const int rc = mdb_put(write->view.txn, warm->meta, &key, &row, MDB_NOOVERWRITE);
         write->changed_bytes += rc == 0;
         if (rc != MDB_KEYEXIST) {
@@ -331,9 +334,9 @@ int warm_twins_step(struct warm *warm, uint64_t bytes)
         error = warm_write_commit(write);
     }
     if (error == TIERS_CORRUPT) {
-        warm->twins_hand.bytes[0] = WARM_TWIN_RUN;
+        warm->last_duplicated.bytes[0] = WARM_DUPLICATE_RUN;
     } else if (error == 0 && warm_is_alone(warm)) {
-        warm->twins_hand = hand;
+        warm->last_duplicated = last_block;
     }
     return error;
 }

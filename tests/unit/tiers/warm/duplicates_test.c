@@ -1,14 +1,14 @@
-/* An index that is alone loses no system key to damage in one row, and keeps no twin beyond its row. */
+/* An index that is alone loses no system key to damage in one row, and keeps no duplicate beyond its row. */
 #include "lib/test.h"
 
 #include "fixture.h"
 #include "lib/random.h"
 #include "tiers/record/record.h"
 #include "tiers/salvage.h"
+#include "tiers/warm/duplicates.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
 #include "tiers/warm/sweep.h"
-#include "tiers/warm/twins.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -223,7 +223,7 @@ static void each_row_damage(struct fixture *f)
             warm_close(f->warm);
             f->warm = NULL;
             bytes_swap(f, sector, zeros, SECTOR_BYTES);
-            assert_int_equal(warm_open_endured(f->folder, MAP_BYTES, 0, &f->warm), 0);
+            assert_int_equal(warm_open_tolerant(f->folder, MAP_BYTES, 0, &f->warm), 0);
             system_keys_expect(f);
             bytes_swap(f, sector, zeros, SECTOR_BYTES);
         }
@@ -238,22 +238,22 @@ static void no_single_damaged_row_hides_a_system_key(void **state)
     each_row_damage(*state);
 }
 
-static void twins_complete(struct fixture *f)
+static void duplicates_complete(struct fixture *f)
 {
-    for (int steps = 0; warm_twins_due(f->warm); steps++) {
+    for (int steps = 0; warm_duplicates_due(f->warm); steps++) {
         assert_true(steps < 1000);
-        assert_int_equal(warm_twins_step(f->warm, 20000), 0);
+        assert_int_equal(warm_duplicates_step(f->warm, 20000), 0);
     }
 }
 
-static void rows_from_a_time_in_a_cluster_get_twins_too(void **state)
+static void rows_from_a_time_in_a_cluster_get_duplicates_too(void **state)
 {
     struct fixture *f = *state;
-    twins_complete(f);
+    duplicates_complete(f);
     alone_set(f, false);
     runs_write(f);
     alone_set(f, true);
-    twins_complete(f);
+    duplicates_complete(f);
     each_row_damage(f);
 }
 
@@ -269,7 +269,7 @@ static void a_merge_takes_the_intact_copy(void **state)
     system_keys_expect(f);
 }
 
-static void twins_go_with_their_rows(void **state)
+static void duplicates_go_with_their_rows(void **state)
 {
     struct fixture *f = *state;
     runs_write(f);
@@ -292,7 +292,7 @@ static void on_loss(void *context, const struct tiers_loss *loss)
     fail();
 }
 
-static void a_salvage_loses_nothing_that_has_a_twin(void **state)
+static void a_salvage_loses_nothing_that_has_a_duplicate(void **state)
 {
     struct fixture *f = *state;
     const struct tiers_salvage_options options = {
@@ -334,10 +334,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(no_single_damaged_row_hides_a_system_key),
-        TEST(rows_from_a_time_in_a_cluster_get_twins_too),
+        TEST(rows_from_a_time_in_a_cluster_get_duplicates_too),
         TEST(a_merge_takes_the_intact_copy),
-        TEST(twins_go_with_their_rows),
-        TEST(a_salvage_loses_nothing_that_has_a_twin),
+        TEST(duplicates_go_with_their_rows),
+        TEST(a_salvage_loses_nothing_that_has_a_duplicate),
         TEST(either_copy_of_the_dictionaries_will_do),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
