@@ -1,4 +1,15 @@
-/* See archive.h. search.c reads. */
+/* Opens, extends and shortens a series of volumes (archive.h). search.c reads the series.
+ *
+ * Opening has three steps:
+ * 1. Resume the newest volume that has a valid header, or begin an empty one.
+ * 2. Open the finished volumes from the newest back, while each ends where the next begins.
+ * 3. Delete all volumes that are older than those.
+ *
+ * A volume that is much larger than the size limit now allows is cut: its newest entries are copied
+ * to a draft file, which replaces the volume by one rename.
+ *
+ * A failed read deletes nothing. If damage costs a volume, `has_lost` tells the owner.
+ */
 #include "cluster/history/archive.h"
 
 #include "base/array.h"
@@ -22,11 +33,13 @@
 
 #define VOLUME_BYTES_MAX (64u << 20)
 #define VOLUME_BYTES_MIN (64u << 10)
-/* A volume is cut if it has so many times the usual size. Each cut copies replaced versions, so small ones gain nothing. */
+/* A volume is cut only if it exceeds the usual size by this factor. Each cut copies replaced
+ * versions, so a small cut gains nothing. */
 #define CUT_FACTOR 3
-/* Finished volumes whose files stay open. */
+/* The files of this many of the newest finished volumes stay open. */
 #define OPEN_MAX 64
-/* More than the places in one volume of a shelf, and more than that with the leaps of shelf_follow. */
+/* Bounds on the sequence numbers that one volume of a version store (shelf.h) can use. The second
+ * bound includes the jumps that shelf_follow makes. */
 #define VOLUME_PLACES_MAX (UINT64_C(2) * WRITER_ROWS_MAX)
 #define VOLUME_LEAP_MAX   (UINT64_C(4) * UINT32_MAX)
 
@@ -62,7 +75,7 @@ void archive_volume_leave(struct archive *archive, size_t i)
     }
 }
 
-/* ---- The list ---- */
+/* ---- The list of volumes ---- */
 
 static void draft_remove(const struct archive *archive, const char *name)
 {
@@ -91,9 +104,13 @@ static int durably_unlink(const struct archive *archive, const char *name)
                : -errno;
 }
 
-/* They go as one, since the shelves have no versions for some that stay. The newest of them first becomes the draft, which
- * proves to the next start that the volumes before that gap are to go. A full disk may refuse even that: after a crash
- * the volume then counts as missing. */
+/* Deletes the files of the n oldest volumes. They must go together, because the versions that they
+ * replace among themselves were not saved.
+ *
+ * The newest of them is first renamed to the draft's name. After a crash, that file proves that the
+ * volumes before the gap are to be deleted. A full disk may refuse even the rename: after a crash
+ * the volume then counts as missing.
+ */
 static int files_remove(const struct archive *archive, size_t n)
 {
     char name[32];
@@ -139,6 +156,7 @@ static void file_remove(const struct archive *archive, uint64_t number)
     (void)file_unlink(archive->folder, name);
 }
 
+/* Whether `next` continues `volume`. A version store may have a gap between the two. */
 static bool volume_reaches(const struct archive *archive, const struct volume *volume,
                            const struct volume *next)
 {
@@ -147,7 +165,8 @@ static bool volume_reaches(const struct archive *archive, const struct volume *v
             volume->last_revision <= next->tree.revision);
 }
 
-/* Takes the volumes that reach the next one without a gap, and removes the others. */
+/* Opens the finished volumes that lead up to the newest volume without a gap, and deletes the
+ * others. */
 static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t n)
 {
     struct volume *volumes = calloc(n + 1, sizeof(*volumes));
@@ -162,7 +181,8 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
         if (volume_is_damage(error)) {
             const int second =
                 volume_open_damaged(archive->folder, numbers[first - 1], volume + 1, volume);
-            error = second == -EBADMSG ? error : second; /* A failed read removes nothing */
+            /* A failed read must not make the volume look beyond repair, which would delete it. */
+            error = second == -EBADMSG ? error : second;
         }
         if (error != 0) {
             break;
@@ -172,12 +192,12 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
             break;
         }
     }
-    if (error == -EBADMSG) { /* Or a crash has interrupted archive_restart */
+    if (error == -EBADMSG) { /* The volume is damaged, or a crash has interrupted archive_restart */
         archive->has_lost |= first < n || archive->writer.rows.n > 0;
         error = 0;
     }
-    for (size_t i = 0; i < first && error == 0;
-         i++) { /* One by one, so that a crash leaves no gap */
+    for (size_t i = 0; i < first && error == 0; i++) {
+        /* Sync after each deletion, so that a crash leaves no gap. */
         file_remove(archive, numbers[i]);
         error = file_sync(archive->folder) == 0 ? 0 : -errno;
     }
@@ -188,7 +208,8 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
     return error;
 }
 
-/* Begins a volume behind missing ones. A shelf leaves so many places free for them. */
+/* Begins a volume that follows missing volumes. A version store skips `n_places` sequence numbers,
+ * which the missing volumes may have used. */
 static int volume_begin_beyond(struct archive *archive, uint64_t number, uint64_t n_places)
 {
     struct writer *writer = &archive->writer;
@@ -199,6 +220,7 @@ static int volume_begin_beyond(struct archive *archive, uint64_t number, uint64_
     return writer_begin(writer, number);
 }
 
+/* Finishes the newest volume and begins the next, skipping `n_missing` volume numbers. */
 static int newest_finish(struct archive *archive, uint64_t n_missing)
 {
     struct volume finished;
@@ -213,8 +235,9 @@ static int newest_finish(struct archive *archive, uint64_t n_missing)
                       : error;
 }
 
-/* Goes on with the newest volume that has a beginning. A crash may have left one without. *n becomes
- * the number of volumes up to that one. */
+/* Resumes the newest volume that has a valid header, and deletes later ones, which a crash may have
+ * left. Sets *n to the number of remaining volumes. If none remains, begins an empty volume.
+ * `marked` is the highest number of a volume that is marked as missing. */
 static int newest_open(struct archive *archive, const uint64_t *numbers, size_t *n, uint64_t marked)
 {
     struct writer *writer = &archive->writer;
@@ -277,7 +300,9 @@ int archive_open(struct archive *archive, const struct archive_options *options)
         (error = log_files_list(archive->folder, VOLUME_SUFFIX, &numbers, &n)) != 0) {
         return error;
     }
-    if (n == 0 || numbers[n - 1] - numbers[0] < n) { /* It explains no gap, and may fill the disk */
+    if (n == 0 || numbers[n - 1] - numbers[0] < n) {
+        /* Without a gap in the numbers the draft proves nothing (files_remove), and may fill the
+         * disk. */
         draft_remove(archive, VOLUME_DRAFT);
     }
     error = newest_open(archive, numbers, &n, marked);
@@ -316,7 +341,8 @@ int archive_restart(struct archive *archive, const struct history_place *place)
     }
     error = archive_remove_oldest(archive, archive->n_volumes);
     error = error == 0 ? writer_restart(&archive->writer, former + 1, place) : error;
-    file_remove(archive, former); /* If it came back behind new entries, it would look damaged */
+    /* Delete the former volume durably: if a crash brought it back, it would look damaged. */
+    file_remove(archive, former);
     error = error == 0 && file_sync(archive->folder) != 0 ? -errno : error;
     archive->reader.volume = archive->guessed = 0;
     return error;
@@ -427,7 +453,8 @@ size_t archive_surplus(const struct archive *archive, uint64_t oldest_ms, uint64
 
 /* ---- Cutting ---- */
 
-/* The first change from that position on. False: there is none, or it cannot be read. */
+/* Finds the revision and position of the first change at or after `position`. Returns false if
+ * there is none, or if the volume's index cannot be read. */
 static bool change_from(const struct volume *volume, uint64_t position, struct tree_row *ret_row)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
@@ -442,7 +469,7 @@ static bool change_from(const struct volume *volume, uint64_t position, struct t
     return error == -ENOENT && ret_row->revision != UINT64_MAX;
 }
 
-/* About what one version of each of its keys takes. */
+/* Estimates the bytes needed for one version of each key in the volume. */
 static uint64_t keys_bytes(const struct volume *volume)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
@@ -457,8 +484,9 @@ static uint64_t keys_bytes(const struct volume *volume)
     return n_rows > 0 ? volume->bytes * n_keys / n_rows : 0;
 }
 
-/* It leaves room for one more volume, for quiet keys, and for the versions that the rest replaces. Another cut would free none of
- * those copies. */
+/* Copies the newest entries of volume `i` to a draft file. The cut leaves room for one more volume,
+ * for quiet keys, and for copies of the versions that the remaining entries replace. A second cut
+ * would free none of those copies. */
 bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes,
                          struct volume *ret_draft)
 {
@@ -505,7 +533,8 @@ static int draft_publish(struct archive *archive, const char *draft, uint64_t nu
                : -errno;
 }
 
-/* The draft leaves a gap before it, so its new name alone decides. */
+/* Replaces volume `i` by its shorter draft. The rename is the commit point: it leaves a gap before
+ * the volume, so after a crash archive_open deletes the older volumes. */
 int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
 {
     const bool is_clean = archive->volumes[i].sweep == VOLUME_CLEAN;
@@ -520,7 +549,8 @@ int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
     return archive_remove_oldest(archive, i);
 }
 
-/* Entries without commands leave nothing in a file, but they count. */
+/* Replaces volume `i` by a rewritten copy. The last log index is carried over, because entries
+ * without commands leave nothing in a file. */
 int archive_replace(struct archive *archive, size_t i, struct writer *draft)
 {
     struct volume *volume = archive_volume(archive, i), finished;

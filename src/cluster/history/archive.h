@@ -1,10 +1,14 @@
-/* All volumes of the history: the finished ones and the one being written. They follow one another
- * without a gap; only a shelf may have gaps. An opening removes whatever comes before a gap, or before a volume without a
- * beginning or an end. So away_settle comes first, and saves the volumes before a missing one.
+/* A series of volumes (volume.h) in one folder: the finished volumes, and the one being written.
+ * The history's journal is a series, and so is each version store (shelf.h).
  *
- * One thread uses an archive. The functions return 0 or a negative errno number, unless marked
+ * The volumes of a journal follow one another without a gap. Opening deletes all volumes before a
+ * gap, or before a volume without a header or an end. So call away_settle first, which saves the
+ * volumes before a missing one.
+ *
+ * One thread uses a series. The functions return 0 or a negative errno number, unless marked
  * otherwise. After a failure of archive_add or archive_sync only archive_restart and archive_close
- * may follow. */
+ * may follow.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_ARCHIVE_H
 #define TIERKV_CLUSTER_HISTORY_ARCHIVE_H
 
@@ -12,92 +16,102 @@
 #include "cluster/history/inventory.h"
 #include "cluster/history/writer.h"
 
-/* The limits hold to about this part, since whole volumes go. */
+/* A volume covers about one of this many parts of the size and age limits. Only whole volumes are
+ * deleted, so the limits are no more exact than that. */
 #define ARCHIVE_PARTS 8
 
 struct archive_options {
-    const char *directory; /* Made if it is missing */
+    const char *directory; /* Created if it is missing */
     uint64_t bytes_max;
-    uint64_t age_ms_max;         /* Changes older than that go with their volume */
-    uint64_t free_bytes_min;     /* What writes need of the disk, with archive.reusable_bytes */
-    uint64_t log_free_bytes_min; /* And without them */
-    uint8_t command_type;        /* See struct writer */
+    uint64_t age_ms_max; /* Older changes are deleted with their volume */
+    /* Disk space left for clients' writes, counting `reusable_bytes` as free. */
+    uint64_t free_bytes_min;
+    /* Disk space left for the Raft log, not counting `reusable_bytes`. */
+    uint64_t log_free_bytes_min;
+    uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_shelf;
-    const struct erasures *erasures; /* May be NULL */
-    struct inventory *inventory;     /* NULL: none lists its files */
+    const struct erasures *erasures; /* The pending erasures; may be NULL */
+    struct inventory *inventory;     /* The inventory that lists these files, or NULL */
 };
 
 struct archive {
     struct archive_options options;
     int folder;
-    struct volume *volumes; /* Finished, oldest first */
+    struct volume *volumes; /* The finished volumes, oldest first */
     size_t n_volumes, capacity;
     struct writer writer;
     struct entry_reader reader;
-    struct outcome derived; /* Its memory is kept */
-    uint64_t
-        guessed; /* The last derived revision that may have replaced a version before the archive */
-    uint64_t
-        reusable_bytes; /* Free for writes, inside other files of the disk. The owner sets it */
-    bool has_lost;      /* Damage has cost it a volume or a part of one. The owner resets it */
+    struct outcome derived; /* A reused buffer for outcome_derive */
+    /* The last revision with a reconstructed outcome that may have replaced a version from before
+     * this series. */
+    uint64_t guessed;
+    /* Free space inside other files of the disk, which writes can reuse. The owner sets it. */
+    uint64_t reusable_bytes;
+    bool has_lost; /* Damage has cost a volume or a part of one. The owner resets this flag */
 };
 
-/* Where the archive in that directory ends, without changing it. Zeros: there is none, or it cannot be read. */
+/* Returns where the series in `directory` ends, and changes no file. Returns zeros if there is no
+ * series, or if it cannot be read. */
 struct history_place archive_stored_place(const char *directory, uint8_t command_type);
 
-/* Only archive_close may follow a failure. */
+/* Opens or creates the series. After a failure only archive_close may follow. */
 int archive_open(struct archive *archive, const struct archive_options *options);
-/* Without archive_sync the next start reads again what is not durable. */
+/* Closes the series without a sync. The next start reads unsynced entries from the log again. */
 void archive_close(struct archive *archive);
 
-/* Removes everything, and begins there. */
+/* Deletes all volumes, and begins an empty one at `place`. */
 int archive_restart(struct archive *archive, const struct history_place *place);
-/* `outcome` NULL: it was lost. -ENODATA: the entry needs one. */
+/* Appends a log entry with its outcome (command/outcome.h). If `outcome` is NULL, it was lost and
+ * is reconstructed. Returns -ENODATA if that is impossible. */
 int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
                 const void *outcome, size_t outcome_bytes);
-/* The same, but derives no lost outcome. See writer_add. */
+/* Like archive_add, but reconstructs no lost outcome. writer_add describes the arguments. */
 int archive_add_outlined(struct archive *archive, uint64_t index, const struct log_entry *entry,
                          const struct outline *outline, const void *outcome, size_t outcome_bytes);
-/* Adds the next entry, which has puts alone, without an outcome. */
+/* Appends an entry that has only plain puts, without an outcome. */
 int archive_add_puts(struct archive *archive, const struct log_entry *entry);
 int archive_sync(struct archive *archive);
 /* Finishes the volume that is being written, and begins another one. */
 int archive_finish(struct archive *archive);
 /* Durably removes the n oldest finished volumes. */
 int archive_remove_oldest(struct archive *archive, size_t n);
-/* Writes the end of a finished volume as a draft: as much as fits into the limit beside all later volumes and other
- * bytes. Only for one that was written under a higher limit. False: there is no draft. */
+/* Copies the end of finished volume `i` to a draft file: as much as fits into the size limit beside
+ * all later volumes and `other_bytes`. Only an oversized volume, written under a higher limit, is
+ * cut. Returns false if no draft was made. */
 bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes,
                          struct volume *ret_draft);
-/* Durably puts the draft in the place of that volume, and removes all before it. */
+/* Durably replaces volume `i` by the draft of archive_cut_prepare, and deletes all older volumes.
+ */
 int archive_cut(struct archive *archive, size_t i, const struct volume *draft);
-/* Durably puts a draft with the same changes in the place of a volume, which may be the one that is being written. The
- * caller closes the draft's writer. */
+/* Durably replaces volume `i` by a draft with the same changes. The volume may be the one being
+ * written. The caller closes the draft's writer. */
 int archive_replace(struct archive *archive, size_t i, struct writer *draft);
 
-/* Volume n_volumes is the one that is being written. */
+/* Returns volume `i`. The index n_volumes means the volume that is being written. */
 static inline struct volume *archive_volume(struct archive *archive, size_t i)
 {
     return i < archive->n_volumes ? &archive->volumes[i] : &archive->writer.volume;
 }
 
-/* Whether the volume that is being written should be finished: a quiet cluster does not fill it for long. */
+/* Whether the volume being written is old enough to be finished. With few writes it would take too
+ * long to fill. */
 bool archive_is_aged(const struct archive *archive, uint64_t now_ms);
-/* How many finished volumes end before that time, or exceed the limit together with other bytes. */
+/* Returns how many of the oldest volumes should be deleted: they end before `oldest_ms`, or exceed
+ * the size limit together with `other_bytes`. */
 size_t archive_surplus(const struct archive *archive, uint64_t oldest_ms, uint64_t other_bytes);
 
-/* What the disk has beyond the needs of writes. */
+/* The free disk space beyond the reserve for clients' writes. */
 struct archive_room {
     uint64_t bytes;
-    bool is_short; /* Writes come first: the history should give way before they stop */
+    bool is_short; /* The history should shrink now, before clients' writes have to stop */
 };
 struct archive_room archive_room(const struct archive *archive);
 
-/* Of all its files. */
+/* Returns the size of all volumes. */
 uint64_t archive_bytes(const struct archive *archive);
-/* The revision before the first one of the archive. */
+/* Returns the revision just before the first change of the series. */
 uint64_t archive_begin(const struct archive *archive);
-/* The times of its first and of its last command; 0: there is none. */
+/* Return the time of the first and of the last command in the series, or 0 if there is none. */
 uint64_t archive_begin_ms(const struct archive *archive);
 uint64_t archive_end_ms(const struct archive *archive);
 
@@ -107,28 +121,32 @@ struct archive_change {
     const void *key;
     size_t key_len;
     uint64_t revision;
-    uint64_t
-        until; /* Of a version on a shelf: it was current at least before this revision. Else UINT64_MAX */
+    /* In a version store: the version was current at least until just before this revision. In the
+     * journal: UINT64_MAX. */
+    uint64_t until;
     struct entry_change entry;
-    bool is_lost; /* For shelf_add: it is kept, although it has the mark COMMAND_ERASED */
+    /* The value was unreadable. shelf_add stores the version despite its mark COMMAND_ERASED. */
+    bool is_lost;
 };
 
-/* 0: go on. More: enough. A negative errno number ends the search, too. The change is valid during the
- * call. */
+/* Callback for each change that a search finds. Returns 0 to go on, a positive number to stop, or a
+ * negative errno number to fail. The change is valid only during the call. */
 typedef int (*archive_visit)(void *context, const struct archive_change *change);
 
-/* All changes of a key before that revision, the newest first. */
+/* Visits all changes of a key before the revision `before`, the newest first. */
 int archive_versions(struct archive *archive, const void *key, size_t key_len, uint64_t before,
                      archive_visit visit, void *context);
-/* The revision of the first one that archive_versions would visit. Reads no entry. 0: none was found. */
+/* Returns the revision of the key's last change before `before`, or 0 if none was found. Reads only
+ * indexes. */
 uint64_t archive_revision_before(struct archive *archive, const void *key, size_t key_len,
                                  uint64_t before);
-/* All changes after that revision of keys from `from` on and before `to`, in the order of their
- * revisions. to_len 0: there is no end. */
+/* Visits all changes after the revision `after` of the keys in [from, to), in revision order. If
+ * to_len is 0, the range has no end. */
 int archive_changes(struct archive *archive, const void *from, size_t from_len, const void *to,
                     size_t to_len, uint64_t after, archive_visit visit, void *context);
 
-/* Opens the file of a volume, if it is closed, and closes one that is seldom needed. */
+/* archive_volume_use opens the file of volume `i` if it is closed. archive_volume_leave closes the
+ * file again, unless the volume is among the newest. */
 int archive_volume_use(struct archive *archive, size_t i);
 void archive_volume_leave(struct archive *archive, size_t i);
 

@@ -1,4 +1,16 @@
-/* See away.h. */
+/* Marks missing files of the history, and takes back files that have returned (away.h).
+ *
+ * away_settle runs these steps in each folder of volumes:
+ * 1. For each marked volume that has returned, make the erasures that it has missed pending again.
+ *    Delete the volume if those are no longer known, or if its header is damaged.
+ * 2. In a journal, move returned volumes that do not connect with the later ones into a closed
+ *    period (eras.h).
+ * 3. Mark each gap in the volume numbers. In a journal, move the volumes before a gap into a closed
+ *    period.
+ * 4. Delete the marks of the volumes that were taken back.
+ *
+ * The marks are deleted last, so the next opening repeats the work after a crash or a failure.
+ */
 #include "cluster/history/away.h"
 
 #include "base/file.h"
@@ -18,16 +30,19 @@
 #include <unistd.h>
 
 #define NAME_BYTES 32
-/* A stray file may have any number, so a longer gap gets only so many marks. */
+/* The most volumes that are marked for one gap. A stray file may have any number, and so cause a
+ * huge gap. */
 #define GAP_MARKS_MAX 1024
-/* In the mark of an era that lacks only some files: it just keeps the number from being used again. */
+/* The value of the mark of a closed period whose folder exists. Such a mark only keeps the period's
+ * number from being reused. */
 #define ERA_IS_HERE UINT64_MAX
-/* Of a note that is damaged or empty. */
+/* Stands for the erasure serial of a file that is damaged or empty. */
 #define SERIAL_UNKNOWN (UINT64_MAX - 1)
-/* The state has so many finished erasures. Its other rows may be those of pending ones. */
+/* The most erasures that can be repeated. The state remembers at least this many finished ones; its
+ * other rows may hold pending erasures. */
 #define REPEATS_MAX (ERASURE_ROWS_MAX - ERASURE_ROWS_MAX / 4)
 
-/* For taking back what has returned. */
+/* Parameters for taking back files that have returned. */
 struct terms {
     uint8_t command_type;
     uint64_t mark_min; /* All erasures after this serial are known */
@@ -35,11 +50,12 @@ struct terms {
 
 /* A folder of volumes. */
 struct site {
-    const char *directory; /* Of the history */
+    const char *directory; /* The history's top directory */
     char past[PATH_MAX], path[PATH_MAX];
     bool is_shelf, is_replaced;
     int fd;
-    uint64_t *numbers, *marks; /* Of its volumes, and of those that were missing before */
+    /* The numbers of the volumes present, and of those marked as missing. */
+    uint64_t *numbers, *marks;
     size_t n, n_marks;
 };
 
@@ -58,7 +74,7 @@ static const char *name_of(uint64_t number, const char *suffix, char ret_name[NA
     return ret_name;
 }
 
-/* A path that is too long names no file. */
+/* Builds the path of a numbered file. Returns "", which names no file, if the path is too long. */
 static const char *path_of(const char *folder, uint64_t number, const char *suffix,
                            char ret_path[PATH_MAX])
 {
@@ -96,8 +112,9 @@ static int mark_write(const char *directory, const char *folder, const char *nam
     return error == 0 ? note_write(folder, name, erased) : error;
 }
 
-/* Makes the erasures since the mark pending again. 1: what the mark stands for must go instead. Or 0, or a negative
- * errno number. */
+/* Makes the erasures that have finished since the mark `name` was written pending again. Returns 0,
+ * a negative errno number, or 1 if they are no longer known: the caller must then delete the
+ * returned file. */
 static int erasures_repeat(const char *directory, const char *folder, const char *name,
                            uint64_t mark_min)
 {
@@ -114,7 +131,8 @@ static int erasures_repeat(const char *directory, const char *folder, const char
     return 1;
 }
 
-/* The note of a loss comes first, since no later start misses a marked volume. */
+/* Marks each missing volume from `first` to `last`. A loss of replaced versions is recorded before
+ * the mark, because no later start reports a marked volume. */
 static int volumes_mark(const struct site *site, uint64_t first, uint64_t last, bool is_loss)
 {
     char name[NAME_BYTES];
@@ -152,7 +170,7 @@ int away_mark(const char *directory, const struct inventory_row *row)
             return error;
         }
     }
-    const int fd = file_folder_open(site.path); /* It may be missing, too */
+    const int fd = file_folder_open(site.path); /* Creates the folder if that is missing, too */
     if (fd < 0) {
         return -errno;
     }
@@ -175,7 +193,8 @@ int away_copy(const char *from, const char *to, uint64_t after, uint64_t before)
     return error;
 }
 
-/* An empty mark matches no serial, and needs no room. */
+/* Truncates all marks with this suffix. An empty mark matches no serial, and needs no disk space.
+ */
 static int marks_empty(const char *folder, const char *suffix)
 {
     char path[PATH_MAX];
@@ -222,7 +241,7 @@ static bool has_returned(const struct site *site, size_t i)
     return k < site->n_marks;
 }
 
-/* -EBADMSG: it is not finished. */
+/* Reads the last log index of a volume. Returns -EBADMSG if the volume is not finished. */
 static int last_index_read(const struct site *site, uint64_t number, uint64_t *ret_index)
 {
     struct volume volume;
@@ -241,7 +260,8 @@ static int follows(const struct site *site, size_t i)
     uint64_t begin = 0, end = 0;
     const uint64_t number = site->numbers[i];
     int error = volume_origin_read(site->fd, name_of(number, VOLUME_SUFFIX, name), number, &begin);
-    if (error == -EBADMSG) { /* After a crash the opening begins the newest one again */
+    if (error == -EBADMSG) {
+        /* A crash may leave the newest volume without a header. archive_open handles that. */
         return i + 1 == site->n;
     }
     if (error == 0 && (error = last_index_read(site, site->numbers[i - 1], &end)) == 0) {
@@ -250,7 +270,8 @@ static int follows(const struct site *site, size_t i)
     return error == -EBADMSG ? 0 : error;
 }
 
-/* Removes a volume that has returned, or sees that it is finished: it may have left as the newest one. */
+/* Takes back a returned volume, or deletes it if it is unusable. Finishes the volume if it was
+ * still being written when it went missing. */
 static int returned_check(const struct site *site, uint64_t number, struct terms terms)
 {
     char name[NAME_BYTES];
@@ -270,7 +291,8 @@ static int returned_check(const struct site *site, uint64_t number, struct terms
                                             : result;
 }
 
-/* Returned volumes of an archive become an era, unless the next one continues them. */
+/* Moves returned volumes of a journal into a closed period, unless the next volume continues them.
+ */
 static int returned_split(struct site *site)
 {
     const uint64_t *numbers = site->numbers;
@@ -288,7 +310,8 @@ static int returned_split(struct site *site)
     return result < 0 ? result : site_list(site);
 }
 
-/* The number of volumes that an interrupted removal has left. The opening removes them. */
+/* Counts the oldest volumes that an interrupted archive_remove_oldest has left. archive_open
+ * deletes them. */
 static int leftovers_count(const struct site *site, size_t *ret_n)
 {
     *ret_n = 0;
@@ -306,7 +329,8 @@ static int leftovers_count(const struct site *site, size_t *ret_n)
     return 0;
 }
 
-/* Later changes may have replaced versions of the volumes that leave. */
+/* Moves the volumes in [first, end) into a closed period. First records that the journal is
+ * incomplete, because its later changes may have replaced versions in those volumes. */
 static int older_split(const struct site *site, size_t first, size_t end)
 {
     int error = note_write(site->past, NOTE_LACKS, UINT64_MAX);
@@ -318,6 +342,8 @@ static int older_split(const struct site *site, size_t first, size_t end)
     return error;
 }
 
+/* Marks the gaps in the volume numbers, and moves a journal's volumes before a gap into a closed
+ * period. */
 static int gaps_secure(const struct site *site)
 {
     size_t first = 0;
@@ -327,7 +353,7 @@ static int gaps_secure(const struct site *site)
         if (n == 0) {
             continue;
         }
-        /* The successors of a returned volume may have expired meanwhile. */
+        /* A gap after a returned volume is no loss: its successors may have expired meanwhile. */
         result = volumes_mark(site, before + 1, before + number_least(n, GAP_MARKS_MAX),
                               !has_returned(site, i - 1));
         if (result == 0 && !site->is_shelf && (result = follows(site, i)) == 0) {
@@ -338,6 +364,7 @@ static int gaps_secure(const struct site *site)
     return result < 0 ? result : 0;
 }
 
+/* Runs the four steps of this file's head in one folder. */
 static int site_settle(struct site *site, struct terms terms)
 {
     int error = history_folder_list(site->path, AWAY_SUFFIX, &site->marks, &site->n_marks);
@@ -360,8 +387,9 @@ static int site_settle(struct site *site, struct terms terms)
     return error;
 }
 
-/* ---- Pasts ---- */
+/* ---- Periods ---- */
 
+/* Runs site_settle for the journal and each version store of one period. */
 static int parts_settle(const char *directory, const char *past, struct terms terms)
 {
     int error = 0;
@@ -380,6 +408,8 @@ static int parts_settle(const char *directory, const char *past, struct terms te
     return error;
 }
 
+/* Takes back or deletes a closed period whose whole folder was missing. Then checks the period's
+ * volumes. */
 static int era_settle(const char *directory, uint64_t era, struct terms terms)
 {
     char name[NAME_BYTES], path[PATH_MAX];

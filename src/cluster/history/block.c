@@ -1,4 +1,4 @@
-/* See block.h. */
+/* Writes and reads blocks with checksums (block.h). */
 #include "cluster/history/block.h"
 
 #include "base/file.h"
@@ -12,7 +12,8 @@
 
 #define BUFFER_BYTES (16u * BLOCK_BYTES)
 
-/* The number of the block tells it from a valid one that was written elsewhere. */
+/* Computes a block's checksum. The numbers of the volume and the block are included, so that a
+ * valid block in the wrong place is detected. */
 static uint64_t check(const void *contents, uint64_t volume, uint64_t number)
 {
     uint64_t place[2] = {htole64(volume), htole64(number)};

@@ -1,4 +1,12 @@
-/* See changes.h. Runs on the history's thread. */
+/* Answers a query for the changes of a key range (changes.h), on the history's thread.
+ *
+ * 1. List the periods (past.h) that cover all revisions from the query's up to the present.
+ * 2. Copy their changes in revision order, until the answer is full.
+ * 3. If requested, add to each change the version that it has replaced.
+ *
+ * The answer ends early before an erased version, a missing previous version, or damage. Damage is
+ * an error only if no change precedes it.
+ */
 #include "base/array.h"
 #include "base/key.h"
 #include "cluster/history/ends.h"
@@ -10,18 +18,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of the versions before the changes of one revision. Beyond it, they count as missing. */
+/* Limit on the previous versions in one answer. Further versions count as missing. */
 #define PREVIOUS_BYTES_MAX (64u << 20)
-/* The versions before so few changes of one revision are read in any order. */
+/* If a revision has at most this many changes, their previous versions are read without sorting. */
 #define UNSORTED_MAX 8
 
 struct search {
     struct past *past;
     struct history_changes *changes;
     size_t capacity, bytes;
-    uint64_t revision;       /* Later changes do not count yet */
-    uint64_t last;           /* Of the last change that was found */
-    bool is_over, is_erased; /* The latter: a change of `last` is */
+    uint64_t revision;       /* Changes after this revision are left out */
+    uint64_t last;           /* The revision of the last change found */
+    bool is_over, is_erased; /* is_erased: a change at revision `last` is erased */
 };
 
 int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
@@ -56,7 +64,8 @@ static size_t bytes_of(const struct history_change *change)
     return sizeof(*change) + change->key_len + change->value_len;
 }
 
-/* Beyond the limit the search goes on, only to learn the size. */
+/* Whether the answer may grow to `bytes`. If not, records the size: the search then goes on only to
+ * learn how much it needs. */
 static bool may_hold(struct history_changes *changes, size_t bytes)
 {
     if (changes->held_bytes_max != 0 && bytes > changes->held_bytes_max) {
@@ -65,6 +74,7 @@ static bool may_hold(struct history_changes *changes, size_t bytes)
     return changes->lacked_bytes == 0;
 }
 
+/* Appends a change to the answer. Returns 1 if the answer must end before it. */
 static int change_add(void *context, const struct archive_change *found)
 {
     struct search *search = context;
@@ -101,7 +111,7 @@ static int change_add(void *context, const struct archive_change *found)
     return error;
 }
 
-/* The keys of one operation come in their own order. */
+/* Orders changes by revision, then by operation, then by key. */
 static int changes_compare(const void *a, const void *b)
 {
     const struct history_change *x = a, *y = b;
@@ -114,9 +124,9 @@ static int changes_compare(const void *a, const void *b)
     return key_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
-/* ---- The versions before ---- */
+/* ---- Previous versions ---- */
 
-/* The newest one is enough. */
+/* Copies the first version visited, which is the newest, unless it is a delete. Ends the search. */
 static int previous_take(void *context, const struct archive_change *found)
 {
     struct history_change **ret_previous = context;
@@ -156,7 +166,8 @@ static bool has_surely_replaced(const struct history_change *change)
     return change->existed && (change->deleted || change->created != 0);
 }
 
-/* Ends the answer before that revision. If nothing is left, the history begins at `oldest`. */
+/* Drops the changes from `revision` on. If none is left, the answer says that the history begins at
+ * `oldest`. */
 static void changes_end_before(struct history_changes *changes, uint64_t revision, uint64_t oldest)
 {
     size_t n = changes->n;
@@ -168,9 +179,9 @@ static void changes_end_before(struct history_changes *changes, uint64_t revisio
     history_changes_cut(changes, n);
 }
 
-/* A change that may have a version before it. */
+/* A change whose previous version must be looked up. */
 struct wanted {
-    uint64_t revision; /* Of that version; 0: not known */
+    uint64_t revision; /* The revision of the previous version; 0: not known */
     struct history_change *change;
 };
 
@@ -181,7 +192,8 @@ static int wanted_compare(const void *a, const void *b)
                                       : (x->change > y->change) - (x->change < y->change);
 }
 
-/* Lists those among n changes. Many come in the order of these versions, so that each entry is read once. */
+/* Lists those of the n changes that may have a previous version. A long list is sorted by the
+ * revisions of these versions, so that each entry is read once. */
 static size_t wanted_list(struct past *past, struct history_change *changes, size_t n,
                           struct wanted *ret_wanted)
 {
@@ -199,7 +211,8 @@ static size_t wanted_list(struct past *past, struct history_change *changes, siz
     return n_wanted;
 }
 
-/* For the changes of one revision. *bytes counts the versions. 1: one is missing. */
+/* Reads the previous versions for the changes of one revision, and adds their sizes to *bytes.
+ * Returns 1 if a version is missing. */
 static int wanted_find(struct past *past, struct history_changes *changes,
                        const struct wanted *wanted, size_t n, size_t held_bytes, size_t *bytes)
 {
@@ -220,6 +233,8 @@ static int wanted_find(struct past *past, struct history_changes *changes,
     return 0;
 }
 
+/* Adds the previous versions, revision by revision. Ends the answer before a revision that lacks
+ * one, or that no longer fits. */
 static int previous_find(struct past *past, struct history_changes *changes, size_t held_bytes)
 {
     struct wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));
@@ -244,10 +259,10 @@ static int previous_find(struct past *past, struct history_changes *changes, siz
     return error < 0 ? error : 0;
 }
 
-/* ---- Across the pasts ---- */
+/* ---- Searching across periods ---- */
 
-/* The newest past that has the changes after that revision. NULL: none has them up to the present. *ret_begin: the
- * revision after which they have all changes. */
+/* Returns the newest period that has the changes following `after`, or NULL if a gap lies between
+ * them and the present. Sets *ret_begin to the revision after which there is no gap. */
 static struct past *past_after(struct past *present, uint64_t after, uint64_t *ret_begin)
 {
     struct past *found = NULL;
@@ -263,7 +278,8 @@ static struct past *past_after(struct past *present, uint64_t after, uint64_t *r
     return found;
 }
 
-/* The first revision after those that a restore has left out; 0: this one is not among them. */
+/* If a restore from a backup has skipped `revision`, returns the first revision after the skipped
+ * ones. Otherwise returns 0. */
 static uint64_t resumed_at(const struct past *past, uint64_t revision)
 {
     while (past != NULL && (revision <= past_end(past) || revision >= past->resumes)) {
@@ -272,7 +288,8 @@ static uint64_t resumed_at(const struct past *past, uint64_t revision)
     return past != NULL ? past->resumes + 1 : 0;
 }
 
-/* Lists the pasts that have the changes, from the first one to the present. 0: they do not reach it. */
+/* Lists the periods that have the changes after `after`, the oldest first. Returns their number, or
+ * 0 if they do not reach the present. */
 static size_t stretches_list(struct past *present, struct past *past, uint64_t after,
                              struct page_stretch ret_stretches[PAST_ERAS_MAX + 1])
 {
@@ -325,7 +342,8 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
         return page_find(stretches, n, changes, revision);
     }
     int error = pasts_search(&search, stretches, n);
-    if (volume_is_damage(error) && changes->n > 0) { /* It lies in a later entry */
+    if (volume_is_damage(error) && changes->n > 0) {
+        /* The damage lies in a later entry, so return the changes before it. */
         changes->upto = search.last;
         error = 0;
     }

@@ -1,63 +1,72 @@
-/* All changes of a range of keys after a revision, as the history answers. */
+/* A query to the history for all changes of a key range after a revision, and its answer. */
 #ifndef TIERKV_CLUSTER_HISTORY_CHANGES_H
 #define TIERKV_CLUSTER_HISTORY_CHANGES_H
 
 #include "cluster/history/revisions.h"
 
 struct history_change {
-    const void *key, *value; /* In one piece of memory, which begins with the key */
+    const void *key, *value; /* Both lie in one allocation, which begins with the key */
     size_t key_len, value_len;
-    bool deleted; /* Then the value is empty */
-    /* The key was there before this revision, or that is not known. A command may have changed it twice, and only
-     * the last change is told */
+    bool deleted; /* The change is a delete, and the value is empty */
+    /* The key existed before this revision, or that is not known. If a command has changed the key
+     * twice, only the last change is reported. */
     bool existed;
-    bool is_secret; /* For whoever has asked: it has dropped the value */
+    bool is_secret; /* Set by the caller, if it has dropped the value as secret */
     uint64_t revision;
-    size_t number;             /* Of the operation that made it, in its command */
-    uint64_t created, version; /* 0: not known */
+    size_t number;             /* The index of the change's operation in its command */
+    uint64_t created, version; /* The key's create revision and version; 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
-    /* The version before. With `with_previous`, NULL means that the key is new. Otherwise it may be there or not, and if
-     * its `value` is NULL, only the rest and value_len are known */
+    /* The version that this change has replaced. With `with_previous`, NULL means that the key is
+     * new. Otherwise the field is optional. If its `value` is NULL, only the metadata and value_len
+     * are known. */
     struct history_change *previous;
 };
 
-/* Question and answer. An answer may be a part. It never divides the changes of one revision. */
+/* The query and its answer. An answer may be partial, but never divides the changes of one
+ * revision. */
 struct history_changes {
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
-    size_t from_len, to_len; /* Keys before `to`. 0: there is no end */
+    size_t from_len, to_len; /* The range is [from, to). to_len 0: it has no end */
     uint64_t after;
-    size_t bytes_max; /* It ends with the revision that reaches this size */
-    /* The versions before count, too. The answer ends before a revision that lacks one. If that is the first,
-     * `oldest` is the revision after it */
+    size_t bytes_max; /* The answer ends with the revision that reaches this size */
+    /* Asks for the previous versions, too. The answer ends before a revision that lacks one. If
+     * that is the first revision, `oldest` is set to the next. */
     bool with_previous;
-    /* Erased versions are told, without their values. Otherwise the answer ends before them. If they come first,
-     * `oldest` lies after the last erasure */
+    /* Asks for erased versions, too, without their values. Otherwise the answer ends before them;
+     * if they come first, `oldest` is set past the last erasure. */
     bool with_erased;
-    bool is_for_watcher; /* Its position may be a revision of another store: see state_import */
-    /* It serves a read of the present: memory may answer, however far the history reaches (replica/recent.h) */
+    /* A watcher asks, so `after` may be a revision of another store: see state_import. */
+    bool is_for_watcher;
+    /* The query serves a read of the present state. The cache of recent changes (replica/recent.h)
+     * may answer, however far the history reaches. */
     bool is_of_present;
     bool spares_disk;      /* Only memory may answer. If it cannot, `upto` is `after` */
-    size_t held_bytes_max; /* Of the whole answer. 0: no limit */
-    /* Asks only which keys were deleted, for a stretch whose changes are gone (ends.h). The answer ignores bytes_max, and
-     * is in the order of the keys. Each has one change: its first delete after `after`, or revision 0 if that is not known */
+    size_t held_bytes_max; /* Memory limit for the whole answer; 0: none */
+    /* Asks only which keys were deleted, for revisions that have left the journal (ends.h). The
+     * answer ignores bytes_max, and is in key order. Each key has one change: its first delete
+     * after `after`, or revision 0 if that is not known. */
     bool deletes_only;
-    /* Not 0: the answer may be by key (page.h), with so many keys at most. Needs `with_erased` */
+    /* If not 0, allows an answer in key order (page.h) with at most this many keys. Requires
+     * `with_erased`. */
     size_t keys_max;
-    /* What such an answer should tell of the version before each change */
+    /* What an answer in key order should include of each previous version. */
     enum history_detail { HISTORY_EXISTENCE, HISTORY_METADATA, HISTORY_VALUES } detail;
-    /* Not NULL: asks this instead, with bytes_max. From malloc; freed with the answer */
+    /* If not NULL, this query for revisions is answered instead, within bytes_max. Allocated with
+     * malloc, and freed with the answer. */
     struct history_revisions *back;
 
-    /* The answer up to `upto` would exceed held_bytes_max, and is empty. It has at least this size. Else 0 */
+    /* If not 0, the answer is empty because it would exceed held_bytes_max. It needs at least this
+     * many bytes. */
     size_t lacked_bytes;
-    uint64_t upto;   /* These are all changes up to this revision. If it is `after`: see `oldest` */
+    /* The answer is complete up to this revision. If that equals `after`, check `oldest`. */
+    uint64_t upto;
     uint64_t oldest; /* The history has all changes from this revision on; 0: it was not asked */
-    /* The answer is in the order of the keys. Each has one change: its first after `after`, with only `revision`,
-     * `deleted`, `existed` and perhaps `previous` */
+    /* The answer is in key order. Each key has one change: its first after `after`, with only
+     * `revision`, `deleted`, `existed` and perhaps `previous`. */
     bool is_by_key;
-    bool is_cut; /* Such an answer tells nothing of the keys behind its last one */
-    struct history_change *changes; /* Otherwise in the order in which they were made */
+    bool is_cut; /* An answer in key order is truncated: more keys may follow its last one */
+    struct history_change *changes; /* In the order in which they were made, unless `is_by_key` */
     size_t n;
 };
 

@@ -1,7 +1,10 @@
-/* A copy of a history, in pieces: for a member that lacks it, or for a backup. history_submit takes both sides.
+/* Copies a history piece by piece, for a member that lacks it or for a backup. Both the source and
+ * the receiver use history_submit.
  *
- * The source keeps nothing between two pieces, and goes on with its work. The receiver gains each stretch without a gap
- * at once, as an era (eras.h). copy_format.h has the bytes. */
+ * The source keeps no state between two pieces, and goes on with its work. The receiver adopts each
+ * gapless range of revisions atomically, as a closed period (eras.h). copy_format.h describes the
+ * bytes.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_COPY_H
 #define TIERKV_CLUSTER_HISTORY_COPY_H
 
@@ -10,25 +13,26 @@
 #include <stdint.h>
 
 #define HISTORY_CURSOR_WORDS 6
-/* A cursor that begins with this word asks for patches: whatever changes the source can read, after the revision in the
- * second word. An answer sets the third word if it has left some out. From cluster version 4 on. */
+/* A cursor that begins with this word asks for patches, which repair damaged entries. The source
+ * sends all readable changes after the revision in the second word. It sets the third word if it
+ * has left some out. Requires cluster version 4. */
 #define HISTORY_CURSOR_PATCHES UINT64_MAX
 
 struct history_copy {
-    bool is_import; /* False: this history is the source */
+    bool is_import; /* True: this history receives the piece. False: it is the source */
 
     /* The last erasure that the receiver knew when it asked for this piece. The source has applied it, and leaves out all
      * erased values. The receiver answers -EAGAIN if it has begun to carry out a later one */
     uint64_t erased;
 
-    /* For the source */
+    /* Only the source uses the following fields. */
     uint64_t upto;                         /* The last revision that is wanted */
     size_t bytes_max;                      /* A piece ends with the entry that reaches this size */
-    uint64_t cursor[HISTORY_CURSOR_WORDS]; /* Zeros at first. Each answer moves it */
-    bool is_last;                          /* Result */
+    uint64_t cursor[HISTORY_CURSOR_WORDS]; /* Zeros for the first piece. Each answer advances it */
+    bool is_last;                          /* Set by the source: this piece ends the copy */
 
-    /* The source's result, which the caller frees; it may be empty. The receiver borrows it. After any failure of the
-     * receiver the copy must begin again. */
+    /* The piece, which may be empty. The source allocates it, and the caller frees it. The receiver
+     * only borrows it. After any failure of the receiver the copy must begin again. */
     unsigned char *bytes;
     size_t n;
 };

@@ -1,4 +1,9 @@
-/* See derive.h. */
+/* Reconstructs the lost outcome of an entry that has only plain puts (derive.h).
+ *
+ * Each put looks up its key's previous version: first among the entry's earlier puts, then in the
+ * journal. The new version number is one higher. If the lookup fails, the number is recorded as
+ * unknown.
+ */
 #include "cluster/history/derive.h"
 
 #include "base/array.h"
@@ -7,14 +12,14 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* A key before or after a put. Version 0: there is none. */
+/* A key's metadata before or after a put. Version 0: the key does not exist. */
 struct known {
     bool known;
-    bool is_found; /* In the archive or in the entry */
+    bool is_found; /* The journal or this entry has an earlier change of the key */
     struct tiers_meta meta;
 };
 
-/* What the entry has made so far. The numbers of rows are those of `keys`. */
+/* The entry's puts so far. keys[i] belongs to row i. */
 struct made {
     struct rows rows;
     struct known *keys;
@@ -46,6 +51,7 @@ static struct known known_before(struct archive *archive, const struct made *mad
     return error == 0 ? key : (struct known){0};
 }
 
+/* Adds one put to the outcome, and remembers it for the entry's later puts. */
 static int put_derive(struct archive *archive, struct made *made, const struct command_op *op,
                       uint64_t revision, struct outcome *outcome)
 {

@@ -1,13 +1,15 @@
-/* The outcome of an entry of puts alone, if a crash has lost it: the history itself knows what the keys
- * were before. */
+/* Reconstructs an entry's outcome (command/outcome.h) that a crash has lost. This works for entries
+ * with only plain puts, because the journal has the keys' previous versions. */
 #ifndef TIERKV_CLUSTER_HISTORY_DERIVE_H
 #define TIERKV_CLUSTER_HISTORY_DERIVE_H
 
 #include "cluster/history/archive.h"
 
-/* Derives the outcome of the entry that the archive gets next. What cannot be known is left out: of
- * keys that were last changed before the history begins, and of locks, which may have ended. 0. -ENODATA:
- * the entry is not of puts alone. -EBADMSG: it is damaged. -ENOMEM. */
+/* Reconstructs the outcome of the journal's next entry. Leaves out the metadata of keys that were
+ * last changed before the journal begins, and of locks, which may have ended.
+ *
+ * Returns 0, -ENODATA if the entry has more than plain puts, -EBADMSG if it is damaged, or -ENOMEM.
+ */
 int outcome_derive(struct archive *archive, const struct log_entry *entry,
                    struct outcome *ret_outcome);
 

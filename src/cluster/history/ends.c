@@ -1,4 +1,14 @@
-/* See ends.h. */
+/* Maintains and queries the summary of deletes (ends.h).
+ *
+ * Adding the deletes of a volume has four steps:
+ * 1. Load the file. Start empty if it is damaged, or if its revisions do not connect with the
+ *    volume's.
+ * 2. Append an item for each delete, sort the items by key, and join those that overlap.
+ * 3. While the summary is too large, merge neighbouring items into one key range.
+ * 4. Replace the file atomically.
+ *
+ * A query gets no answer if it touches a merged range that has a later delete.
+ */
 #include "cluster/history/ends.h"
 
 #include "base/array.h"
@@ -19,13 +29,15 @@
 #define MAGIC_BYTES (sizeof(MAGIC) - 1)
 #define FRAME_BYTES (MAGIC_BYTES + 3 * sizeof(uint64_t))
 
-/* Of the history's limit. */
+/* The summary may take the history's size limit divided by SHARE, but at least BYTES_MIN. */
 #define SHARE     128
 #define BYTES_MIN (32u << 10)
-/* A merge takes this part of the weight, and at least so many ends. A prefix with less is not merged by itself. */
+/* A merge joins at least 1/MERGED_PARTS of the total weight, and at least MERGED_MIN items. So a
+ * smaller prefix is never merged by itself. */
 #define MERGED_PARTS 16
 #define MERGED_MIN   32
-/* A key that was deleted alone weighs more than one of many: an import is no sign of a busy prefix. */
+/* The weight of a key that was deleted alone. Keys that were deleted together weigh 1 each, because
+ * one import is no sign of a busy prefix. */
 #define LONE_WEIGHT 4
 #define LISTED      3
 
@@ -34,17 +46,18 @@ struct bound {
     size_t len;
 };
 
+/* An item of the summary: one deleted key, or a range of keys. */
 struct end {
     struct bound first, last;
-    uint64_t deletes[LISTED]; /* The newest first. 0: there are no more */
-    uint64_t unlisted;        /* No other delete is later */
+    uint64_t deletes[LISTED]; /* Revisions of the last deletes, the newest first; 0: unused */
+    uint64_t unlisted;        /* The highest revision of all other deletes */
 };
 
 struct ends {
     uint64_t after, upto;
     struct end *ends;
     size_t n, capacity;
-    unsigned char *file; /* Has the keys that were read */
+    unsigned char *file; /* The loaded file, into which the keys point */
 };
 
 static int bounds_compare(struct bound a, struct bound b)
@@ -105,6 +118,8 @@ static bool is_sound(const unsigned char *file, size_t n)
            little_endian_get(file + checked, 8) == XXH3_64bits(file, checked);
 }
 
+/* Decodes the file, without the deletes after `upto_max`. A damaged file is no error, but leaves
+ * `upto` 0. */
 static int ends_decode(struct ends *ends, const unsigned char *file, size_t n, uint64_t upto_max)
 {
     const size_t checked = n - sizeof(uint64_t);
@@ -146,7 +161,8 @@ int ends_export(const struct past *past, unsigned char **ret_bytes, size_t *ret_
     return n >= 0 || errno == ENOENT ? 0 : -errno;
 }
 
-/* `ends` begins as zeros, and is to be freed in any case. upto 0: there are none. */
+/* Loads the summary into a zeroed struct, which the caller frees even after a failure. `upto` stays
+ * 0 if there is no summary. */
 static int ends_load(const struct past *past, struct ends *ends)
 {
     size_t n;
@@ -255,7 +271,7 @@ static int ends_compare(const void *a, const void *b)
     return bounds_compare(((const struct end *)a)->first, ((const struct end *)b)->first);
 }
 
-/* The other one does not begin before it. */
+/* Merges `other` into the first item. `other` must not begin before that item. */
 static void end_absorb(struct end *end, const struct end *other)
 {
     end->last = bounds_compare(other->last, end->last) > 0 ? other->last : end->last;
@@ -286,7 +302,8 @@ static size_t weight_of(const struct ends *ends, size_t i)
     return i > 0 && newest_of(&ends->ends[i - 1]) == newest_of(&ends->ends[i]) ? 1 : LONE_WEIGHT;
 }
 
-/* Of all runs that are heavy enough, merges the one whose keys have the longest beginning in common. */
+/* Merges one run of neighbouring items into a range. Among the runs with enough weight, chooses the
+ * one whose keys have the longest common prefix. */
 static void densest_merge(struct ends *ends)
 {
     struct end *all = ends->ends;
@@ -366,7 +383,7 @@ static bool can_answer(const struct ends *ends, const struct history_changes *ch
     return can;
 }
 
-/* 0: not known. */
+/* Returns the revision of the item's first delete after `after`, or 0 if that is not known. */
 static uint64_t first_after(const struct end *end, uint64_t after)
 {
     uint64_t first = 0;

@@ -1,20 +1,23 @@
-/* Which keys were deleted by the changes that have left a past's archive. With that, a list of an earlier revision
- * needs only the versions of its own keys: the engine names all other keys that may have existed.
+/* The summary of deletes: which keys were deleted by the changes that have left the journal. A list
+ * at an earlier revision needs it, because the engine names only the keys that still exist.
  *
- * The summary is bounded. When it is full, neighbouring keys of the busiest part become one range. A range only tells
- * when the last of its keys was deleted, and so allows no list before that. The summary names the revisions for which it
- * is complete. If a volume goes without it, it begins anew.
+ * The summary is bounded. When it is full, neighbouring keys of the busiest prefix become one
+ * range. A range only tells when the last of its keys was deleted, and so allows no list before
+ * that. The summary names the revisions for which it is complete. It starts over if a volume is
+ * dropped without being added.
  *
  * The file is replaced as a whole, and read for each use:
  *
  *   text     "tierkv-ends 1\n"
- *   u64      after, upto: it has all deletes between these revisions
- *   ends     in order and apart. Each has its first key and its last one, behind their lengths, the revisions of
- *            its last three deletes, and one that no other delete exceeds. All numbers are varints. A single key has
- *            no last one
- *   u64      XXH3 of all that
+ *   u64      after, upto: the file has all deletes between these revisions
+ *   items    sorted and disjoint. Each has its first and last key, each after its length; the
+ *            revisions of its last three deletes; and a revision that no other delete exceeds.
+ *            All numbers are varints. The item of a single key has an empty last key
+ *   u64      XXH3 of all preceding bytes
  *
- * The history's thread. The functions return 0 or a negative errno number. A damaged file counts as none. */
+ * Only the history's thread calls these functions. They return 0 or a negative errno number. A
+ * damaged file counts as absent.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_ENDS_H
 #define TIERKV_CLUSTER_HISTORY_ENDS_H
 
@@ -23,21 +26,25 @@
 
 #define ENDS_BYTES_MAX (1u << 20)
 
-/* Sets past->ends_bytes. */
+/* Reads the size of the file into `ends_bytes`. */
 int ends_open(struct past *past);
-/* -EBADMSG: the file is damaged. */
+/* Verifies the file. Returns -EBADMSG if it is damaged. */
 int ends_check(const struct past *past);
-/* Durably. */
+/* Durably deletes the file. */
 int ends_remove(struct past *past);
-/* Durably adds all deletes of that volume, also those whose command has made the key again. It may be repeated. */
+/* Durably adds the volume's deletes, which must include those whose command has created the key
+ * again. Repeating the call does no harm. */
 int ends_add(struct past *past, const struct volume *volume, const struct rows *deletes);
 
-/* The file, for a copy. The caller frees it, also after a failure. It may be empty. */
+/* Reads the file, for a copy of the history. The result may be empty. The caller frees it, even
+ * after a failure. */
 int ends_export(const struct past *past, unsigned char **ret_bytes, size_t *ret_n);
-/* Durably stores what such a file tells up to that revision, for a past that is not open. */
+/* Durably stores an exported summary, without the deletes after `upto`. The period in `directory`
+ * must not be open. */
 int ends_import(const char *directory, const unsigned char *bytes, size_t n, uint64_t upto);
 
-/* Answers a question with `deletes_only`, up to that revision at most. Asks the older pasts, too. */
+/* Answers a query with `deletes_only`, at most up to `revision`. Searches the older periods, too.
+ */
 int ends_find(const struct past *past, struct history_changes *changes, uint64_t revision);
 
 #endif

@@ -1,7 +1,13 @@
-/* Finds one change in the entry that a reader holds: see volume.h.
+/* Finds one key's change in an entry of a volume: see entry_change in volume.h.
  *
- * Going through an entry costs time in proportion to its size, in any order. The reader marks where each command
- * begins. A large command that is asked for again and again gets a hash table of its keys. */
+ * 1. Load the entry, and find the command. The reader remembers where each command begins.
+ * 2. Replay the command's operations and its outcome for the key.
+ * 3. Fill in the change from the key's last put or delete.
+ *
+ * A large command that is asked for repeatedly gets a hash table of its keys. So reading all
+ * changes of an entry takes linear time, in any order. A row that does not match its entry counts
+ * as damage.
+ */
 #include "cluster/history/volume.h"
 
 #include "base/array.h"
@@ -11,10 +17,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* A command with more operations gets its table when it is asked for this often. */
+/* A command with more than TABLE_OPS operations gets a hash table once it is asked for TABLE_ASKS
+ * times in a row. */
 #define TABLE_OPS  8
 #define TABLE_ASKS 3
-/* Request, author and note come first. */
+/* The request id, the author and the note are among this many first operations of a command. */
 #define HEAD_OPS      3
 #define SLOTS_PER_KEY 4
 
@@ -27,22 +34,23 @@ struct entry_key {
     const void *key;
     const unsigned char *put_op; /* The last put; NULL: there is none */
     uint32_t key_len;
-    uint32_t put_number, end_number; /* Of that put, and of the first delete after it */
+    uint32_t put_number, end_number; /* Indexes of the last put, and of the first delete after it */
     bool is_gone;
-    bool is_changed, is_new; /* So far; by its first change */
+    /* A change of the key was seen; the first change has created the key. */
+    bool is_changed, is_new;
     struct outcome_put put;
 };
 
 /* ---- Commands ---- */
 
-/* A place in the entry. */
+/* A position in the entry: a command, and its part of the outcome. */
 struct cursor {
     uint64_t number;
     struct command_view command;
     struct outcome_reader outcome;
 };
 
-/* Returns where the next command begins. */
+/* Points the cursor at command `number`. Returns where the next command begins. */
 static const unsigned char *cursor_set(const struct entry_reader *reader, size_t number,
                                        struct cursor *ret_cursor)
 {
@@ -54,7 +62,8 @@ static const unsigned char *cursor_set(const struct entry_reader *reader, size_t
     return entry.next;
 }
 
-/* The command's next change, in an entry that is not of puts alone. As outcome_next. */
+/* Reads the command's next change from the outcome, with the results of outcome_next. Not for an
+ * entry with only plain puts. */
 static int change_next(struct entry_reader *reader, struct cursor *cursor,
                        struct outcome_change *ret_change)
 {
@@ -68,7 +77,7 @@ static int change_next(struct entry_reader *reader, struct cursor *cursor,
     return 0;
 }
 
-/* Marks the commands up to that one. */
+/* Records where each command begins, up to command `number`. */
 static int marks_extend(struct entry_reader *reader, size_t number)
 {
     if (!array_reserve(&reader->marks, &reader->marks_capacity, number + 1)) {
@@ -98,11 +107,12 @@ static int marks_extend(struct entry_reader *reader, size_t number)
 
 /* ---- Keys ---- */
 
-/* Sorted if the command deletes a range. Of equal keys, the first one counts. */
+/* The keys to follow through a command. They are sorted if the command deletes a range. Among
+ * duplicates the first counts. */
 struct keys {
     struct entry_key *keys;
     size_t n;
-    uint32_t *slots; /* See entry_reader. Not needed for a single key */
+    uint32_t *slots; /* The hash table: a key's index plus 1. Not needed for a single key */
 };
 
 static int order_of(const struct entry_key *key, const void *other, size_t other_len)
@@ -124,7 +134,7 @@ static size_t keys_before(struct keys keys, const void *key, size_t key_len)
     return low;
 }
 
-/* The slot of that key, or an empty one. */
+/* Returns the key's slot, or the empty slot where it belongs. */
 static uint32_t *slot_find(struct keys keys, const void *key, size_t key_len)
 {
     const size_t n_slots = SLOTS_PER_KEY * keys.n;
@@ -148,7 +158,7 @@ static void delete_note(struct entry_key *key, uint32_t number)
     key->is_gone = true;
 }
 
-/* A delete has no version. */
+/* Records one change from the outcome. For a delete, put->version is 0. */
 static void change_note(struct entry_key *key, const struct outcome_put *put)
 {
     key->is_new = key->is_changed ? key->is_new : put->version == 1;
@@ -166,7 +176,7 @@ static void range_note(struct keys keys, const struct command_op *op, uint32_t n
     }
 }
 
-/* Notes what the command does to these keys. It has made that revision. The last operation on a key counts. */
+/* Records what the command at `revision` does to these keys. The last operation on a key counts. */
 static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64_t revision,
                        struct keys keys)
 {
@@ -203,7 +213,7 @@ static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64
     return error == TIERS_CORRUPT ? -EBADMSG : 0;
 }
 
-/* ---- The table ---- */
+/* ---- The hash table ---- */
 
 static int table_add(struct entry_reader *reader, const void *key, size_t key_len)
 {
@@ -220,7 +230,8 @@ static int keys_compare(const void *a, const void *b)
     return order_of(a, other->key, other->key_len);
 }
 
-/* The outcome also has the keys of ranges. Without one, the operations name them. */
+/* Collects the command's keys from the outcome, which includes the keys of deleted ranges. If the
+ * outcome names none, takes them from the operations. */
 static int table_collect(struct entry_reader *reader, struct cursor cursor)
 {
     struct outcome_change change;
@@ -275,6 +286,8 @@ static void table_drop(struct entry_reader *reader)
     reader->n_asks = 0;
 }
 
+/* Finds what the command does to the row's key: from the hash table, or else by a pass through the
+ * command. */
 static int key_get(struct entry_reader *reader, const struct cursor *cursor,
                    const struct tree_row *row, struct entry_key *ret_key)
 {
@@ -326,7 +339,7 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
     if (error != 0 || row->command / 2 >= reader->entry.count) {
         return error != 0 ? error : -EBADMSG;
     }
-    if (reader->n_marks == 0) { /* Another entry */
+    if (reader->n_marks == 0) { /* The reader has loaded another entry */
         table_drop(reader);
     }
     if ((error = marks_extend(reader, row->command / 2)) != 0) {

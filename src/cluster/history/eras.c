@@ -1,4 +1,14 @@
-/* See eras.h. */
+/* Manages the list of periods (eras.h): the present one, then the closed ones, newest first.
+ *
+ * At a gap, eras_skip finishes all volumes, moves them into a new folder, and reopens everything.
+ * If a crash interrupts the move, the next eras_open completes it.
+ *
+ * eras_trim shares the size limit:
+ * 1. If the disk is short of space, it only deletes the oldest volume.
+ * 2. Otherwise it trims each closed period to the room that the newer ones leave, and deletes
+ *    periods that hold nothing useful.
+ * 3. Then it trims the present period.
+ */
 #include "cluster/history/eras.h"
 
 #include "cluster/history/away.h"
@@ -9,11 +19,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Eras whose changes have gone keep what past_kept_bytes counts, together in this part of the limit. */
+/* Closed periods whose journals have expired keep the files that past_kept_bytes counts. Together
+ * they get the size limit divided by this. */
 #define QUIET_SHARE 5
 
 struct era {
-    struct past past; /* First */
+    struct past past; /* Must be the first field: pointers to it are cast back */
     char directory[PATH_MAX];
 };
 
@@ -37,6 +48,8 @@ static int smallest_remove(struct past *past)
     return *smallest != NULL ? era_remove(smallest) : 0;
 }
 
+/* Opens a closed period, and inserts it into the list by its last revision. It is inserted even
+ * after a failure, so that eras_close frees it. */
 static int era_open(struct past *past, uint64_t number)
 {
     struct archive_options options = past->archive.options;
@@ -47,8 +60,8 @@ static int era_open(struct past *past, uint64_t number)
     snprintf(era->directory, sizeof(era->directory), HISTORY_ERA_PATH, options.directory,
              (unsigned long long)number);
     options.directory = era->directory;
-    options.free_bytes_min = options.log_free_bytes_min =
-        0; /* The present past looks after the disk */
+    /* Only the present period watches the free disk space. */
+    options.free_bytes_min = options.log_free_bytes_min = 0;
     int error = past_open(&era->past, &options);
     if (error == 0 && era->past.archive.writer.rows.n > 0) {
         error = archive_finish(&era->past.archive); /* A trim counts only finished volumes */
@@ -72,6 +85,8 @@ int eras_adopt(struct past *past, uint64_t number)
     return error == 0 && n >= PAST_ERAS_MAX ? smallest_remove(past) : error;
 }
 
+/* Opens all periods. With `sets_aside`, first moves the present period's files into a new closed
+ * period. `forgotten` is passed to away_settle. */
 static int all_open(struct past *past, const struct archive_options *options, bool sets_aside,
                     uint64_t forgotten)
 {
@@ -95,7 +110,8 @@ static int all_open(struct past *past, const struct archive_options *options, bo
 
 int eras_open(struct past *past, const struct archive_options *options)
 {
-    /* At a start the list is still empty, and its serial is 0. */
+    /* Erasures older than the pending list cannot be repeated. At a start the list is still empty,
+     * and its serial is 0. */
     const struct erasures *waiting = options->erasures;
     const uint64_t forgotten = waiting == NULL          ? UINT64_MAX
                                : waiting->first != NULL ? waiting->first->serial - 1
@@ -122,7 +138,7 @@ int eras_restart(struct past *past, const struct history_place *place)
     return error == 0 ? past_restart(past, place) : error;
 }
 
-/* Finished volumes need no memory for their rows. */
+/* Finishes the period's unfinished volumes, so that their indexes need no memory. */
 static int volumes_finish(struct past *past)
 {
     int error = past->archive.writer.rows.n > 0 ? archive_finish(&past->archive) : 0;
@@ -139,7 +155,8 @@ int eras_skip(struct past *past, const struct history_place *place)
     if (error == 0 && (past->archive.n_volumes > 0 || past_kept_bytes(past) > 0)) {
         eras_close(past);
         *past = (struct past){.archive.folder = -1};
-        /* A file may have returned since the start, and must not leave its mark unchecked. No erasing_open follows. */
+        /* A missing file may have returned since the start. Check it before the move separates it
+         * from its mark. No erasure can be repeated, because no erasing_open follows. */
         if ((error = away_settle(options.directory, options.command_type, UINT64_MAX)) == 0) {
             error = all_open(past, &options, true, UINT64_MAX);
         }
@@ -157,7 +174,8 @@ uint64_t eras_bytes(const struct past *past)
     return bytes;
 }
 
-/* One volume at a time, as past_trim does it. */
+/* Frees disk space: deletes one volume of the oldest period, or that period if its journal is
+ * empty. */
 static int space_make(struct past *past)
 {
     struct past **link = &past->older;
@@ -167,7 +185,8 @@ static int space_make(struct past *past)
     return (*link)->archive.n_volumes > 0 ? past_give_up_oldest(*link) : era_remove(link);
 }
 
-/* Whether a copy has brought all of its changes again, and has not lost versions that it may have. */
+/* Whether another closed period, such as a copy from a member, has all changes and replaced
+ * versions of this one. */
 static bool is_covered(const struct past *past, const struct past *era)
 {
     for (const struct past *other = past->older; other != NULL; other = other->older) {
@@ -191,7 +210,8 @@ static int era_trim(const struct past *past, struct past *era, uint64_t now_ms)
                                                      : error;
 }
 
-/* Each era has the room that the newer ones leave. */
+/* Trims each closed period to the room that the newer ones leave, and deletes those that hold
+ * nothing useful. */
 static int older_trim(struct past *past, uint64_t now_ms)
 {
     uint64_t taken = past_bytes(past) + past->other_bytes;
@@ -207,7 +227,7 @@ static int older_trim(struct past *past, uint64_t now_ms)
         if (era->archive.n_volumes > 0) {
             taken += bytes;
         } else if (past_kept_bytes(era) > 0 &&
-                   (!has_quiet || /* It is sifted until it fits */
+                   (!has_quiet || /* The first with quiet keys stays, and is compacted */
                     past->other_bytes + bytes <= past->archive.options.bytes_max / QUIET_SHARE)) {
             past->other_bytes += bytes;
             has_quiet = has_quiet || quiet_bytes(&era->quiet) > 0;

@@ -1,4 +1,5 @@
-/* See erasing.h. */
+/* Schedules the rewriting of volumes, for erasures and for repairs. erasing.h lists the steps and
+ * failures. */
 #include "cluster/history/erasing.h"
 
 #include "base/clock.h"
@@ -8,9 +9,9 @@
 
 #include <errno.h>
 
-/* So many erasures do not wait for a copy. */
+/* With this many pending erasures, a pass no longer waits for a copy of the history to arrive. */
 #define HELD_MAX (ERASURES_MAX / 4)
-/* Between two sweeps of a volume whose reads fail. */
+/* Bounds of the pause before retrying a volume whose reads fail. */
 #define PAUSE_MS_MIN 1000
 #define PAUSE_MS_MAX 60000
 
@@ -34,7 +35,7 @@ int erasing_restart(struct erasing *erasing, const struct past *present)
                : 0;
 }
 
-/* The last serial up to which the archive has the entries before each erasure. */
+/* Returns the serial of the last erasure for which the journal has all preceding entries. */
 static uint64_t reached(const struct erasing *erasing, const struct past *present)
 {
     const struct erasures *waiting = &erasing->waiting;
@@ -51,7 +52,8 @@ static uint64_t reached(const struct erasing *erasing, const struct past *presen
     return has_all && waiting->all_serial > serial ? waiting->all_serial : serial;
 }
 
-/* A copy waits for an erasure of all keys. */
+/* Whether a pass can begin. An expected copy does not delay an erasure of all keys, because the
+ * copy itself waits for that erasure. */
 bool erasing_begins(const struct erasing *erasing, const struct past *present)
 {
     const struct erasures *waiting = &erasing->waiting;
@@ -71,7 +73,8 @@ void erasing_close(struct erasing *erasing)
     patches_clear(&erasing->patches);
 }
 
-/* Finds the next volume to sweep. *ret_waits: others wait for patches. */
+/* Finds the next volume to rewrite, and returns false if there is none. Sets *ret_waits if some
+ * volume has to wait for patches from members. */
 static bool suspect_find(struct erasing *erasing, struct past *present,
                          struct past_volume *ret_suspect, bool *ret_waits)
 {
@@ -81,7 +84,8 @@ static bool suspect_find(struct erasing *erasing, struct past *present,
          patches->state != PATCHES_IDLE && past_volume_next(present, &at);) {
         is_patched |= at.volume->is_patched;
     }
-    if (patches->state != PATCHES_IDLE && !is_patched) { /* Their volume has gone */
+    if (patches->state != PATCHES_IDLE && !is_patched) {
+        /* The volume that needed the patches was deleted. */
         patches_clear(patches);
     }
     *ret_waits = false;
@@ -108,7 +112,8 @@ bool erasing_is_due(struct erasing *erasing, struct past *present)
            (present->is_marked && !waits);
 }
 
-/* An erasure of all keys takes more than the cluster has erased, so the pasts must admit that. */
+/* Syncs all periods, and queues every volume for the pass. An erasure of all keys removes more than
+ * the cluster has erased, so the periods are marked as incomplete up to its revision. */
 static int pass_begin(struct erasing *erasing, struct past *present)
 {
     int error = 0;
@@ -125,6 +130,7 @@ static int pass_begin(struct erasing *erasing, struct past *present)
     return error;
 }
 
+/* Deletes a damaged volume that cannot be rewritten, and all older volumes of its folder. */
 static int damage_remove(struct past_volume suspect)
 {
     struct archive *archive = suspect.archive;
@@ -144,7 +150,7 @@ int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_m
     bool waits = false;
     int error = erasing_begins(erasing, present) ? pass_begin(erasing, present) : 0;
     while (error == 0 && suspect_find(erasing, present, &suspect, &waits)) {
-        /* While it is written, its keys are in memory. They must reach a directory. */
+        /* Finish a damaged volume before the rewrite, which needs its index on disk. */
         if (suspect.volume->health >= VOLUME_DAMAGED && suspect.i == suspect.archive->n_volumes) {
             return archive_finish(suspect.archive);
         }
@@ -167,7 +173,7 @@ int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_m
         return error;
     }
     present->is_marked = false;
-    /* A start must not bring entries from before the erasure again. */
+    /* Sync first, so that no restart adds entries from before the erasure again. */
     error = error == 0 ? archive_sync(&present->archive) : error;
     return error == 0 ? done_note(erasing, present, erasing->pass) : error;
 }

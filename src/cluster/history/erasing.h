@@ -1,43 +1,51 @@
-/* Takes erased values out of all files of the history, in the background.
+/* Removes erased values from all files of the history, in the background.
  *
- * A pass is for all erasures that the archive has reached. It marks each volume as suspect, and sweeps one after the
- * other (sweep.h). New volumes are clean, since the shelves take no erased version. A note then says up to which
- * serial the files are done. A pass begins again if the files are opened anew.
+ * One pass serves all erasures that the journal has reached:
+ * 1. Queue every volume. Later volumes are clean, because no erased version is copied into them.
+ * 2. Rewrite the volumes one by one (sweep.h).
+ * 3. Durably record the serial of the last erasure that is done.
  *
- * Damaged volumes are swept in the same way, with or without a pass. A pass waits while members are asked for their
- * entries. Failure: a volume goes, with all before it, only if its directory and an entry that no member has are both damaged.
+ * A pass begins again if the files are reopened. Damaged volumes are rewritten in the same way,
+ * with or without a pass. A pass waits while members are asked for the damaged entries. A volume is
+ * deleted, with all older ones, only if both its index and an entry that no member has are damaged.
  *
- * One thread. The functions return 0 or a negative errno number. After a failure the pasts must be closed. */
+ * One thread calls these functions. They return 0 or a negative errno number. After a failure the
+ * history's files must be closed.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_ERASING_H
 #define TIERKV_CLUSTER_HISTORY_ERASING_H
 
 #include "cluster/history/sweep.h"
 
-/* Begins as zeros. */
+/* The progress of erasing. Initialize it with zeros. */
 struct erasing {
-    struct erasures waiting; /* archive_options.erasures points to it */
-    uint64_t done, pass;     /* Serials: of the note, and the last one of the pass */
+    struct erasures waiting; /* The pending erasures; archive_options points here */
+    uint64_t done, pass; /* Serials of the last finished erasure, and of the last in this pass */
     struct sweep sweep;
     struct patches patches;
-    uint64_t pause_ms; /* See ERASING_UNREAD */
-    /* The owner sets it: a copy is coming, so no pass begins. The next one then covers the copy, too */
+    uint64_t pause_ms; /* How long to wait after ERASING_UNREAD */
+    /* Set by the owner while a copy of the history arrives. No pass begins meanwhile, so the next
+     * pass covers the copy, too. */
     bool is_held;
 };
 
-/* After eras_open. */
+/* Reads the stored progress. Call it after eras_open. */
 int erasing_open(struct erasing *erasing, const struct past *present);
-/* After eras_restart: the files may have been those of another cluster. */
+/* Resets a stored progress that is ahead of this cluster's erasures: the files may have been
+ * another cluster's. Call it after eras_restart. */
 int erasing_restart(struct erasing *erasing, const struct past *present);
 /* Forgets the erasures that are done. Returns whether erasing_step has work. */
 bool erasing_is_due(struct erasing *erasing, struct past *present);
-/* Whether its next step begins a pass. */
+/* Whether the next erasing_step begins a pass. */
 bool erasing_begins(const struct erasing *erasing, const struct past *present);
-/* What comes into the files from outside must be free of the erasures up to this serial. */
+/* Returns the serial of the last erasure that is done or under way. Imported data must already be
+ * free of the values erased up to there. */
 uint64_t erasing_covered(const struct erasing *erasing, const struct past *present);
-/* Before the pasts are closed. */
+/* Abandons the rewrite in progress. Call it before eras_close. */
 void erasing_close(struct erasing *erasing);
-/* Works until about that time. ERASING_NO_ROOM: the disk is too full for a draft, and nothing is lost.
- * ERASING_UNREAD: reads have failed, and nothing is lost either. Try again after `pause_ms`. */
+/* erasing_step works until about `until_ms`. It has two more results, after which nothing is lost:
+ * - ERASING_NO_ROOM: the disk is too full to rewrite a volume.
+ * - ERASING_UNREAD: reads have failed. Try again after `pause_ms`. */
 #define ERASING_NO_ROOM 1
 #define ERASING_UNREAD  2
 int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_ms);

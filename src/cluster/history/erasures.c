@@ -1,4 +1,9 @@
-/* See erasures.h. */
+/* The list of pending erasures (erasures.h).
+ *
+ * For lookups, an array has the erasures sorted by their first keys. A lookup finds the last range
+ * that begins at or before its key, and walks back while an earlier range may still include the
+ * key. Without memory for the array, it scans the list.
+ */
 #include "cluster/history/erasures.h"
 
 #include "base/bytes.h"
@@ -9,7 +14,8 @@
 
 struct erasure_place {
     const struct erasure *erasure;
-    const struct history_span *furthest; /* Of this one and all before it, the keys that end last */
+    /* The range that ends last, among this element and all before it. */
+    const struct history_span *furthest;
 };
 
 static void order_forget(struct erasures *erasures)
@@ -52,7 +58,8 @@ static void all_note(struct erasures *erasures, uint64_t serial, uint64_t revisi
     }
 }
 
-/* Takes it over. */
+/* Appends an erasure, and takes ownership of it. A full list records an erasure of all keys
+ * instead. */
 static void append(struct erasures *erasures, struct erasure *erasure)
 {
     if (erasures->n == ERASURES_MAX) {

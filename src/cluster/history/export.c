@@ -1,7 +1,15 @@
-/* The source of a copy: see copy_format.h. It checks entries, and sends them as they are stored, but for erased values.
+/* Encodes a copy of the history (copy_format.h). Entries are verified, and sent as stored, but
+ * without erased values.
  *
- * A run comes from all pasts that touch or overlap: first their changes, each one once, then their shelves. So a version
- * that moves to a shelf meanwhile is not missed. If changes go before they are sent, the run begins again. */
+ * Periods (past.h) that touch or overlap form one run, which is sent in this order:
+ * 1. The changes of the journals, each change once.
+ * 2. The version stores (shelf.h). They come later, so that a version that moves there meanwhile is
+ *    not missed.
+ * 3. The summary of deletes, and the end of the run.
+ *
+ * If changes expire before they are sent, the run begins again. Damage that is being repaired gives
+ * -EAGAIN. A lost change splits the run.
+ */
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/clock.h"
@@ -12,31 +20,34 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* The shelves of quiet keys are not sifted for so long after a piece. */
+/* The stores of quiet keys are not compacted for this long after a piece of them was sent. */
 #define HOLD_MS 30000
 
 struct cursor {
-    uint64_t pasts;  /* Their hash */
-    uint64_t newest; /* Of the run, counted from the present */
-    uint64_t step;  /* 0: the run is yet to begin. Then 1 for the changes, and one for each shelf */
-    uint64_t after; /* The last revision that was sent, or the last place on a shelf */
-    uint64_t begin, end; /* Of the changes that were sent */
+    uint64_t pasts;  /* A hash that identifies the history and its periods */
+    uint64_t newest; /* The run's newest period, counted from the present one */
+    /* 0: the run is yet to begin. 1: the changes. Then one step for each version store. */
+    uint64_t step;
+    uint64_t after; /* The last revision sent, or the last sequence number of a version store */
+    uint64_t begin, end; /* The range of revisions sent in this run */
 };
 _Static_assert(sizeof(struct cursor) == HISTORY_CURSOR_WORDS * sizeof(uint64_t), "it is carried");
 
 struct piece {
     struct history_copy *copy;
     struct past *present;
-    uint64_t resumes; /* The changes are lost from the cursor up to this revision. Or 0 */
+    uint64_t resumes; /* If not 0, the changes from the cursor up to this revision are lost */
     size_t capacity;
-    bool has_entries; /* Each piece gets further */
+    bool has_entries; /* A piece is never full without an entry, so the copy makes progress */
     struct cursor cursor;
-    struct past *run[PAST_ERAS_MAX + 1]; /* The newest first */
+    struct past *run[PAST_ERAS_MAX + 1]; /* The run's periods, the newest first */
     size_t n;
 };
 
 /* ---- Records ---- */
 
+/* Appends a record to the piece, after the header if the piece is empty. `entry` is NULL, or an
+ * outcome and its entry. */
 static int record_put(struct piece *piece, enum copy_record kind, uint64_t first, uint64_t second,
                       const struct log_entry entry[2])
 {
@@ -69,7 +80,8 @@ static bool is_full(const struct piece *piece)
 
 /* ---- Entries ---- */
 
-/* The position of the last entry that has changed a key by that revision. 0: there is none. */
+/* Finds the position of the last entry in volume `i` that has changed a key up to `revision`, or 0
+ * if there is none. */
 static int position_find(struct archive *archive, size_t i, uint64_t revision,
                          uint64_t *ret_position)
 {
@@ -91,7 +103,8 @@ static int position_find(struct archive *archive, size_t i, uint64_t revision,
     return error == -ENOENT ? 0 : error;
 }
 
-/* The archive's reader has it. `revision` is the one before. */
+/* Appends the entry that the series' reader has loaded, without erased values. `revision` is the
+ * revision before the entry. */
 static int entry_put(struct piece *piece, struct archive *archive, const struct volume *volume,
                      bool is_shelf, uint64_t revision)
 {
@@ -108,7 +121,8 @@ static int entry_put(struct piece *piece, struct archive *archive, const struct 
     return error;
 }
 
-/* Entries that have taken no revision are left out. 1: the next one lies beyond `upto`, or is lost. */
+/* Appends the entries of volume `i` that follow the cursor, except those that have taken no
+ * revision. Returns 1 if the next entry lies beyond `upto`, or is lost. */
 static int volume_send(struct piece *piece, struct archive *archive, size_t i, uint64_t upto)
 {
     const struct volume *volume = archive_volume(archive, i);
@@ -153,7 +167,7 @@ static int archive_send(struct piece *piece, struct archive *archive, uint64_t u
             *after = volume->tree.revision > *after ? volume->tree.revision : *after;
             error = archive_volume_use(archive, i);
             error = error == 0 ? volume_send(piece, archive, i, upto) : error;
-            /* It is being mended */
+            /* The receiver should retry if the damage is still being repaired. */
             error = volume_is_damage(volume_doubt(volume, error)) && volume->health != VOLUME_LOST
                         ? -EAGAIN
                         : error;
@@ -180,6 +194,8 @@ static int run_begin(struct piece *piece)
     return record_put(piece, COPY_RUN, cursor->begin, 0, NULL);
 }
 
+/* Appends the journals of the run, the oldest first, until the piece is full. Advances the cursor's
+ * step once all are sent. */
 static int changes_send(struct piece *piece)
 {
     struct cursor *cursor = &piece->cursor;
@@ -199,7 +215,8 @@ static int changes_send(struct piece *piece)
         }
     }
     cursor->end = cursor->after;
-    if (error == 0 && piece->resumes != 0) { /* The shelves come with the last of these runs */
+    if (error == 0 && piece->resumes != 0) {
+        /* Lost changes split the run. The version stores are sent with its last part. */
         cursor->step = 0;
         cursor->after = piece->resumes;
         return record_put(piece, COPY_END, cursor->end, 0, NULL);
@@ -211,7 +228,8 @@ static int changes_send(struct piece *piece)
     return error;
 }
 
-/* Shelves of one kind are joined, the oldest first. */
+/* Appends one version store. The receiver joins all stores of one kind, so the oldest must be sent
+ * first. */
 static int shelf_send(struct piece *piece, enum history_part part, struct past *past)
 {
     struct cursor *cursor = &piece->cursor;
@@ -246,7 +264,8 @@ static int ends_send(struct piece *piece)
     return error;
 }
 
-/* The shelves were sent last, so what the pasts lack by now counts. */
+/* Appends the END record, and moves the cursor to the next run. The run's completeness is computed
+ * only now, because versions may have been lost while it was sent. */
 static int run_end(struct piece *piece)
 {
     struct cursor *cursor = &piece->cursor;
@@ -259,7 +278,7 @@ static int run_end(struct piece *piece)
                        ? past->lacks
                        : complete;
     }
-    /* A later change may have replaced a version that is lost. */
+    /* A run that begins late is incomplete: any of its changes may have replaced a lost version. */
     complete = cursor->begin > begin_of(piece->run[piece->n - 1]) ? end : complete;
     piece->copy->is_last = piece->run[piece->n - 1]->older == NULL;
     *cursor = (struct cursor){.pasts = cursor->pasts, .newest = cursor->newest + piece->n};
@@ -273,7 +292,9 @@ static int run_send(struct piece *piece)
     const size_t n = piece->n;
     int error = 0;
     while (error == 0 && !is_full(piece)) {
-        const uint64_t shelf = cursor->step - 2; /* Those of quiet keys go past by past */
+        /* Each period has one store of replaced versions, two of quiet keys, and two of authorship.
+         */
+        const uint64_t shelf = cursor->step - 2;
         if (cursor->step < 2) {
             error = cursor->step == 0 ? run_begin(piece) : changes_send(piece);
         } else if (shelf < n) {
@@ -292,7 +313,8 @@ static int run_send(struct piece *piece)
     return error;
 }
 
-/* The run goes on while an era reaches further back. */
+/* Lists the periods of the cursor's run. The run grows while the next older period connects with it
+ * and begins no later. */
 static void run_find(struct piece *piece, struct past *past)
 {
     for (uint64_t i = 0; i < piece->cursor.newest && past != NULL; i++) {
@@ -326,7 +348,9 @@ static bool has_blank(struct command_entry_view entry)
     return false;
 }
 
-/* Needs no sound directory. A past that lacks versions may have erased more than the cluster has. */
+/* Appends the volume's readable entries as patches for a member's repair. Works even if the
+ * volume's index is damaged. Skips entries with erased values where the period is incomplete,
+ * because this node may have erased more than the cluster has. */
 static int patches_send(struct piece *piece, struct past_volume at)
 {
     struct entry_reader *reader = &at.archive->reader;
@@ -365,6 +389,8 @@ static int patches_send(struct piece *piece, struct past_volume at)
     return error;
 }
 
+/* Encodes one piece of patches, from the journal volume that has the next revisions after the
+ * cursor. */
 static int patches_export(struct piece *piece)
 {
     struct history_copy *copy = piece->copy;
@@ -389,8 +415,9 @@ static int patches_export(struct piece *piece)
     return error;
 }
 
-/* ---- Both ---- */
+/* ---- Pieces ---- */
 
+/* Encodes the next piece of a full copy, and advances the caller's cursor on success. */
 static int copy_export(struct piece *piece, uint64_t source)
 {
     for (const struct past *era = piece->present->older; era != NULL; era = era->older) {

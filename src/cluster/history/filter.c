@@ -1,4 +1,4 @@
-/* See filter.h. */
+/* The Bloom filter of a volume's keys (filter.h). */
 #include "cluster/history/filter.h"
 
 #include <endian.h>
@@ -7,7 +7,7 @@
 #include <xxhash.h>
 
 #define BITS_PER_KEY 10
-#define LINE_WORDS   8 /* Of 32 bits; each key has one bit in each */
+#define LINE_WORDS   8 /* 32-bit words in a line; a key sets one bit in each */
 #define LINE_BYTES   (LINE_WORDS * sizeof(uint32_t))
 #define LINES        (BLOCK_ROOM / LINE_BYTES)
 
@@ -24,7 +24,7 @@ bool filter_open(struct filter *filter, size_t n_keys)
     return filter->blocks != NULL;
 }
 
-/* The upper half of the hash chooses the block, the lower half the line. */
+/* Chooses the block by the upper half of the hash. The lower half chooses the line. */
 uint64_t filter_block(uint64_t n_blocks, uint64_t hash)
 {
     return ((hash >> 32) * n_blocks) >> 32;
@@ -35,7 +35,7 @@ static size_t line_of(uint64_t hash)
     return (size_t)(((hash & UINT32_MAX) * LINES) >> 32) * LINE_BYTES;
 }
 
-/* The bit in the i-th word of the line: five bits of another hash. */
+/* Returns the key's bit in word `i` of its line, chosen by five bits of a second hash. */
 static uint32_t bit_of(uint64_t hash, unsigned i)
 {
     uint64_t mixed = (hash ^ (hash >> 29)) * UINT64_C(0x9e3779b97f4a7c15);

@@ -1,5 +1,5 @@
-/* Tells which keys a volume certainly does not have. About one key in a hundred is reported in
- * vain. A Bloom filter whose bits for a key lie in 32 bytes of one block. */
+/* A Bloom filter that tells which keys a volume certainly does not have, with about 1 % false
+ * positives. All bits of a key lie in 32 bytes of one block. */
 #ifndef TIERKV_CLUSTER_HISTORY_FILTER_H
 #define TIERKV_CLUSTER_HISTORY_FILTER_H
 
@@ -12,15 +12,15 @@ struct filter {
 
 uint64_t filter_hash(const void *key, size_t key_len);
 
-/* False: out of memory. */
+/* Allocates an empty filter for `n_keys` keys. Returns false if out of memory. */
 bool filter_open(struct filter *filter, size_t n_keys);
 void filter_add(struct filter *filter, uint64_t hash);
-/* 0 or a negative errno number. */
+/* Writes the filter's blocks. Returns 0 or a negative errno number. */
 int filter_write(const struct filter *filter, struct block_writer *writer);
 
-/* The number of the block, of `n_blocks`, that knows the key. */
+/* Returns which of the `n_blocks` blocks has the bits for this hash. */
 uint64_t filter_block(uint64_t n_blocks, uint64_t hash);
-/* Whether the key may be there, by that block. */
+/* Whether the volume may have the key. `block` is the one that filter_block has chosen. */
 bool filter_has(const void *block, uint64_t hash);
 
 #endif

@@ -1,4 +1,9 @@
-/* See folder.h. */
+/* Lists, moves and deletes the history's files (folder.h).
+ *
+ * A closed period is made in two steps: its files move into a draft folder, and one rename then
+ * gives that folder a number. After a crash the next opening finds the draft folder, and completes
+ * the work.
+ */
 #include "cluster/history/folder.h"
 
 #include "base/file.h"
@@ -22,7 +27,7 @@
 const char *const history_parts[] = {"",         "/replaced",  "/quiet-1",
                                      "/quiet-2", "/origins-1", "/origins-2"};
 
-/* A path that is too long names no file. */
+/* Formats a path. Gives "", which names no file, if the path is too long. */
 #define PATH_MAKE(path, ...) (snprintf(path, PATH_MAX, __VA_ARGS__) < PATH_MAX ? (path) : "")
 
 int history_folder_list(const char *path, const char *suffix, uint64_t **ret_numbers, size_t *ret_n)
@@ -55,7 +60,8 @@ int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *r
 
 /* ---- Moving ---- */
 
-/* The marks stay where a missing file would be put back. The new folder gets copies for its gaps. */
+/* Moves the volumes with these numbers. The marks of missing volumes between them (away.h) are only
+ * copied, because a missing file would be put back into the old folder. */
 static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
 {
     char source[PATH_MAX], target[PATH_MAX];
@@ -73,6 +79,7 @@ static int numbers_move(const char *from, const char *to, const uint64_t *number
     return error;
 }
 
+/* Durably moves all volumes of a folder, and its summary of deletes. */
 static int volumes_move(const char *from, const char *to)
 {
     char source[PATH_MAX], target[PATH_MAX];
@@ -140,7 +147,8 @@ int history_folder_split_end(const char *directory)
                                       : -errno;
 }
 
-/* The era has no shelves, so it lacks what its changes have replaced. */
+/* Moves journal volumes into a new closed period. That period is recorded as incomplete, because it
+ * gets none of the versions that its changes have replaced. */
 int history_folder_split(const char *directory, const char *from, const uint64_t *numbers, size_t n)
 {
     char path[PATH_MAX];
@@ -170,7 +178,8 @@ bool history_folder_is_torn(const char *directory)
 
 /* ---- Removing ---- */
 
-/* The archive goes last: it tells whose history this is. */
+/* Deletes the files of one period. The journal goes last, because it tells which cluster the files
+ * belong to. */
 static int past_remove(const char *directory)
 {
     char path[PATH_MAX];

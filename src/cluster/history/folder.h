@@ -1,17 +1,21 @@
-/* The folder of the history. Only files with the names below are moved or removed: an operator's stay.
+/* The folder of the history. Only files with the names below are moved or removed; an operator's
+ * own files stay.
  *
- *   NUMBER.history                  volumes, and the drafts draft.history and swept.history (volume.h)
- *   replaced/, quiet-1/, quiet-2/   shelves, with volumes of their own (past.h)
- *   origins-1/, origins-2/          two more
+ *   NUMBER.history                  the journal's volumes (volume.h)
+ *   draft.history, swept.history    drafts that will replace a volume
+ *   replaced/, quiet-1/, quiet-2/   version stores, with volumes of their own (past.h)
+ *   origins-1/, origins-2/          version stores for authorship
  *   ends                            the summary of deletes (ends.h)
- *   lacks, resumes, wanted, erased  notes (notes.h)
- *   NUMBER.era/                     all of that, from before a gap (eras.h)
- *   next.era/, copy.era/            such a folder while it is filled, from this one or from a copy
+ *   lacks, resumes, wanted, erased  one number each (notes.h)
+ *   NUMBER.era/                     a closed period: all of the above, before a gap (eras.h)
+ *   next.era/, copy.era/            such a folder while it is filled, from here or from a copy
  *   split.era/                      the same, from the volumes before a missing one
- *   NUMBER.away, NUMBER.era.away    mark what is missing (away.h)
- *   inventory                       which files there must be (inventory.h)
+ *   NUMBER.away, NUMBER.era.away    marks of missing files (away.h)
+ *   inventory                       which files must exist (inventory.h)
  *
- * Nothing of it is open meanwhile. The functions block, and return 0 or a negative errno number. Any thread. */
+ * The affected files must be closed. Any thread may call the functions. They block, and return 0 or
+ * a negative errno number.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_FOLDER_H
 #define TIERKV_CLUSTER_HISTORY_FOLDER_H
 
@@ -19,22 +23,25 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* For base/named_files.h. */
+/* The names of volumes, as a pattern for base/named_files.h. */
 #define HISTORY_VOLUME_NAMES   "([0-9]{16}|draft|swept)\\.history"
 #define HISTORY_ENDS_NAME      "ends"
 #define HISTORY_INVENTORY_NAME "inventory"
 #define HISTORY_COPY_PATH      "%s/copy.era"
-/* From the directory, and the era's number as unsigned long long. */
+/* The printf format of a closed period's path. It takes the directory, and the number as unsigned
+ * long long. */
 #define HISTORY_ERA_PATH "%s/%016llu.era"
 
-/* The sorted numbers of the files with that suffix. The folder may be absent. The caller frees them. */
+/* Lists the numbers of the files with this suffix, sorted. The folder may be absent. The caller
+ * frees the list. */
 int history_folder_list(const char *path, const char *suffix, uint64_t **ret_numbers,
                         size_t *ret_n);
-/* The highest of them; 0: there is none. */
+/* Finds the highest number of a file with this suffix, or 0 if there is none. */
 int history_folder_last(const char *path, const char *suffix, uint64_t *ret_number);
-/* The numbers of the eras, the oldest first. The caller frees them. */
+/* Lists the numbers of the closed periods, sorted. The caller frees the list. */
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
-/* The folders of a past that have volumes, to follow its path. */
+/* The folders of volumes in a period. history_parts has the suffix that each adds to the period's
+ * path. */
 enum history_part {
     PART_ARCHIVE,
     PART_REPLACED,
@@ -46,18 +53,20 @@ enum history_part {
 };
 extern const char *const history_parts[HISTORY_PARTS];
 
-/* Durably makes a complete folder a new era. */
+/* Durably renames the complete folder `draft` to a new closed period. */
 int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number);
-/* Durably moves the volumes, the shelves and what they lack into a new era. */
+/* Durably moves the journal and the version stores into a new closed period, and copies NOTE_LACKS
+ * there. */
 int history_folder_set_aside(const char *directory);
-/* Whether that was interrupted, and must be repeated before any file is read. */
+/* Whether history_folder_set_aside was interrupted. It must then be repeated before any file is
+ * read. */
 bool history_folder_is_torn(const char *directory);
-/* Durably makes an era of those volumes of the archive in the folder `from`. */
+/* Durably moves these journal volumes from the folder `from` into a new closed period. */
 int history_folder_split(const char *directory, const char *from, const uint64_t *numbers,
                          size_t n);
-/* Makes an era of the volumes that an interrupted split has moved. */
+/* Makes a closed period of the volumes that an interrupted history_folder_split has moved. */
 int history_folder_split_end(const char *directory);
-/* Removes a history with its eras, or one era. The directory may be absent. */
+/* Deletes a whole history, or one closed period. The directory may be absent. */
 int history_folder_remove(const char *directory);
 
 #endif

@@ -1,4 +1,4 @@
-/* See found.h. */
+/* Collects rows from a volume's index, and sorts them by revision (found.h). */
 #include "cluster/history/found.h"
 
 #include "base/array.h"
@@ -71,7 +71,8 @@ void found_sort(struct found *found)
         qsort(found->rows, found->n, sizeof(*found->rows), compare);
     }
     size_t n = 0;
-    for (size_t i = 0; i < found->n; i++) { /* A command may have changed a key twice */
+    for (size_t i = 0; i < found->n; i++) {
+        /* Drop duplicates: a command may have changed a key twice. */
         if (n == 0 || compare_changes(&found->rows[n - 1].row, &found->rows[i].row) != 0) {
             found->rows[n++] = found->rows[i];
         }

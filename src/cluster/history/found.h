@@ -7,12 +7,12 @@
 #include "cluster/history/volume.h"
 
 struct found_row {
-    struct tree_row row; /* Its `key` is set last, when `keys` no longer moves */
-    size_t number;       /* In the order in which they were found */
+    struct tree_row row; /* found_sort sets its `key`, when the key buffer no longer moves */
+    size_t number;       /* Counts the rows in the order in which they were added */
 };
 
-/* Rows of one volume, with copies of their keys. Of several rows with the same key and revision the
- * first one counts. Begins as zeros. */
+/* Rows of one volume, with copies of their keys. Among rows with the same key and revision the
+ * first counts. Initialize it with zeros. */
 struct found {
     struct found_row *rows;
     size_t n, capacity;
@@ -32,14 +32,16 @@ static inline bool span_has(const struct history_span *span, const struct tree_r
 }
 
 int found_add(struct found *found, const struct tree_row *row);
-/* Adds the rows of a finished volume that lie between the two revisions. Its file is open. */
+/* Adds a finished volume's rows within `span` and strictly between the two revisions. The volume's
+ * file must be open. */
 int found_collect(struct found *found, const struct volume *volume, const struct history_span *span,
                   uint64_t after, uint64_t before);
-/* The same, but -E2BIG if the span has more rows than these, of whichever revisions. */
+/* Like found_collect, but returns -E2BIG if the span has more than `rows_max` rows of any revision.
+ */
 int found_collect_few(struct found *found, const struct volume *volume,
                       const struct history_span *span, uint64_t after, uint64_t before,
                       size_t rows_max);
-/* By revision, then by key. Nothing can be added until it is cleared. */
+/* Sorts the rows by revision, then by key. No row may be added afterwards until found_clear. */
 void found_sort(struct found *found);
 void found_clear(struct found *found);
 void found_free(struct found *found);

@@ -1,4 +1,13 @@
-/* See healing.h. */
+/* Reports damage in the history, and decides how it is repaired. healing.h lists the states of a
+ * volume.
+ *
+ * 1. At an opening, compare the files with the inventory, and report those that are missing.
+ * 2. After each job, log newly damaged volumes, and schedule retries for lost entries.
+ * 3. Once in each scrub pass, verify the small files. Write a damaged number again, and delete a
+ *    damaged summary of deletes.
+ *
+ * A loss that patches cannot repair sets `wants_copy`.
+ */
 #include "cluster/history/healing.h"
 
 #include "base/clock.h"
@@ -44,7 +53,8 @@ static void copy_want(struct healing *healing, const struct past *present, const
     healing->wants_copy = true;
 }
 
-/* The past must not promise what the missing files had. */
+/* Records that the period is incomplete, so that it no longer claims to have the contents of the
+ * missing files. */
 static int promises_reduce(struct past *past, const struct inventory_gap *gap)
 {
     const char *name = gap->row.name;
@@ -60,6 +70,8 @@ static int promises_reduce(struct past *past, const struct inventory_gap *gap)
     return error == 0 ? note_write(past->archive.options.directory, NOTE_RESUMES, 0) : error;
 }
 
+/* Logs and counts the missing files of one inventory row. Asks for a copy of the history, unless
+ * only the journal's end is missing. */
 static int gap_tell(struct healing *healing, struct past *present, const struct inventory_gap *gap)
 {
     const struct inventory_row *row = &gap->row;
@@ -70,7 +82,7 @@ static int gap_tell(struct healing *healing, struct past *present, const struct 
         past = past->older;
     }
     if (gap->is_marked && past != NULL && archive_volume(&past->archive, 0)->number <= row->first) {
-        return 0; /* The archive has gone on without a gap in its changes */
+        return 0; /* The journal has gone on without a gap in its changes */
     }
     snprintf(name, sizeof(name), "%s/" VOLUME_NAME, row->name, (unsigned long long)gap->first);
     log_error("a file of the history is missing", LOG_TEXT("directory", directory),
@@ -78,12 +90,15 @@ static int gap_tell(struct healing *healing, struct past *present, const struct 
     healing->damages_total++;
     const bool is_cut = past == present && row->name[0] == '\0' && gap->has_last && !gap->has_later;
     healing->has_cut |= is_cut;
-    if (is_cut && gap->first + gap->n > row->last) { /* All that is left is complete */
+    if (is_cut && gap->first + gap->n > row->last) {
+        /* Only the journal's end is missing, so the remaining volumes are complete. */
         return 0;
     }
     copy_want(healing, present, directory);
     const int error = past != NULL ? promises_reduce(past, gap) : 0;
-    return error == -ENOSPC ? 0 : error; /* A trim makes room, and the scrubber writes the notes */
+    /* A full disk is no failure here: a trim makes room, and the scrubber writes the numbers later.
+     */
+    return error == -ENOSPC ? 0 : error;
 }
 
 int healing_open(struct healing *healing, struct past *present,
@@ -102,13 +117,15 @@ int healing_open(struct healing *healing, struct past *present,
     for (size_t i = 0; i < missing.n && error == 0; i++) {
         error = gap_tell(healing, present, &missing.gaps[i]);
     }
-    /* A history that fails is opened again and again, but each finding counts once. */
+    /* Delete the inventory, so that each finding counts once even if a failing history is reopened
+     * many times. */
     return error == 0 && (missing.n > 0 || missing.is_damaged)
                ? inventory_withdraw(options->inventory)
                : error;
 }
 
-/* Once for each folder. */
+/* Reports that a folder's newest volume was cut at damage, or that the folder has lost volumes.
+ * `at` is that newest volume. */
 static int folder_survey(struct healing *healing, const struct past *present,
                          const struct past_volume *at)
 {
@@ -123,7 +140,8 @@ static int folder_survey(struct healing *healing, const struct past *present,
     }
     copy_want(healing, present, archive->options.directory);
     archive->has_lost = false;
-    healing->damages_total += healing->n_volumes == 0; /* Else it is counted already */
+    /* A loss from a volume known as damaged is counted already. */
+    healing->damages_total += healing->n_volumes == 0;
     return at->part <= PART_REPLACED ? past_lack(at->past, past_end(at->past)) : 0;
 }
 

@@ -1,4 +1,5 @@
-/* See history.h. Other threads call these functions, which leave the work to the history's thread (turns.c). */
+/* The functions of history.h that other threads call. They hand their work to the history's thread
+ * (turns.c). */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/history_private.h"
@@ -8,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Erasures wait for so long for the next piece of a copy. */
+/* How long erasures wait for the next piece of a copy. */
 #define EXPECT_MS 20000
-/* After a start the scrubber waits for so long, or for its interval. */
+/* The delay of the first scrub pass after a start, unless the scrub interval is shorter. */
 #define SCRUB_FIRST_MS 60000
-/* Of the outlines that wait. Further entries are decoded again. */
+/* Limit on the queued outlines (command/outline.h). The history decodes further entries itself. */
 #define OUTLINES_BYTES_MAX (2u << 20)
 
 struct history *history_start(const struct history_options *options)
@@ -31,7 +32,8 @@ struct history *history_start(const struct history_options *options)
                        .bytes_per_second_max = options->scrub_bytes_per_second_max,
                        .pass_at_ms = history->started_ms +
                                      number_least(options->scrub_interval_ms, SCRUB_FIRST_MS)};
-    atomic_init(&history->horizon, UINT64_MAX); /* Until the files are open */
+    /* Until the files are open, every replaced version must be reported. */
+    atomic_init(&history->horizon, UINT64_MAX);
     outcome_queue_init(&history->outcomes);
     outcome_queue_init(&history->outlines);
     outcome_queue_init(&history->taken);
@@ -129,7 +131,8 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
     thread_unlock(&history->thread);
 }
 
-/* The thread sees this index, or this call sees its new horizon. */
+/* Publishes the entry being applied, then reads the report limit. In this order, either the
+ * history's thread sees the index, or this call sees the thread's new limit. */
 uint64_t history_horizon(struct history *history, uint64_t index)
 {
     atomic_store(&history->applying, index);
@@ -182,7 +185,8 @@ void history_outline(struct history *history, uint64_t index, const struct outli
 
 uint64_t history_needs(struct history *history)
 {
-    /* The next start may not get such entries from the log either: only a flush saves their keys. */
+    /* Do not hold up flushes for entries that the log cannot read. The next start may not get them
+     * either, so only a flush saves their keys. */
     const int log_error = atomic_load(&history->log_error);
     if (atomic_load(&history->gives_up) || log_error == -EBADMSG ||
         (log_error == -EIO && history->thread.stopping)) {
@@ -193,7 +197,7 @@ uint64_t history_needs(struct history *history)
         return first;
     }
     thread_lock(&history->thread);
-    /* After a crash the log brings entries again that the history has. */
+    /* Drop outcomes that are stored already: after a crash the log replays such entries. */
     free(outcome_queue_take(&history->outcomes, atomic_load(&history->durable)));
     first = atomic_load(&history->unsynced_told);
     first = first != 0 ? first : outcome_queue_first_index(&history->outcomes);

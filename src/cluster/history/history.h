@@ -1,14 +1,16 @@
-/* The history of all keys: the log's entries, kept after Raft no longer needs them, and found by key
- * and revision.
+/* The history of all keys: the log's entries, kept after Raft no longer needs them, and found by
+ * key and revision.
  *
- * A thread of its own takes entries once they are applied and stored. It asks the log's owner for them: history_asks.
- * The owner lends those that it has in memory, and tells where the others lie. If the log has given up what is asked
- * for, the history has a gap (eras.h).
+ * A thread of its own takes entries once they are applied and stored. It asks the log's owner for
+ * them: history_asks. The owner lends those that it has in memory, and tells where the others lie.
+ * If the log has dropped a requested entry, the history has a gap (eras.h).
  *
- * It also has every version that one of these entries has replaced, and the last ones of quiet keys: see past.h.
+ * The history also has every version that one of its entries has replaced, and the last versions of
+ * rarely changed keys: see past.h.
  *
- * Limits: about bytes_max and age_ms_max; the oldest changes go first. A failure, such as a full
- * disk, costs the history and nothing else. */
+ * It stays within about bytes_max and age_ms_max; the oldest changes go first. A failure, such as a
+ * full disk, affects only the history.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_HISTORY_H
 #define TIERKV_CLUSTER_HISTORY_HISTORY_H
 
@@ -25,111 +27,135 @@ struct outline;
 struct past;
 
 struct history_options {
-    const char *directory;     /* Made if it is missing; its parent exists */
-    const char *log_directory; /* Exists */
-    struct tiers *tiers;       /* Has the versions that are older than the history */
+    const char *directory;     /* Created if it is missing; its parent must exist */
+    const char *log_directory; /* The Raft log's directory, which must exist */
+    struct tiers *tiers;       /* The engine, which has the versions older than the history */
     uint64_t bytes_max;
     uint64_t age_ms_max;
-    uint64_t scrub_interval_ms, scrub_bytes_per_second_max; /* See scrub.h. Interval 0: never */
-    /* Space that the history leaves on its disk: with the warm tier's free pages if they lie there, and without */
+    /* The scrubber's pace (scrub.h). Interval 0: no regular passes. */
+    uint64_t scrub_interval_ms, scrub_bytes_per_second_max;
+    /* Space that the history leaves free on its disk. The first limit counts the warm tier's free
+     * pages if they are on that disk; the second does not. */
     uint64_t free_bytes_min, log_free_bytes_min;
-    uint8_t command_type; /* Of log entries that have commands (command/command.h) */
-    /* Of the state at the start. The history of another cluster is removed. */
+    uint8_t command_type; /* The type of the log entries that hold commands (command/command.h) */
+    /* The cluster's id at the start, and its id before the last reset. Another cluster's history is
+     * deleted. */
     uint64_t cluster_id, cluster_id_before;
-    /* Called on the history's thread: history_asks may have something. Returns at once. */
+    /* Wakes the log's owner, which should call history_asks. Runs on the history's thread, and must
+     * not block. */
     void (*ask)(void *context);
     void *context;
 };
 
-/* Copies the options. NULL: no memory or no thread. Files are opened later, by the thread. */
+/* Starts the history's thread, which opens the files later. Copies the options. Returns NULL
+ * without memory or a thread. */
 struct history *history_start(const struct history_options *options);
-/* Ends the thread, and all queries with -ECANCELED. Other functions may still be called, and do
- * nothing. Before that it stores the outcomes that it has, if it is told their entries within `wait_ms`. */
+/* Ends the thread, and fails all queries with -ECANCELED. The thread first stores its queued
+ * outcomes, if it gets their entries within `wait_ms`. Other functions may still be called
+ * afterwards, and do nothing. */
 void history_stop(struct history *history, uint64_t wait_ms);
-/* After history_stop. */
+/* Frees the history. Call history_stop first. */
 void history_free(struct history *history);
 
 /* ---- For the log's owner, on one thread ---- */
 
-/* The entry that the history needs next. 0: it needs none now. HISTORY_LOST: see history_begin.
- * Cheap. */
+/* history_asks returns the index of the entry that the history needs next, or 0 if it needs none
+ * now. HISTORY_LOST asks for history_begin. The call is cheap. */
 #define HISTORY_LOST UINT64_MAX
 uint64_t history_asks(const struct history *history);
-/* Whether a query waits for that entry, or the history lags. Otherwise it can wait until there are
- * more. */
+/* Whether the requested entry is urgent: a query waits, or the history lags. Otherwise the owner
+ * may collect more entries first. */
 bool history_hurries(const struct history *history);
-/* Tells where the entry lies that history_asks named. All up to `upto` are applied, and `revision` is
- * the store's after the entry `applied`, the last one. `entries` may have all from the named one up to `upto`, and stays
- * valid until the history asks again, or history_stop returns. NULL: the history reads the log's files. */
+/* Answers history_asks with the place of the requested entry. The history may take all entries up
+ * to `upto`. `applied` is the last applied entry, and `revision` the store's revision after it.
+ *
+ * `entries` lends the entries from the requested one up to `upto`, until the history asks again or
+ * history_stop returns. If it is NULL, the history reads the log's files.
+ */
 void history_tell(struct history *history, const struct log_place *place,
                   const struct log_entry *entries, size_t n_entries, uint64_t upto,
                   uint64_t applied, uint64_t revision);
-/* The log does not have that entry, or outcomes are lost: the history goes on after a gap, behind the last
- * applied entry. */
+/* Makes the history go on after a gap, behind the last applied entry `from`. Call it if the log
+ * lacks the requested entry, or after HISTORY_LOST. */
 void history_begin(struct history *history, const struct history_place *from);
-/* Right after that entry is applied: the state has versions up to that revision of which no outcome has told. Once the
- * history has the entry, it removes everything and begins there. */
+/* Makes the history delete everything and start over, once it has the entry `index`. Call it right
+ * after applying that entry, if the state has versions up to `revision` that no outcome has
+ * described. */
 void history_restart(struct history *history, uint64_t index, uint64_t revision);
-/* Before an entry is applied. Returns the revision up to which the history may lack versions. */
+/* Returns the report limit: the journal may lack versions up to this revision, so history_replaced
+ * must report each that is replaced. Call it before applying the entry `index`. */
 uint64_t history_horizon(struct history *history, uint64_t index);
-/* While it is applied: it replaces such a version (tiers/replaced.h). Its outcome is then needed.
- * True: so many of them wait that those of another entry might be lost. */
+/* Reports that the entry being applied replaces a version within the report limit
+ * (tiers/replaced.h). The entry's outcome is then needed. Returns true if the queue is so full that
+ * another entry's versions might be lost. */
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record, bool is_durable);
-/* Grows while the history reads such versions from the engine, and the flush has to wait for that. */
+/* Returns a counter that grows while the history reads replaced versions from the engine. A flush
+ * has to wait for these reads. */
 uint64_t history_progress(const struct history *history);
-/* The outcome of an entry (command/outcome.h), once it is applied and before history_tell names it.
- * NULL: there was no memory for it. If it is needed, the history then has a gap. */
+/* Queues the outcome (command/outcome.h) of an applied entry, before history_tell names the entry.
+ * Pass NULL if there was no memory for the outcome; if it is `needed`, the history then has a gap.
+ */
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed);
-/* Likewise its outline (command/outline.h). The history copies it, unless it is far behind. */
+/* Queues a copy of an applied entry's outline (command/outline.h), unless the history is far
+ * behind. Call it before history_tell names the entry. */
 void history_outline(struct history *history, uint64_t index, const struct outline *outline);
-/* The first entry whose outcome is not durable here. If a crash leaves a state beyond it, the outcome
- * is lost. UINT64_MAX: there is none, or the history has given up for now. */
+/* Returns the first entry whose outcome is not durable in the history. That outcome is lost if a
+ * crash leaves a state beyond the entry. Returns UINT64_MAX if there is none, or if flushes should
+ * not wait for a failing history. */
 uint64_t history_needs(struct history *history);
-/* The last entry that the history holds durably: the log should keep the later ones. `soon`: the log
- * would like to give up more. */
+/* Returns the last entry that the history holds durably; the log should keep the later ones. `soon`
+ * requests a sync, so that the log can drop more. */
 uint64_t history_durable(struct history *history, bool soon);
 
-/* The versions of these keys that were replaced or deleted by that revision. */
+/* An erasure: it covers the versions of `keys` that were replaced or deleted up to `revision`. */
 struct history_erasure {
-    uint64_t serial; /* The cluster counts them from 1 */
+    uint64_t serial; /* The cluster numbers its erasures from 1 */
     uint64_t revision;
     struct history_span keys;
 };
-/* No query that is submitted afterwards finds them, and they leave the files in the background. Copies the erasure.
- * Erasures come in their order, and again after each start or state transfer. If some are left out that the files still
- * need, the earlier versions of all keys go, and the history wants a copy. */
+/* Hides the erased versions from all later queries, and removes them from the files in the
+ * background. Copies the erasure.
+ *
+ * Pass erasures in order, and again after each start or state transfer. If some are skipped that
+ * the files still need, the history drops the earlier versions of all keys, and wants a copy.
+ */
 void history_erase(struct history *history, const struct history_erasure *erasure);
 
 /* ---- From any thread ---- */
 
 struct history_status {
-    uint64_t bytes;     /* On its disk */
-    uint64_t oldest;    /* It has all changes from this revision on */
-    uint64_t oldest_ms; /* The same as a time; 0: not known */
-    uint64_t erased;    /* The serial of the last erasure that has left its files */
-    uint64_t
-        wanted; /* It began, or had a gap, at this revision, and wants a copy up to it. 0: it does not */
-    bool failing;           /* It cannot be read and written, and tries again */
+    uint64_t bytes;     /* The size of the history's files */
+    uint64_t oldest;    /* The history has all changes from this revision on */
+    uint64_t oldest_ms; /* The time of `oldest`; 0: not known */
+    uint64_t erased;    /* The serial of the last erasure that is finished in the files */
+    /* If not 0, the history began or had a gap at this revision, and wants a member's copy up to
+     * there. */
+    uint64_t wanted;
+    bool failing;           /* The files cannot be read or written; the history keeps retrying */
     uint64_t damaged_files; /* Known damage that is not repaired */
     uint64_t damages_total, scrubbed_bytes_total;
-    uint64_t holes;  /* The number of the history_holes that wait for patches; 0: none do */
-    bool wants_copy; /* It has lost versions that members may have: see history_copy_again */
+    uint64_t holes;  /* The id of the current request for patches (history_holes_get); 0: none */
+    bool wants_copy; /* Versions are lost that members may have: see history_copy_again */
 };
 void history_status(const struct history *history, struct history_status *ret_status);
-/* No member has more for this history_status.wanted. It ends durably, unless there is a later gap. */
+/* Reports that no member has more to copy for this history_status.wanted. The history durably
+ * clears that field, unless it has had a later gap. */
 void history_copy_end(struct history *history, uint64_t wanted);
 
-/* Sets all that it has aside, and sets history_status.wanted. */
+/* Prepares for a new copy after history_status.wants_copy: closes the present period (eras.h), and
+ * sets history_status.wanted. */
 void history_copy_again(struct history *history);
-/* From now on it keeps an inventory (inventory.h). Only once no downgrade is possible: releases before 0.5.0 would
- * remove files and leave the inventory as it is. */
+/* Makes the history keep an inventory of its files (inventory.h). Call it only once no downgrade is
+ * possible: releases before 0.5.0 would remove files without updating the inventory. */
 void history_inventory_begin(struct history *history);
-/* A piece is asked for, or no more will be. Erasures wait for it for a while, so that they cover it. */
+/* Announces that a piece of a copy was requested, or that no more will be. Erasures wait a while
+ * for an expected piece, so that they cover it. */
 void history_copy_expect(struct history *history, bool expects);
 
-/* Changes that are damaged here. Members send them as patches (copy.h). */
+/* A hole is a range of revisions whose entries are damaged on this node. Members send these entries
+ * as patches (copy.h). */
 #define HISTORY_HOLES_MAX 256
 struct history_holes {
     struct history_hole {
@@ -137,24 +163,28 @@ struct history_holes {
     } holes[HISTORY_HOLES_MAX];
     size_t n;
 };
-/* Returns their number, as in history_status. */
+/* Copies the holes that need patches. Returns the request's id, as in history_status. */
 uint64_t history_holes_get(struct history *history, struct history_holes *ret_holes);
-/* No more patches come for those with that number. */
+/* Reports that no more patches will come for the request with this id. */
 void history_holes_end(struct history *history, uint64_t number);
 
 /* Asks for the versions of a key before a revision. The caller keeps it until `done`. */
 struct history_query {
-    struct history_changes *changes; /* Not NULL: asks for these instead, up to `before` */
-    struct history_copy *copy;       /* Not NULL: this instead. Only `index` and `done` count */
+    /* If not NULL, asks for these changes instead, up to `before`. */
+    struct history_changes *changes;
+    /* If not NULL, exports or imports this piece instead. Only `index` and `done` also count. */
+    struct history_copy *copy;
     const void *key;
     size_t key_len;
-    uint64_t before; /* UINT64_MAX: all */
-    bool
-        gaps; /* Older versions count although one is missing, or is not known to have lasted until `before` */
-    bool asks_engine; /* See history_versions.present */
-    size_t n_max;     /* At least 1 */
-    size_t bytes_max; /* Of all values; one is returned in any case. 0: without values */
-    uint64_t index;   /* Changes up to this applied entry are included */
+    uint64_t before; /* Only versions before this revision; UINT64_MAX: all */
+    /* Also return versions beyond a missing one, and those not known to have lasted until `before`.
+     */
+    bool gaps;
+    bool asks_engine; /* Also fill in history_versions.present */
+    size_t n_max;     /* The most versions to return; at least 1 */
+    /* Limit on all values together, though one is always returned. 0: return no values. */
+    size_t bytes_max;
+    uint64_t index; /* Changes up to this applied entry are included */
     /* Called on the history's thread, or by history_submit after history_stop. 0, or a negative errno
      * number. */
     void (*done)(struct history_query *query, int error);
@@ -164,18 +194,19 @@ struct history_query {
 };
 void history_submit(struct history *history, struct history_query *query);
 
-/* changes.c: answers up to that revision. 0 or a negative errno number. */
+/* Answers a query for changes, up to `revision` (changes.c). Returns 0 or a negative errno number.
+ */
 int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision);
-/* changes.c: 0 or -ENOMEM. */
+/* Copies a change with its key and value, for an answer. Returns 0 or -ENOMEM. */
 int history_change_copy(const struct archive_change *found, struct history_change *ret_change);
-/* revisions.c: as history_changes_find, for a question with `back`. */
+/* Like history_changes_find, for a query with `back` (revisions.c). */
 int history_revisions_find(struct past *past, struct history_changes *changes, uint64_t revision);
-/* versions.c: `origin` begins as zeros. */
+/* Copies a change's author, note, user and client address into a zeroed struct. */
 void history_origin_copy(const struct entry_change *change, struct history_origin *origin);
-/* versions.c: fills the query's `versions`. 0 or a negative errno number. The caller frees them, also
- * after a failure. */
+/* Fills the query's `versions` (versions.c), which the caller frees even after a failure. Returns 0
+ * or a negative errno number. */
 int history_versions_find(struct past *past, struct history_query *query);
-/* origins.c: completes that answer. */
+/* Adds the stored time and authorship to the query's versions that lack them (origins.c). */
 int history_origins_add(struct past *past, struct history_query *query);
 
 #endif

@@ -1,4 +1,5 @@
-/* What the files behind history.h share. Only the history's thread calls these functions. */
+/* The state and the functions that the implementation of history.h shares. Only the history's
+ * thread calls these functions, except history_horizon_raise. */
 #ifndef TIERKV_CLUSTER_HISTORY_HISTORY_PRIVATE_H
 #define TIERKV_CLUSTER_HISTORY_HISTORY_PRIVATE_H
 
@@ -15,11 +16,12 @@
 
 #include <stdatomic.h>
 
-/* At first, and for lack of space: writes come back that soon, too. */
+/* The pause before a retry, early in a failure or on a full disk. Clients' writes resume that soon,
+ * too. */
 #define RETRY_SOON_MS 1000
 #define TRIM_MS       60000
 
-/* What the log's owner says. */
+/* The log owner's answer to history_asks: the arguments of history_tell or history_begin. */
 struct news {
     bool is_new;
     struct log_place place;
@@ -30,7 +32,7 @@ struct news {
     struct history_place from;
 };
 
-/* See history_restart. Index 0: there was none. */
+/* The arguments of history_restart. Index 0: it was not called. */
 struct restart {
     uint64_t index, revision;
 };
@@ -59,8 +61,10 @@ struct history {
     struct restart restart;
     struct outcome_queue outcomes;
     struct outcome_queue outlines; /* Of some of their entries */
-    struct outcome_queue taken;    /* Added, but not yet durable. Only the thread uses it */
-    bool outcomes_lost;            /* There were too many: the history has a gap */
+    /* Outcomes in the journal that are not yet durable. Only the history's thread uses this queue.
+     */
+    struct outcome_queue taken;
+    bool outcomes_lost; /* There were too many: the history has a gap */
     struct replaced_list replaced;
     struct erasures erasures;
     uint64_t copy_ended;       /* See history_copy_end */
@@ -128,11 +132,12 @@ void history_intake_step(struct history *history);
 #define JOB_NEVER    UINT64_MAX
 #define HISTORY_JOBS 9
 struct history_job {
-    /* When it has work, by clock_now_ms. Called with the lock, and changes nothing. */
+    /* Returns when the job next has work, by clock_now_ms. Called with the lock, and changes
+     * nothing. */
     uint64_t (*due_ms)(struct history *history);
-    /* Does a part of that work. Called without the lock. */
+    /* Does a part of the job's work. Called without the lock. */
     void (*step)(struct history *history);
-    bool runs_in_trouble; /* Also while the files are closed */
+    bool runs_in_trouble; /* The job also runs while a failure keeps the files closed */
 };
 extern const struct history_job history_jobs[HISTORY_JOBS];
 void history_healing_follow(struct history *history);

@@ -1,5 +1,11 @@
-/* The receiver of a copy: see copy_format.h. A run is written into a folder of its own, which becomes an era by one
- * rename. Its entries are numbered anew. */
+/* Receives a copy of a history. copy_format.h describes its runs and records.
+ *
+ * 1. A RUN record creates a draft folder.
+ * 2. The entries are appended to the journal or a version store there, with new log indexes.
+ * 3. The END record renames the folder, which makes it a closed period (eras.h).
+ *
+ * A malformed record, a failed write or a nearly full disk deletes the draft folder.
+ */
 #include "base/bytes.h"
 #include "base/file.h"
 #include "cluster/history/copy_format.h"
@@ -9,7 +15,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-/* The source may have a much higher limit. Of each part, so many times the own one is kept. */
+/* Each part of a copy may take this many times the local size limit. The source's limit may be much
+ * higher. */
 #define EXCESS_MAX 2
 
 struct taking {
@@ -87,7 +94,8 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
                                                                                          : error;
 }
 
-/* After a restore, the source's later deletes have never happened. */
+/* Stores the summary of deletes, up to the run's last revision. After a restore, the source's later
+ * deletes have never happened. */
 static int ends_take(const struct taking *taking, struct bytes_reader *in, uint64_t n)
 {
     const struct history_import *import = taking->import;
@@ -109,6 +117,7 @@ static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, u
                       : error;
 }
 
+/* Decodes one record, and applies it to the draft folder. */
 static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t *ret_era)
 {
     struct history_import *import = taking->import;
@@ -158,7 +167,7 @@ int history_import_take(struct history_import *import, const struct archive_opti
         error = record_take(&taking, &in, ret_era);
     }
     if (error == 0 && import->is_open && archive_room(&import->archive).is_short) {
-        error = -ENOSPC; /* Writes come first */
+        error = -ENOSPC; /* Leave the remaining space to clients' writes */
     }
     if (error != 0) {
         (void)history_import_drop(import, options->directory);

@@ -1,4 +1,13 @@
-/* Adds the log's entries to the archive, with their outcomes and the versions that they replace. The history's thread. */
+/* Adds the Raft log's entries to the journal, on the history's thread. One step does this:
+ *
+ * 1. Take a batch of entries that the log's owner has lent, or read it from the log's files.
+ * 2. Durably store the older versions that these entries have replaced.
+ * 3. Append each entry with its outcome (command/outcome.h).
+ * 4. Compare the resulting revision with the state's.
+ *
+ * If a needed outcome is lost, the history goes on after a gap. If its revision contradicts the
+ * state's, it starts over empty. Any other failure closes the files until a retry.
+ */
 #include "base/clock.h"
 #include "cluster/history/eras.h"
 #include "cluster/history/history_private.h"
@@ -10,13 +19,15 @@
 #include <stdlib.h>
 
 #define TRIM_BUSY_MS 1000
-/* A burst does not wait for that time, once the files have grown by this much. */
+/* After new entries, a trim follows within TRIM_BUSY_MS, or at once if the files have grown by this
+ * much. */
 #define TRIM_BYTES (8u << 20)
-/* Entries of one read of the log. */
+/* Limits for one read of the log. */
 #define PIECE_BYTES   (1u << 20)
 #define PIECE_ENTRIES 512
 
-/* A history that is ahead of the state has seen another log. */
+/* Goes on after a gap, as history_begin has asked. Keeps the stored history, unless it is wrong,
+ * another cluster's, or ahead of the state: then it stems from another log. */
 static void begin_anew(struct history *history)
 {
     assert(history->trouble == 0 && history->news.begin);
@@ -52,6 +63,8 @@ static void begin_anew(struct history *history)
     history_settle(history, error);
 }
 
+/* Appends one entry with its queued outcome. The outcome stays in memory until the entry is
+ * durable. */
 static int entry_add(struct history *history, uint64_t index, const struct log_entry *entry)
 {
     thread_lock(&history->thread);
@@ -61,7 +74,8 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
         history->unsynced = index;
         history->unsynced_ms = clock_now_ms();
         history->unsynced_bytes = 0;
-        atomic_store(&history->unsynced_told, index); /* history_needs never misses the entry */
+        /* Publish the index under the lock, so that history_needs never misses the entry. */
+        atomic_store(&history->unsynced_told, index);
     }
     thread_unlock(&history->thread);
     history->unsynced_bytes += entry->bytes;
@@ -77,7 +91,8 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     return error;
 }
 
-/* Before these entries: a start does not bring the versions again for entries that the archive has. */
+/* Durably stores the versions that the next `n_entries` entries have replaced. This must precede
+ * the entries: after a restart, no versions are stored for entries that the journal has. */
 static int replaced_keep(struct history *history, size_t n_entries)
 {
     struct replaced_list list = {0};
@@ -94,6 +109,7 @@ static int replaced_keep(struct history *history, size_t n_entries)
     return error;
 }
 
+/* Runs steps 2 to 4 of this file's head for one batch. */
 static int entries_add(struct history *history, const struct log_entry *entries, size_t n)
 {
     const struct news *news = &history->news;
@@ -105,7 +121,8 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     struct past *past = &history->past;
     error = error == 0 ? past_lack(past, past->archive.guessed) : error;
     bool differs = error == 0 && place->index == news->applied && place->revision != news->revision;
-    /* A replay beside damage may skip revisions (state/machine/doubts.h). That only leaves a gap. */
+    /* A replay on a damaged index may skip revisions (state/machine/doubts.h). The history then has
+     * a gap, but is not wrong. */
     const bool is_wrong = differs && (place->revision > news->revision ||
                                       !tiers_index_is_damaged(history->options.tiers));
     if (is_wrong) {
@@ -113,7 +130,8 @@ static int entries_add(struct history *history, const struct log_entry *entries,
                   LOG_U64("history", place->revision), LOG_U64("store", news->revision));
     }
     history->healing.has_cut &= error != 0 || place->index != news->applied;
-    if (differs || error == -ENODATA) { /* What these entries did is known no more */
+    if (differs || error == -ENODATA) {
+        /* The effect of these entries is unknown, so ask to go on after a gap. */
         history->lost = true;
         history->is_wrong = is_wrong;
         history->news.upto = 0;
@@ -122,7 +140,8 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     return error;
 }
 
-/* After a crash the log may bring the entry again, although the history has begun there already. */
+/* Carries out history_restart once the journal has its entry. Does nothing if the history already
+ * begins there: after a crash the log may replay the entry. */
 static int restart_follow(struct history *history, struct restart restart)
 {
     const struct history_place place = history->past.archive.writer.place;
@@ -133,6 +152,8 @@ static int restart_follow(struct history *history, struct restart restart)
     return error == 0 ? history_horizon_follow(history) : error;
 }
 
+/* Adds the next batch of offered entries, and schedules a trim. The batch ends at the entry of a
+ * pending history_restart. */
 static void piece_read(struct history *history)
 {
     struct news *news = &history->news;

@@ -1,4 +1,4 @@
-/* See inventory.h. */
+/* Writes the list of the history's files, and compares it with the disk (inventory.h). */
 #include "cluster/history/inventory.h"
 
 #include "base/bytes.h"
@@ -21,7 +21,7 @@
 #define CHECKSUM_BYTES 8
 #define FILE_BYTES_MAX                                                                             \
     (MAGIC_BYTES + INVENTORY_ROWS_MAX * sizeof(struct inventory_row) + CHECKSUM_BYTES)
-#define OTHER_FILES 3 /* Of a past: see past_put */
+#define OTHER_FILES 3 /* The listed files of a period that are no volumes: see past_put */
 
 static_assert(INVENTORY_ROWS_MAX == (PAST_ERAS_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
               "each past has its rows");
@@ -32,6 +32,7 @@ static const char *path_of(const struct inventory *inventory, char ret_path[PATH
     return ret_path;
 }
 
+/* Decodes one stored row, and counts its missing files in `gap`. */
 static int gap_find(const char *directory, const unsigned char *stored, struct inventory_gap *gap)
 {
     struct inventory_row *row = &gap->row;
@@ -57,7 +58,8 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
     }
     snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)row->last + 1);
     gap->has_later = access(path, F_OK) == 0;
-    /* The start that has made the mark may have failed before it could report the loss. */
+    /* Report a journal volume that is already marked as missing: the start that made the mark may
+     * have failed before it reported the loss. */
     if (gap->n == 0 && marked != 0 && row->name[0] == '\0') {
         *gap = (struct inventory_gap){.row = *row, .first = marked, .n = 1, .is_marked = true};
     }

@@ -1,11 +1,14 @@
-/* The list of the files that a history must have, with those of its shelves and eras. A start looks for each of them.
+/* The inventory: a list of all files that the history must have. A start looks for each of them.
  *
- * The list names only files that are durable. It is withdrawn before any of them goes, and stored again afterwards. So no
- * crash makes a file look lost, and a removal needs no room on the disk. Without a list no file is missed.
+ * The list names only durable files. It is deleted before any of them is, and stored again
+ * afterwards. So no crash makes a file look lost, and a deletion needs no disk space. Without a
+ * list, no file counts as missing.
  *
- * Its file has "TKVinvt", a byte with the version 1, the rows with little-endian numbers, and the XXH3 of all that.
+ * The file has "TKVinvt", a byte with the version 1, the rows with little-endian numbers, and the
+ * XXH3 of all that.
  *
- * The history's thread. The functions return 0 or a negative errno number. */
+ * Only the history's thread calls these functions. They return 0 or a negative errno number.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_INVENTORY_H
 #define TIERKV_CLUSTER_HISTORY_INVENTORY_H
 
@@ -13,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Enough for the most eras that a history can have. */
+/* Enough rows for a history with the most periods (past.h). */
 #define INVENTORY_ROWS_MAX 81
 
 struct past;
@@ -21,27 +24,28 @@ struct past;
 /* A folder of volumes, or one other file. Its path is the history's directory, `past` and `name`. */
 struct inventory_row {
     char past[24], name[16];
-    uint64_t first, last; /* Numbers of volumes. Zeros: it is no folder */
+    uint64_t first, last; /* The range of volume numbers; zeros for a single file */
 };
 
 struct inventory {
     const char *directory;
-    uint64_t checksum; /* Of the list that was stored last. 0: it is to be stored */
+    uint64_t checksum; /* The checksum of the list stored last; 0: the list must be stored */
 };
 
 struct inventory_missing {
     struct inventory_gap {
         struct inventory_row row;
         uint64_t first, n; /* The first of the row's files that is missing, and how many are */
-        bool has_last;     /* The row's last file is among them */
-        bool has_later;    /* A volume has followed that one since the list was stored */
-        bool is_marked;    /* An earlier start has marked them all */
+        bool has_last;     /* The row's last file is missing */
+        bool has_later; /* A volume after the row's last exists, begun since the list was stored */
+        bool is_marked; /* An earlier start has marked all these files as missing */
     } gaps[INVENTORY_ROWS_MAX];
     size_t n;
-    bool is_damaged; /* The list itself */
+    bool is_damaged; /* The inventory file itself is damaged */
 };
 
-/* Comes before the pasts are opened, which makes and removes files. Borrows the directory. */
+/* Reads the list, and finds the missing files. Call it before opening the history, which creates
+ * and deletes files. Borrows `directory`. */
 int inventory_open(struct inventory *inventory, const char *directory,
                    struct inventory_missing *missing);
 /* Durably removes the list. `inventory` may be NULL. */

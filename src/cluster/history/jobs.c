@@ -10,22 +10,24 @@
 #include <assert.h>
 #include <errno.h>
 
-/* An erasure works for so long, and then rests as long as it has worked. */
+/* The length of one step of erasing. The job then rests as long as it has worked. */
 #define ERASE_STEP_MS 20
-/* An entry with an outcome becomes durable here within this time, or after so many bytes of entries. The engine
- * waits for that. */
+/* An entry with an outcome is synced within this time, or after this many bytes of entries. The
+ * engine's flushes wait for that sync. */
 #define SYNC_MS    1000
 #define SYNC_BYTES (2u << 20)
 
 /* ---- Queries ---- */
 
-/* The pass that covers a later erasure must be yet to begin. */
+/* Stores a piece of a copy, or patches, from a member. Returns -EAGAIN if the piece may hold erased
+ * values that no coming pass would remove. */
 static int piece_import(struct history *history, const struct history_copy *copy)
 {
     struct erasing *erasing = &history->erasing;
     struct past *past = &history->past;
     uint64_t era = 0;
-    if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) { /* They are swept when they are used */
+    if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
+        /* Pending erasures are applied to patches when these are used. */
         return erasing->patches.state == PATCHES_WANTED && copy->erased >= erasing->done
                    ? patches_take(&erasing->patches, &past->archive, copy->bytes, copy->n)
                    : -EAGAIN;
@@ -44,7 +46,9 @@ static int piece_import(struct history *history, const struct history_copy *copy
     return error != 0 ? error : history->trouble;
 }
 
-/* An erasure of all keys is this node's own. A copy takes only what the files have. */
+/* Encodes a piece for a member or a backup. Returns -EAGAIN during an erasure of all keys, which
+ * concerns only this node. Also returns -EAGAIN while the engine keeps versions that a full copy
+ * needs, because a copy reads only the files. */
 static int piece_export(struct history *history, struct history_copy *copy)
 {
     const uint64_t upto = number_least(copy->upto, past_end(&history->past));
@@ -55,7 +59,8 @@ static int piece_export(struct history *history, struct history_copy *copy)
                : history_export(&history->past, history->source, copy);
 }
 
-/* See history_versions.present. */
+/* Returns the revision of the key's present version in the engine, or 0 if it is absent or
+ * unreadable. */
 static uint64_t present_find(struct history *history, const struct history_query *query)
 {
     struct tiers_meta meta;
@@ -70,7 +75,8 @@ static void answer(struct history *history, struct history_query *query)
 {
     struct past *past = &history->past;
     int error = history->trouble;
-    assert(error != 0 || query->index <= past->archive.writer.place.index); /* See query_find */
+    /* query_find has checked this. */
+    assert(error != 0 || query->index <= past->archive.writer.place.index);
     if (error == 0 && query->copy != NULL) {
         error = query->copy->is_import ? piece_import(history, query->copy)
                                        : piece_export(history, query->copy);
@@ -86,12 +92,13 @@ static void answer(struct history *history, struct history_query *query)
         history_versions_free(&query->versions);
     }
     query->done(query, error);
-    if (history->trouble == 0) { /* It may have met damage */
+    if (history->trouble == 0) { /* Report any damage that the query has met */
         history_settle(history, 0);
     }
 }
 
-/* The link to the first query that can be answered: the history has all that it must include. */
+/* Returns the link to the first query that can be answered, because the journal has its entries or
+ * the history is failing. */
 static struct history_query **query_find(struct history *history)
 {
     struct history_query **at = &history->first;
@@ -120,7 +127,9 @@ static void query_step(struct history *history)
 
 /* ---- Files ---- */
 
-/* A request for a sync stays until its entries have come. Flushes must not wait while a trim retires volumes. */
+/* Returns when the journal must be synced. A request for a sync stays pending until there are
+ * entries to sync. A sync also precedes a trim that retires volumes, so that flushes need not wait
+ * for the trim. */
 static uint64_t sync_due_ms(struct history *history)
 {
     const struct writer *writer = &history->past.archive.writer;
@@ -164,14 +173,16 @@ static void upkeep_step(struct history *history)
 {
     if (history->trouble == 0) {
         history_settle(history, history_trim(history));
-    } else if (clock_now_ms() >= history->open_at_ms) { /* The failure may be of this turn */
+    } else if (clock_now_ms() >= history->open_at_ms) {
+        /* An earlier job of this turn may only just have failed. */
         history_files_open(history);
     }
 }
 
 /* ---- Erasures and copies ---- */
 
-/* The end of a hold only wakes the thread: history_healing_follow lifts the hold before this is asked again. */
+/* Returns when erasing has work. While an expected copy holds erasing back, returns the end of that
+ * hold only to wake the thread: history_healing_follow lifts the hold before the next call. */
 static uint64_t erase_due_ms(struct history *history)
 {
     return erasing_is_due(&history->erasing, &history->past) ? history->erase_at_ms
@@ -179,6 +190,8 @@ static uint64_t erase_due_ms(struct history *history)
                                                              : JOB_NEVER;
 }
 
+/* Rewrites volumes for one step, and schedules the next. A new pass drops a partly received copy,
+ * which it would not cover. */
 static void erase_step(struct history *history)
 {
     const uint64_t began_ms = clock_now_ms();
@@ -212,7 +225,8 @@ static void erase_step(struct history *history)
     }
     error = error == 0 ? history_horizon_follow(history) : error;
     history_settle(history, error);
-    history->options.ask(history->options.context); /* It waits for the end */
+    /* The log's owner waits for erasures to finish. */
+    history->options.ask(history->options.context);
 }
 
 static uint64_t copy_end_due_ms(struct history *history)
@@ -238,14 +252,16 @@ static void copy_end_step(struct history *history)
 
 /* ---- Damage ---- */
 
-/* An era cannot tell that a later entry has replaced its version. So all entries report what they replace, until the
- * history has begun anew. */
+/* Prepares to close the present period, for a new copy. A closed period cannot tell that a later
+ * entry has replaced one of its versions. So entries must report every version that they replace,
+ * until the new period has begun. */
 static void aside_begin(struct history *history)
 {
     atomic_store(&history->horizon, UINT64_MAX);
     history->aside_at = atomic_load(&history->applying) + 1;
 }
 
+/* Closes the present period, begins an empty one, and asks for a copy of everything before it. */
 static void aside_step(struct history *history)
 {
     const struct history_place place = history->past.archive.writer.place;
@@ -293,7 +309,7 @@ static uint64_t check_due_ms(struct history *history)
                         healing->retry_at_ms != 0 ? healing->retry_at_ms : JOB_NEVER);
 }
 
-/* Takes what other threads have said of copies and patches. The lock is held. */
+/* Takes over other threads' requests about copies and patches. The caller holds the lock. */
 void history_healing_follow(struct history *history)
 {
     history->erasing.is_held = clock_now_ms() < history->expects_until_ms;
@@ -307,15 +323,15 @@ void history_healing_follow(struct history *history)
     history->copies_again = false;
 }
 
-/* In the order of a turn. */
+/* The jobs, in the order in which each turn runs them. */
 const struct history_job history_jobs[HISTORY_JOBS] = {
     {query_due_ms, query_step, true},                    /* Answers one query */
     {history_intake_due_ms, history_intake_step, false}, /* Adds entries */
-    {sync_due_ms, sync_step, false},                     /* Makes them durable */
+    {sync_due_ms, sync_step, false},                     /* Makes entries durable */
     {erase_due_ms, erase_step, false},                   /* Removes erased values and damage */
     {fetch_due_ms, fetch_step, false},                   /* Fetches the engine's kept versions */
     {copy_end_due_ms, copy_end_step, false},             /* Ends a copy from another member */
     {check_due_ms, check_step, false},                   /* Scrubs the files */
-    {aside_due_ms, aside_step, false},                   /* Begins anew, for another copy */
+    {aside_due_ms, aside_step, false},                   /* Prepares for a new copy */
     {upkeep_due_ms, upkeep_step, true},                  /* Trims the files, or opens them again */
 };

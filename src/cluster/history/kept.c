@@ -1,4 +1,15 @@
-/* See kept.h. kept_find.c answers questions. */
+/* Moves the replaced versions that the engine keeps into the history's files (kept.h). kept_find.c
+ * serves queries meanwhile.
+ *
+ * A round has three phases, and works in short steps:
+ * 1. List the engine's kept versions. Release those that nobody needs, and choose a bounded number
+ *    of the others.
+ * 2. Read the chosen versions in disk order, and add them to the version stores (shelf.h).
+ * 3. Sync the stores, and only then release the versions in the engine.
+ *
+ * A version whose read fails stays in the engine for a later round. A damaged value is stored as
+ * lost.
+ */
 #include "cluster/history/kept.h"
 
 #include "base/array.h"
@@ -11,56 +22,61 @@
 #include <string.h>
 
 #define STEP_MS 20
-/* Between the beginnings of two rounds, and after one that has found nothing. */
+/* The usual minimum time between the starts of two rounds, and the pause if the engine keeps
+ * nothing. */
 #define ROUND_MS_MIN 1000
-/* A round reads for this long, or for so many times as long as it has listed. Meanwhile other versions expire. */
+/* A round reads for ROUND_MS_MAX, or READS_PER_LISTING times as long as its listing took if that is
+ * longer. Then it lists again, because versions expire meanwhile. */
 #define ROUND_MS_MAX      5000
 #define READS_PER_LISTING 20
-/* What a round chooses takes up to twice this much memory. */
+/* Memory for a round's chosen versions. During the listing they take up to twice this. */
 #define CHOSEN_BYTES_MAX (3u << 20)
 #define RELEASING_MAX    32768
 #define RELEASE_WAIT_MS  20
 #define HURRY_MS         20000
-/* The rest after a read, in its own durations, while clients have read from the cold disk within so long. */
+/* If clients have read from the cold disk within CLIENTS_MS, each read is followed by a pause
+ * REST_FACTOR_BUSY times as long. */
 #define REST_FACTOR_BUSY 9
 #define CLIENTS_MS       2000
-/* A quiet prefix has at most this part of the history's limit waiting. */
+/* A prefix is quiet if its kept versions take at most the history's size limit divided by this. */
 #define QUIET_SHARE 64
 
+/* What to do with a kept version. */
 enum fate {
-    FATE_LATER,    /* The archive has yet to get the change that has replaced it */
-    FATE_NEEDLESS, /* The archive has it, or no shelf would take it */
+    FATE_LATER,    /* The journal has yet to get the change that has replaced the version */
+    FATE_NEEDLESS, /* The history already has the version, or has no use for it */
     FATE_REPLACED,
-    FATE_EXPIRED, /* That change has gone. Only the shelf of quiet keys may take it */
+    /* The replacing change has expired. Only the store of quiet keys may take the version. */
+    FATE_EXPIRED,
 };
 
 struct choice {
-    struct tiers_kept version; /* It owns the key */
-    unsigned rank;             /* The lowest comes first */
+    struct tiers_kept version; /* The choice owns the version's key */
+    unsigned rank;             /* Lower ranks are read first */
 };
 
 struct kept_round {
     struct kept_fetch *fetch;
     struct past *past;
-    uint64_t began_ms, step_end_ms, end_ms; /* end_ms 0: it is listing */
+    uint64_t began_ms, step_end_ms, end_ms; /* end_ms is 0 while the round is listing */
     uint64_t listing_ms;
-    uint64_t fetched; /* For fetch->fetched, as far as it has listed */
-    bool is_crowded;  /* More waits than the shelf of quiet keys has room for */
+    uint64_t fetched; /* The next value of fetch->fetched, by the versions listed so far */
+    bool is_crowded;  /* The engine keeps more than the store of quiet keys can hold */
     bool has_away;    /* The segment of some version is missing */
     size_t n_released;
     struct prefixes prefixes;
-    unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that it has listed */
+    unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key listed */
     size_t hand_len;
 
     struct choice *choices;
     size_t n, capacity, bytes;
-    bool is_cut;       /* Some did not fit. They come after `cut` */
-    struct choice cut; /* Without its key */
+    bool is_cut;       /* Some versions did not fit: those from `cut` on */
+    struct choice cut; /* The first choice that was dropped; its key is freed */
 
-    struct tiers_kept
-        *versions; /* Those of the choices, in their order. `until` 0: it stays in the engine */
+    /* The chosen versions, in reading order. `until` 0: the version stays in the engine. */
+    struct tiers_kept *versions;
     size_t n_read;
-    uint64_t bytes_max; /* Of all files, for the room on their disk */
+    uint64_t bytes_max; /* Reading stops when the files reach this size, to spare disk space */
     int error;
 };
 
@@ -84,7 +100,7 @@ void kept_fetch_close(struct kept_fetch *fetch)
     fetch->has_listed = false;
 }
 
-/* The past whose archive has the change that has replaced it. NULL: none has. */
+/* Returns the period whose journal has the change that replaced the version, or NULL. */
 static struct past *past_of(struct past *past, const struct tiers_kept *version)
 {
     while (past != NULL &&
@@ -117,7 +133,7 @@ static size_t choice_bytes(const struct choice *choice)
     return sizeof(*choice) + choice->version.key_len;
 }
 
-/* Sorts them, and keeps the first ones. */
+/* Sorts the choices, and drops those beyond CHOSEN_BYTES_MAX. */
 static void choices_cut(struct kept_round *round)
 {
     if (round->n > 1) {
@@ -131,7 +147,8 @@ static void choices_cut(struct kept_round *round)
     }
 }
 
-/* Within each class, the head goes on to the end of the disk before it returns. */
+/* Adds a version to the choices. Versions on the SSD rank first, then those with `is_first`. Within
+ * each class, reading goes from the last position to the end of the disk, and then wraps around. */
 static void choice_offer(struct kept_round *round, const struct tiers_kept *version, bool is_first)
 {
     const unsigned class = version->segment == 0 ? 0 : is_first ? 1 : 2;
@@ -163,7 +180,8 @@ static int value_note(void *context, const struct archive_change *version)
     return version->entry.op.expires_ms != COMMAND_ERASED ? revision_note(context, version) : 1;
 }
 
-/* A stop may come between the copy of a version and its release. A second copy would take the room of other versions. */
+/* Whether the store of replaced versions already has the version. A stop may have come between its
+ * copy and its release, and a second copy would take the room of other versions. */
 static bool is_shelved(struct past *past, const struct tiers_kept *version, archive_visit note)
 {
     uint64_t found = 0;
@@ -172,7 +190,9 @@ static bool is_shelved(struct past *past, const struct tiers_kept *version, arch
            found == version->revision;
 }
 
-/* For a copy the shelf gets the version as lost. Readers prefer the engine's, and later the value that follows on the shelf. */
+/* Handles a version whose cold segment is missing. If a copy of the history waits for it, stores
+ * the version as lost. Readers prefer the engine's version, and later the value that is stored
+ * after that record. */
 static void away_pass(struct kept_round *round, const struct tiers_kept *version, enum fate fate)
 {
     const struct kept_fetch *fetch = round->fetch;
@@ -187,6 +207,7 @@ static void away_pass(struct kept_round *round, const struct tiers_kept *version
     }
 }
 
+/* Releases, skips or chooses one listed version. Returns true to end this step of the listing. */
 static bool version_list(void *context, const struct tiers_kept *version)
 {
     struct kept_round *round = context;
@@ -235,6 +256,7 @@ static int pasts_sync(struct past *past)
     return error;
 }
 
+/* Fixes the order of the reads, and sets the limits for the reading phase. */
 static int listing_end(struct kept_round *round)
 {
     choices_cut(round);
@@ -256,6 +278,8 @@ static int listing_end(struct kept_round *round)
     return 0;
 }
 
+/* Lists versions for one step. Waits while the engine has many releases pending, and abandons the
+ * round if the engine fails. */
 static int listing_step(struct kept_round *round, uint64_t now_ms)
 {
     struct tiers_kept_status status;
@@ -268,8 +292,8 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
     const int listed =
         tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
     round->listing_ms += clock_now_ms() - now_ms;
-    const int error =
-        round->error != 0 ? round->error : pasts_sync(round->past); /* For their losses */
+    /* The sync makes the losses durable that the listing has recorded. */
+    const int error = round->error != 0 ? round->error : pasts_sync(round->past);
     if (error != 0) {
         return error;
     }
@@ -283,7 +307,8 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
 
 /* ---- Reading ---- */
 
-/* A shelf needs the versions of a key in their order. Later ones may be there once its successor has left the archive. */
+/* Whether the stores of quiet keys have only older versions of this key, as they require. They may
+ * have later ones once the version's successor has left the journal. */
 static bool is_in_order(struct past *past, const struct tiers_kept *version)
 {
     struct shelf *shelves[QUIET_SHELVES] = {past->quiet.kept, past->quiet.next};
@@ -337,7 +362,8 @@ static int round_end(struct kept_round *round)
         }
     }
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
-    /* Versions of a missing segment may be listed for days. */
+    /* Pause longer after a slow listing if a segment is missing: its versions may be listed for
+     * days. */
     const uint64_t round_ms =
         number_most(ROUND_MS_MIN, round->has_away ? READS_PER_LISTING * round->listing_ms : 0);
     round->fetch->due_ms =
@@ -346,7 +372,8 @@ static int round_end(struct kept_round *round)
     return error;
 }
 
-/* Reads from a cache take next to no time, so a step goes on until one has taken some. */
+/* Reads chosen versions for one step, or ends the round. Cached reads take almost no time, so the
+ * step goes on until a few milliseconds have passed. */
 static int reading_step(struct kept_round *round, uint64_t now_ms)
 {
     struct kept_fetch *fetch = round->fetch;
@@ -382,7 +409,8 @@ static uint64_t durable_revision(struct past *past)
     return durable.revision;
 }
 
-/* Released versions would be listed again. */
+/* Begins a round if the engine keeps versions. Waits for pending releases first, because those
+ * versions would be listed again. */
 static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now_ms)
 {
     const uint64_t durable = durable_revision(past);

@@ -1,4 +1,4 @@
-/* Answers questions from the versions that the engine still keeps: see kept.h. */
+/* Answers queries from the replaced versions that the engine still keeps: see kept.h. */
 #include "cluster/history/kept.h"
 
 #include "base/array.h"
@@ -9,8 +9,8 @@
 
 struct finding {
     struct tiers_kept *versions;
-    const size_t *places; /* Of their keys among the wanted ones; NULL: there is one */
-    size_t first;         /* Of the present read */
+    const size_t *places; /* Each version's index among the wanted keys; NULL for a single key */
+    size_t first;         /* The first version of the read in progress */
     int (*visit)(void *context, size_t i, const struct archive_change *version);
     void *context;
     int result;
@@ -96,7 +96,7 @@ int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint
     if (past->tiers == NULL || n == 0) {
         return 0;
     }
-    /* The second half gets them in the order of the disk. */
+    /* The first half of the array gets the versions by key, the second half in disk order. */
     int error = array_resize(&found, 2 * n) && array_resize(&places, n) ? 0 : -ENOMEM;
     for (size_t i = 0; i < n && error == 0; i++) {
         const int status =

@@ -1,7 +1,13 @@
 /* Finds the versions of one key: see past_versions in past.h.
  *
- * The present archive has the newest ones. The others lie on its shelves, in the eras and in the engine, and are merged by revision.
- * Of several copies of a version, one may know its author, and another that it has lasted longer. */
+ * 1. Visit the versions in the present journal, which are the newest.
+ * 2. Merge all other sources by revision: the version stores (shelf.h), the journals of closed
+ *    periods, and the engine.
+ *
+ * Several sources may have the same version. The most complete copy is visited, with the longest
+ * lifetime that any copy knows. The search ends at an erased version or a failed read. Unless gaps
+ * are allowed, it also ends at a missing version.
+ */
 #include "cluster/history/kept.h"
 
 #include <assert.h>
@@ -9,22 +15,23 @@
 #define SOURCES_MAX ((PAST_ERAS_MAX + 1) * (2 + QUIET_SHELVES) + 1)
 
 struct source {
-    struct archive *archive; /* Of an era. One of these three is set */
+    /* A closed period's journal. Exactly one of the first three fields is set. */
+    struct archive *archive;
     struct shelf *shelf;
-    struct past *engine; /* The present past, for the versions that the engine keeps */
-    uint64_t place;      /* See shelf_find */
-    /* Of its newest version that is yet to come. Revision 0: there is none */
+    struct past *engine; /* The present period, for the versions that the engine keeps */
+    uint64_t place;      /* Where shelf_find goes on */
+    /* The lifetime of this source's next version. Revision 0: it has no more. */
     uint64_t revision, until;
-    int worth; /* Among its copies */
+    int worth; /* How complete that version is. 0: no value; 1: a value; 2: also its authorship */
 };
 
 struct lookup {
     const void *key;
     size_t key_len;
-    uint64_t before;      /* Moves to each version that is visited */
-    uint64_t until;       /* Of the next version */
-    uint64_t erased;      /* See past_erased_before */
-    uint64_t last_erased; /* See past_erased */
+    uint64_t before;      /* Drops to the revision of each version visited */
+    uint64_t until;       /* The revision until which the next version is known to have lasted */
+    uint64_t erased;      /* The key's versions before this revision are erased */
+    uint64_t last_erased; /* The revision of the last erasure of any key */
     bool gaps, is_over, is_erased, is_lost;
     archive_visit visit;
     void *context;
@@ -40,6 +47,8 @@ static bool is_blank(const struct archive_change *version)
     return version->entry.op.expires_ms == COMMAND_ERASED;
 }
 
+/* Passes a version to the caller's callback, unless it is erased, lost, or beyond a gap. A blank
+ * value that outlasted the last erasure was lost, not erased. */
 static int version_visit(void *context, const struct archive_change *found)
 {
     struct lookup *lookup = context;
@@ -110,6 +119,7 @@ static size_t sources_list(struct past *present, struct source ret_sources[SOURC
     return n;
 }
 
+/* Advances the sources, and visits the best copy of the newest version that remains. */
 static int next_visit(struct lookup *lookup, struct source *sources, size_t n)
 {
     struct source *best = NULL;
@@ -163,11 +173,13 @@ static int lasting_note(void *context, const struct archive_change *version)
     return 1;
 }
 
-/* The version that was current at the erasure stays. If no past can tell which one that is, the engine still has it. */
+/* Returns the revision of the version that was current at the key's last pending erasure; that
+ * version stays. If the history does not have it, it is still in the engine, and all versions up to
+ * the erasure count as erased. */
 uint64_t past_erased_before(struct past *past, const void *key, size_t key_len)
 {
     const uint64_t revision = erasures_revision(past->archive.options.erasures, key, key_len);
-    uint64_t unchanged = revision; /* The key has no change after this one */
+    uint64_t unchanged = revision; /* The key has no change between this revision and the erasure */
     uint64_t before = revision + 1;
     if (revision == 0) {
         return 0;

@@ -1,4 +1,5 @@
-/* See notes.h. A note has two lines: "tierkv-NAME 1", and the number. */
+/* Reads and writes files that hold one number (notes.h). Each has two lines: "tierkv-NAME 1", and
+ * the number. */
 #include "cluster/history/notes.h"
 
 #include "base/file.h"

@@ -1,5 +1,5 @@
-/* Gives time and origin to the versions that come from the engine, which has neither: see `origins` in past.h. Runs on
- * the history's thread. */
+/* Adds time and authorship to the versions that come from the engine, which stores neither. They
+ * are looked up in the stores of authorship (past.h). Runs on the history's thread. */
 #include "cluster/history/history.h"
 #include "cluster/history/past.h"
 
@@ -14,7 +14,8 @@ static int newest_note(void *context, const struct archive_change *found)
     return 1;
 }
 
-/* `newest` begins as zeros. */
+/* Finds the key's newest authorship record before the revision `before`. The caller zeroes
+ * `newest`. */
 static int newest_find(struct past *past, const struct history_query *query, uint64_t before,
                        struct history_version *newest)
 {

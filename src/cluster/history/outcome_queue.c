@@ -1,4 +1,4 @@
-/* See outcome_queue.h. */
+/* A bounded queue of entries' outcomes, as a linked list (outcome_queue.h). */
 #include "cluster/history/outcome_queue.h"
 
 #include <assert.h>

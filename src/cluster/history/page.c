@@ -1,10 +1,18 @@
-/* See page.h.
+/* Finds what a page of a list at an earlier revision needs (page.h).
  *
- * The directories of the later volumes give the first keys that have changed. Those of the earlier volumes, and then of
- * the shelves `replaced`, say where their versions lie. A directory is read forward, once for all keys. Entries are read
- * in the order of their positions, and so are unpacked once. The engine may still keep the rest (kept.h).
+ * 1. From the indexes of the later volumes, collect the lowest keys that have changed since, each
+ *    with its first change.
+ * 2. Read the first changes that are puts, to learn which keys were new.
+ * 3. Find the other keys' versions at the revision: in the earlier volumes, then among the replaced
+ *    versions, then in the engine (kept.h).
+ * 4. Read the first changes that are deletes, for the keys that still have no version.
  *
- * A key counts as absent only if its first change says that it was new, or if its version is a delete. */
+ * An index is read forward, once for all keys. Entries are read in file order, so each is
+ * decompressed once. A key counts as absent only if its first change says that it was new, or if
+ * its version is a delete.
+ *
+ * Damage in step 3 only leaves versions out. In the other steps it fails the query.
+ */
 #include "cluster/history/page.h"
 
 #include "base/clock.h"
@@ -18,7 +26,7 @@
 #include <string.h>
 
 struct place {
-    struct archive *archive; /* NULL: there is none */
+    struct archive *archive; /* The series with the row; NULL: the row was not found yet */
     size_t volume;
     struct tree_row row;
 };
@@ -28,10 +36,11 @@ struct page {
     struct history_changes *changes;
     uint64_t revision, began_ms;
     size_t keys_max;
-    /* By key. They own the keys, until the answer takes them. Then they go with its changes */
+    /* The first change of each key, in key order, and a second array for merging. `firsts` owns the
+     * keys until answer_begin passes them to the answer. */
     struct place *firsts, *spare;
     size_t n;
-    struct reading *readings; /* What is to be read next */
+    struct reading *readings; /* The rows whose entries are read next */
     size_t n_readings, n_unplaced;
     size_t value_bytes;
 };
@@ -41,13 +50,14 @@ static int key_order(const struct tree_row *row, const void *key, size_t key_len
     return key_compare(row->key, row->key_len, key, key_len);
 }
 
-/* ---- The directory of a volume ---- */
+/* ---- The index of a volume ---- */
 
-/* Moves forward only. The functions return what tree_seek does. */
+/* A forward-only cursor over a volume's index, on disk or in memory. Its functions return what
+ * tree_seek does. */
 struct walk {
     struct place place;
     struct tree_cursor cursor;
-    const uint32_t *order; /* Of the volume that is being written; else NULL */
+    const uint32_t *order; /* The sorted rows if the volume is being written; else NULL */
     size_t n, at;
 };
 
@@ -79,7 +89,8 @@ static int walk_seek(struct walk *walk, const void *key, size_t key_len, uint64_
     return walk_arrive(walk, 0);
 }
 
-/* `visit` returns 0, -ENOENT at the end of the directory, or another negative errno number. */
+/* Calls `visit` with a cursor over the index of volume `i`. `visit` returns 0, -ENOENT at the end
+ * of the index, or another negative errno number. */
 static int volume_walk(struct page *page, struct archive *archive, size_t i, uint64_t revision,
                        int (*visit)(struct page *page, struct walk *walk, uint64_t revision))
 {
@@ -104,7 +115,8 @@ static void key_free(const struct place *place)
     free((void *)(uintptr_t)place->row.key);
 }
 
-/* Moves on to a key with a change after that revision: one before `end`, unless that is NULL. */
+/* Advances to the next key that has changed after the revision `after`. Returns -ENOENT if there is
+ * none before `end`, which may be NULL. */
 static int change_seek(const struct page *page, struct walk *walk, uint64_t after,
                        const struct tree_row *end)
 {
@@ -123,7 +135,8 @@ static int change_seek(const struct page *page, struct walk *walk, uint64_t afte
     return error != 0 ? error : -ENOENT;
 }
 
-/* Passes the changes of the present key after that revision, and notes the first one with a copy of the key. */
+/* Advances over the current key's changes after `after`. Stores the earliest in *ret_first, with a
+ * copy of the key. */
 static int first_take(struct walk *walk, uint64_t after, struct place *ret_first)
 {
     const struct tree_row *row = &walk->place.row;
@@ -221,7 +234,7 @@ static int answer_begin(struct page *page)
 
 struct reading {
     struct place place;
-    size_t change; /* Its number in the answer */
+    size_t change; /* The index of the key's change in the answer */
 };
 
 static int readings_compare(const void *a, const void *b)
@@ -239,7 +252,8 @@ static bool is_late(const struct page *page)
            clock_now_ms() >= page->began_ms + page->present->page_ms;
 }
 
-/* The sizes of values are not known before, and they come in any order. Giving up a quarter at a time wastes few of them. */
+/* Shortens the answer if it has taken too long, or if its values are too large. Values arrive in
+ * any order with unknown sizes, so dropping a quarter of the keys at a time wastes few reads. */
 static void answer_bound(struct page *page)
 {
     struct history_changes *changes = page->changes;
@@ -258,7 +272,8 @@ static void answer_bound(struct page *page)
 
 typedef int (*reading_take)(void *page, size_t change, const struct archive_change *found);
 
-/* Damage ends it only if the entries are needed. */
+/* Reads the entries of all queued rows in file order, and calls `take` for each. Skips damaged
+ * entries, unless they `are_needed`. */
 static int readings_do(struct page *page, reading_take take, bool are_needed)
 {
     const struct reading *end = page->readings + page->n_readings;
@@ -301,7 +316,8 @@ static int first_note(void *context, size_t i, const struct archive_change *foun
     return 0;
 }
 
-/* Asks the first changes, either the deletes or the puts, whether their keys were new. */
+/* Reads the keys' first changes, either the deletes or the puts, to learn whether the keys were
+ * new. */
 static int firsts_read(struct page *page, bool deletes)
 {
     for (size_t i = 0; i < page->changes->n; i++) {
@@ -315,6 +331,8 @@ static int firsts_read(struct page *page, bool deletes)
 
 /* ---- The versions ---- */
 
+/* Makes a version the `previous` of change `i`, if it was current at the query's revision and is
+ * not erased. */
 static int version_take(void *context, size_t i, const struct archive_change *found)
 {
     struct page *page = context;
@@ -334,7 +352,8 @@ static int version_take(void *context, size_t i, const struct archive_change *fo
         return -ENOMEM;
     }
     changes->changes[i].previous = previous;
-    if (past_is_erased(page->present, &version)) { /* It may read another entry */
+    if (past_is_erased(page->present, &version)) {
+        /* This check follows the copy, because it may load another entry. */
         history_previous_drop(&changes->changes[i]);
     } else if (changes->detail == HISTORY_VALUES) {
         page->value_bytes += previous->value_len;
@@ -351,7 +370,8 @@ static int shelved_take(void *page, size_t i, const struct archive_change *found
     return shelf_item_read(found, &item) ? version_take(page, i, &item.version) : -EBADMSG;
 }
 
-/* Places the readings that this volume has a row for, up to that revision. */
+/* Looks up each queued key that has no row yet in this volume, and takes its newest row up to
+ * `revision`. */
 static int readings_place(struct page *page, struct walk *walk, uint64_t revision)
 {
     int error = 0;
@@ -397,7 +417,8 @@ static int versions_read(struct page *page, struct archive *archive, uint64_t re
     return error == 0 || volume_is_damage(error) ? readings_do(page, take, false) : error;
 }
 
-/* 1: the answer has to be cut first. */
+/* Takes a version from the engine. Returns 1 if the answer must be shortened before more are read.
+ */
 static int kept_take(void *context, size_t i, const struct archive_change *found)
 {
     struct page *page = context;
@@ -405,6 +426,8 @@ static int kept_take(void *context, size_t i, const struct archive_change *found
     return error != 0 ? error : page->value_bytes > page->changes->bytes_max || is_late(page);
 }
 
+/* Reads the remaining versions from the engine, and starts again whenever the answer was shortened.
+ */
 static int kept_read(struct page *page)
 {
     const struct history_changes *changes = page->changes;
@@ -437,7 +460,9 @@ static int versions_find(struct page *page, const struct page_stretch *stretches
     return error == 0 ? kept_read(page) : error;
 }
 
-/* Nearly each deleted key has a version. But the search for a new key would pass all volumes. */
+/* Runs steps 2 to 4 of this file's head. Puts are checked first, because the search for a new key's
+ * version would pass all volumes. Deletes are checked last, because nearly every deleted key has a
+ * version. */
 static int answer_complete(struct page *page, const struct page_stretch *stretches, size_t n)
 {
     page->readings = malloc((page->n + 1) * sizeof(*page->readings));

@@ -1,4 +1,5 @@
-/* See past.h. */
+/* Opens one period of the history (past.h), reports what it covers, and makes room for its replaced
+ * versions. */
 #include "cluster/history/past.h"
 
 #include "base/clock.h"
@@ -8,15 +9,18 @@
 
 #include <errno.h>
 
-/* Replaced versions may take all of the limit, but those of a busy prefix leave this part of it. */
+/* Replaced versions may fill the whole size limit, but the last 1/RESERVE_SHARE is closed to busy
+ * prefixes. */
 #define RESERVE_SHARE 16
-/* A prefix is busy if it has lately offered more than this part of the limit to the shelf of quiet keys. */
+/* A prefix is busy if it has recently offered more than 1/BUSY_SHARE of the size limit to the store
+ * of quiet keys. */
 #define BUSY_SHARE 64
-/* They never push this part of the limit out of the archive. */
+/* The journal keeps at least 1/ARCHIVE_SHARE of the size limit, however large the version stores
+ * are. */
 #define ARCHIVE_SHARE 4
-/* And they push out no version that was replaced within this time. */
+/* A version that was replaced within this time is never dropped to make room for another. */
 #define RECENT_MS 600000
-/* More than a version usually takes on a shelf beside its key, value and note. */
+/* A generous estimate of a stored version's size, without its key, value and note. */
 #define VERSION_BYTES 256
 
 static int lacks_write(struct past *past, uint64_t revision)
@@ -25,7 +29,8 @@ static int lacks_write(struct past *past, uint64_t revision)
     return note_write(past->archive.options.directory, NOTE_LACKS, revision);
 }
 
-/* A damaged note could have named any revision. */
+/* Reads the period's stored numbers. A damaged NOTE_LACKS could have named any revision, so the
+ * whole period then counts as incomplete. */
 static int notes_read(struct past *past)
 {
     const char *directory = past->archive.options.directory;
@@ -118,7 +123,7 @@ uint64_t past_complete(const struct past *past)
     return past->lacks > begin ? past->lacks : begin;
 }
 
-/* The past with which that begins. */
+/* Returns the oldest period from which the history is complete up to the present. */
 static const struct past *oldest_of(const struct past *past)
 {
     const struct past *oldest = past;
@@ -143,7 +148,7 @@ uint64_t past_oldest_ms(const struct past *past)
     return past_oldest(past) > archive_begin(archive) + 1 ? 0 : archive_begin_ms(archive);
 }
 
-/* ---- Keeping ---- */
+/* ---- Keeping replaced versions ---- */
 
 int past_lack(struct past *past, uint64_t revision)
 {
@@ -168,8 +173,9 @@ static void replaced_count(struct archive *archive, const struct archive_change 
                                                   version->entry.note_len;
 }
 
-/* A file of the shelf stays while any of its versions is needed. The others take no room from new ones, as long as they
- * are less than the limit. The volumes count bytes before compression, so their sum may exceed the shelf. */
+/* Returns the bytes of replaced versions that count against the size limit. A file stays while any
+ * of its versions is needed. The needless ones do not count, up to once the limit. The volumes'
+ * counts are uncompressed, so their sum may exceed the stored size. */
 static uint64_t needed_bytes(const struct past *past)
 {
     const struct archive *archive = &past->archive;
@@ -192,7 +198,8 @@ static bool is_full(const struct past *past, const void *key, size_t key_len)
                                                      bytes_max / BUSY_SHARE) == PREFIX_LEVELS);
 }
 
-/* The last stamp of the oldest volume of replaced versions, if that may make room. Else 0. */
+/* Returns the last replacing revision in the oldest volume of replaced versions, if that volume is
+ * old enough to be dropped. Otherwise returns 0. */
 static uint64_t aged_stamp(const struct past *past)
 {
     const struct archive *shelf = &past->replaced.archive;
@@ -237,8 +244,8 @@ int past_sync(struct past *past)
 
 /* ---- Removing ---- */
 
-/* What counts beside the archive once volumes have gone. The shelf of replaced versions shrinks with them, so it counts
- * only up to its usual size. */
+/* Returns the bytes that will remain beside the journal after a trim. The replaced versions shrink
+ * with the journal, so they count only up to their usual size. */
 static uint64_t lasting_bytes(const struct past *past)
 {
     const uint64_t replaced = shelf_bytes(&past->replaced),
@@ -246,6 +253,8 @@ static uint64_t lasting_bytes(const struct past *past)
     return past->other_bytes + past_kept_bytes(past) + (replaced < usual ? replaced : usual);
 }
 
+/* Does a step of compacting the stores of quiet keys and of authorship, unless they are being
+ * copied. */
 static int sift(struct past *past, uint64_t now_ms, bool hurries)
 {
     if (clock_now_ms() < past->copied_until_ms) {
@@ -257,7 +266,8 @@ static int sift(struct past *past, uint64_t now_ms, bool hurries)
     return error == 0 ? quiet_sift(&past->origins, now_ms, false) : error;
 }
 
-/* The shelves are durable before the volumes go. Damage costs versions, and must not keep a volume. */
+/* Saves the needed versions of the n oldest volumes, syncs them, and then deletes the volumes. The
+ * last may only be cut. Damage costs versions, but does not keep a volume. */
 static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t oldest_ms)
 {
     const struct volume *last = &past->archive.volumes[n - 1];
@@ -290,7 +300,7 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
     return error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
 }
 
-/* The note comes last, since it needs room. */
+/* Deletes the oldest volume. The loss is recorded last, because that write needs disk space. */
 int past_give_up_oldest(struct past *past)
 {
     int error = archive_remove_oldest(&past->archive, 1);
@@ -298,7 +308,8 @@ int past_give_up_oldest(struct past *past)
     return error == 0 ? past_lack(past, past_end(past)) : error;
 }
 
-/* Nothing is copied then. One volume at a time: the disk may be short for a moment. */
+/* Frees disk space without copying anything. Drops only one kind of store or one volume, because
+ * the shortage may be brief. */
 static int space_make(struct past *past)
 {
     struct archive *archive = &past->archive;
@@ -315,7 +326,7 @@ static int space_make(struct past *past)
     return past_give_up_oldest(past);
 }
 
-/* How many of the archive's finished volumes are to go. */
+/* Returns how many of the journal's finished volumes exceed the limits. */
 static size_t surplus(const struct past *past, uint64_t oldest_ms)
 {
     const uint64_t bytes_max = past->archive.options.bytes_max;
@@ -324,7 +335,8 @@ static size_t surplus(const struct past *past, uint64_t oldest_ms)
     return archive_surplus(&past->archive, oldest_ms, past->other_bytes + shelves);
 }
 
-/* How many of them go together, so that a version that one of them replaces is not copied. */
+/* Returns how many volumes to retire together. A version that is replaced within the batch need not
+ * be copied. */
 static size_t batch(const struct past *past, uint64_t oldest_ms, uint64_t horizon)
 {
     const struct archive *archive = &past->archive;

@@ -1,4 +1,5 @@
-/* See patches.h. */
+/* Collects other members' entries for the repair of a volume (patches.h). They are verified, and
+ * kept in memory in the format of a volume, so that the usual reader can load them. */
 #include "cluster/history/patches.h"
 
 #include "base/array.h"
@@ -8,7 +9,8 @@
 #include <stdlib.h>
 
 #define BYTES_MAX (64u << 20)
-/* No file has it, so a reader tells them apart. */
+/* The number of the volume in memory. No file has this number, so a reader's cache cannot confuse
+ * them. */
 #define VOLUME_NUMBER UINT64_MAX
 
 void patches_clear(struct patches *patches)
@@ -40,7 +42,7 @@ static int group_add(struct patches *patches, uint8_t type, const void *payload,
     return 0;
 }
 
-/* *revision moves behind the entry. */
+/* Stores and verifies one entry that follows *revision, and advances *revision past it. */
 static int entry_take(struct patches *patches, struct archive *archive, struct bytes_reader *in,
                       uint64_t outcome_bytes, uint64_t bytes, uint64_t *revision)
 {

@@ -1,9 +1,11 @@
-/* Entries of other members, in place of those that are damaged in one volume: see healing.h.
+/* Patches: other members' copies of the entries that are damaged in one volume (healing.h).
  *
- * A round goes IDLE -> WANTED -> READY -> IDLE. A sweep names the stretches that it misses, members send what they have
- * of them, and the next sweep of that volume takes them. They stay in memory meanwhile.
+ * A round goes IDLE -> WANTED -> READY -> IDLE. A first rewrite of the volume (sweep.h) lists the
+ * unreadable ranges of revisions. Members send what they have of these, and the next rewrite uses
+ * it. The patches stay in memory meanwhile.
  *
- * One thread. The functions return 0 or a negative errno number. */
+ * One thread calls these functions. They return 0 or a negative errno number.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_PATCHES_H
 #define TIERKV_CLUSTER_HISTORY_PATCHES_H
 
@@ -11,30 +13,32 @@
 #include "cluster/history/past.h"
 
 struct patch {
-    uint64_t before, after; /* The revisions around the entry */
+    uint64_t before, after; /* The revisions before and after the entry */
     uint64_t position;
 };
 
-/* Begins as zeros. */
+/* The patches for one volume. Initialize it with zeros. */
 struct patches {
     enum { PATCHES_IDLE, PATCHES_WANTED, PATCHES_READY } state;
     struct history_holes holes;
-    struct volume volume; /* Has the entries, all in memory */
+    struct volume volume; /* A volume in memory that holds the entries */
     unsigned char *bytes;
     size_t bytes_capacity;
     struct patch *items;
     size_t n, capacity;
 };
 
-/* They are then as at their beginning. */
+/* Frees all patches, and returns to PATCHES_IDLE. */
 void patches_clear(struct patches *patches);
-/* Stretches come in their order. If they are too many, the last one grows. */
+/* Adds an unreadable range of revisions, in ascending order. If the list is full, its last range
+ * grows. */
 void patches_want(struct patches *patches, uint64_t after, uint64_t upto);
-/* Takes a member's piece (copy_format.h). -EBADMSG: it is damaged. -ENOSPC: they are as large as a volume. */
+/* Adds the patches in a member's piece (copy_format.h). Returns -EBADMSG if the piece is damaged,
+ * and -ENOSPC if the patches are already as large as a volume. */
 int patches_take(struct patches *patches, struct archive *archive, const void *bytes, size_t n);
-/* No more will come. */
+/* Sorts the patches once no more will come, and sets PATCHES_READY. */
 void patches_end(struct patches *patches);
-/* The first one that does not begin before that revision. NULL: there is none. */
+/* Returns the first patch that does not begin before `revision`, or NULL. */
 const struct patch *patches_from(const struct patches *patches, uint64_t revision);
 
 #endif

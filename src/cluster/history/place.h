@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 struct history_place {
-    uint64_t index;    /* Of the last entry before */
-    uint64_t revision; /* The store's after it */
+    uint64_t index;    /* The log index of the last entry before this place */
+    uint64_t revision; /* The store's revision after that entry */
     uint64_t cluster_id, cluster_id_before;
 };
 

@@ -1,11 +1,12 @@
-/* See prefixes.h. */
+/* Counts bytes for each key prefix, in a fixed table of hashed counters (prefixes.h). */
 #include "cluster/history/prefixes.h"
 
 #include "cluster/history/filter.h"
 
 #include <string.h>
 
-/* The key's counter at each level. Returns the number of its levels. A slash at its beginning ends no prefix. */
+/* Finds the key's counter at each level, and returns the number of levels. A leading slash ends no
+ * prefix. */
 static unsigned counters_find(const char *key, size_t key_len, size_t ret_counters[PREFIX_LEVELS])
 {
     unsigned n = 0;

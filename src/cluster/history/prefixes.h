@@ -1,8 +1,9 @@
-/* How much the keys below each prefix have lately offered to the shelf of quiet keys. So a neighbour with many keys is
- * known to be busy, although each of them is written seldom.
+/* Counts the bytes of recently replaced versions below each prefix. So a prefix with many keys is
+ * known to be busy, even if each key is seldom written.
  *
- * A prefix ends with one of the key's first slashes. Prefixes share counters by their hash, so one may seem
- * busier than it is. Pure; begins as zeros. */
+ * A prefix ends with one of the key's first slashes. Prefixes share counters by their hash, so one
+ * may seem busier than it is. The functions do no I/O. Initialize the struct with zeros.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_PREFIXES_H
 #define TIERKV_CLUSTER_HISTORY_PREFIXES_H
 
@@ -17,10 +18,12 @@ struct prefixes {
     uint64_t halved_ms;
 };
 
-/* All counters are halved after each `half_life_ms`. Returns prefixes_quiet_level for `bytes_max`. */
+/* Adds `bytes` to each prefix of the key, and returns prefixes_quiet_level for `bytes_max`. All
+ * counters are halved after each `half_life_ms`. */
 unsigned prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
                       uint64_t now_ms, uint64_t half_life_ms, uint64_t bytes_max);
-/* The first level at which the key has a prefix with at most so many bytes. PREFIX_LEVELS: there is none. */
+/* Returns the first level at which the key's prefix has at most `bytes_max` bytes, or PREFIX_LEVELS
+ * if there is none. */
 unsigned prefixes_quiet_level(const struct prefixes *prefixes, const void *key, size_t key_len,
                               uint64_t bytes_max);
 

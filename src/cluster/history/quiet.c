@@ -1,31 +1,46 @@
-/* See quiet.h. */
+/* Keeps the last versions of rarely changed ("quiet") keys, or their authorship, within a size
+ * limit (quiet.h).
+ *
+ * Each version has a rank; lower ranks are quieter, and get room first. A new version is admitted
+ * if it fits once all higher ranks are dropped. A compaction drops them later, in bounded steps:
+ * 1. Count: rank every version again by its key's present state, and sum the bytes of each rank.
+ * 2. Plan: if enough can be freed, give each rank a quota.
+ * 3. Move: copy the versions within their quotas to a second store, delete the volumes passed, and
+ *    finally swap the stores.
+ *
+ * A move that a crash has interrupted goes on without quotas. The rest of a damaged volume is
+ * skipped.
+ */
 #include "cluster/history/quiet.h"
 
 #include "base/number.h"
 
-/* Times the limit, while versions wait for a move. */
+/* The stores may reach this many times their limit until a move frees room. */
 #define EXCESS_MAX 3
-/* A move must free this part. */
+/* A move is worthwhile only if it frees 1/WORTH of the limit. */
 #define WORTH 8
 
-#define RANK_BUSIEST  (QUIET_RANKS - 2)
-#define RANK_OUTDATED (QUIET_RANKS - 1)     /* Not among the last versions of its key */
-#define RANK_NAMELESS (QUIET_RANKS / 2 - 1) /* The first for authorship without name or note */
+#define RANK_BUSIEST (QUIET_RANKS - 2)
+/* The rank of a version that is no longer among its key's last ones. */
+#define RANK_OUTDATED (QUIET_RANKS - 1)
+/* The lowest rank for authorship without an author or a note. */
+#define RANK_NAMELESS (QUIET_RANKS / 2 - 1)
 #define RISING_WRITES 50
 #define SPARED_SHARE  8
-/* A quiet prefix has offered at most this part of the limit. The ranks from 0 on are the levels of such prefixes, and each
- * takes at most twice that. */
+/* A prefix is quiet if it has offered at most 1/PREFIX_SHARE of the limit. Its versions get the
+ * prefix's level as their rank. Each of these lowest ranks takes at most twice that share. */
 #define PREFIX_SHARE 8
 
-/* Of one call. Each version may cost a read of the SSD. */
+/* Limits for one call of quiet_sift. Each version may cost a read of the SSD. */
 #define STEP_VERSIONS 8192
 #define STEP_BYTES    (8u << 20)
-/* Between two siftings: rest_factor times what the last one took, and without a hurry this time more. */
+/* The pause between two compactions is rest_factor times the duration of the last one, plus this
+ * time unless the caller hurries. */
 #define REST_MS 5000
 
 static const struct {
     const char *folders[QUIET_SHELVES];
-    unsigned share_bits; /* It gets the limit shifted by these */
+    unsigned share_bits; /* This kind's limit is the history's, shifted right by these bits */
     unsigned rest_factor;
 } kinds[] = {[QUIET_VALUES] = {{"quiet-1", "quiet-2"}, 3, 10},
              [QUIET_ORIGINS] = {{"origins-1", "origins-2"}, 5, 100}};
@@ -40,7 +55,7 @@ static uint64_t present_of(const struct quiet *quiet)
     return quiet->archive->writer.place.revision;
 }
 
-/* How many revisions the archive has. */
+/* Returns how many revisions the journal has. */
 static uint64_t span_of(const struct quiet *quiet)
 {
     return present_of(quiet) - archive_begin(quiet->archive);
@@ -115,7 +130,8 @@ int quiet_expire(struct quiet *quiet, uint64_t ended_ms)
 
 /* ---- Ranks ---- */
 
-/* The writes of a key within the age of the history, if they are spread evenly over its life. */
+/* Estimates the writes of a key within the history's age limit, assuming that they are spread
+ * evenly over its life. */
 static uint64_t writes_within_age(const struct quiet *quiet, const struct tiers_meta *key)
 {
     const struct archive *archive = quiet->archive;
@@ -129,7 +145,8 @@ static uint64_t writes_within_age(const struct quiet *quiet, const struct tiers_
     return life_ms > age_ms ? (uint64_t)((double)key->version * age_ms / life_ms) : key->version;
 }
 
-/* Whether a key is written more than once in the span of the archive, and has not paused. */
+/* Whether a key is "rising": it is written more than once in the span of the journal, and has not
+ * paused. */
 static bool is_rising(const struct quiet *quiet, const struct tiers_meta *key)
 {
     if (key->version < 3) {
@@ -139,7 +156,7 @@ static bool is_rising(const struct quiet *quiet, const struct tiers_meta *key)
     return interval < span_of(quiet) && present_of(quiet) <= key->mod_revision + 2 * interval;
 }
 
-/* Four ranks for each doubling. */
+/* Converts a number of writes to a rank, with four ranks for each doubling. */
 static unsigned rank_of_writes(uint64_t writes)
 {
     unsigned rank = PREFIX_LEVELS;
@@ -150,8 +167,9 @@ static unsigned rank_of_writes(uint64_t writes)
     return rank < RANK_BUSIEST ? rank : RANK_BUSIEST;
 }
 
-/* Many rising keys would push out the quiet ones, for versions that are soon outdated. So beyond the first ones of
- * a rank, they are taken to go on for a while. */
+/* Ranks a version by its key's writes. Many rising keys would push out the quiet ones, for versions
+ * that are soon outdated. So beyond a small share of each rank, a rising key is charged
+ * RISING_WRITES more writes. */
 static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
                         const struct tiers_meta *key, uint64_t bytes)
 {
@@ -167,7 +185,8 @@ static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
     return rank;
 }
 
-/* The rank by the level of its quiet prefix, or else `rank`. */
+/* Returns the level of the key's quiet prefix as its rank, if that is better and has room.
+ * Otherwise returns `rank`. */
 static unsigned prefix_rank(const struct quiet *quiet, const struct quiet_tally *tally,
                             unsigned level, uint64_t bytes, unsigned rank)
 {
@@ -184,7 +203,8 @@ static unsigned origin_rank(const struct archive_change *version, unsigned rank)
     return (is_named ? 0 : RANK_NAMELESS) + (unsigned)number_least(rank, RANK_NAMELESS - 1);
 }
 
-/* Those of deleted keys come last among their like, since they never expire. */
+/* Ranks an authorship record again. Records of deleted keys never expire, so they get the last rank
+ * of their class. */
 static unsigned origin_rank_renewed(struct quiet *quiet, const struct shelf_item *item)
 {
     const struct archive_change *version = &item->version;
@@ -201,8 +221,9 @@ static unsigned origin_rank_renewed(struct quiet *quiet, const struct shelf_item
                : origin_rank(version, rank_of_writes(writes_within_age(quiet, &key)));
 }
 
-/* The versions of a key that was deleted keep their last rank. None gains the rank of a quiet prefix, since after a start
- * every prefix seems quiet. */
+/* Ranks a version again, by its key's present state. Versions of a deleted key keep their last
+ * rank. No version gains the rank of a quiet prefix, because after a start every prefix seems
+ * quiet. */
 static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
 {
     const struct archive_change *version = &item->version;
@@ -215,7 +236,7 @@ static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
                    ? RANK_OUTDATED
                    : rank_of(quiet, &quiet->seen, &key, item->bytes);
     } else if (rank < PREFIX_LEVELS) {
-        rank = RANK_BUSIEST; /* It may have been a lock */
+        rank = RANK_BUSIEST; /* The key's own rank is unknown, and it may have been a lock */
     }
     if (item->rank >= PREFIX_LEVELS) {
         return rank;
@@ -234,7 +255,8 @@ static inline uint64_t bytes_before(const struct quiet_tally *tally, unsigned ra
     return bytes;
 }
 
-/* What the ranks behind this one would free, with their share of what the files take beyond the items. */
+/* Returns the bytes that dropping all higher ranks would free, including their share of the files'
+ * overhead. */
 static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t files_bytes)
 {
     const uint64_t all = quiet->tally.all_bytes;
@@ -263,7 +285,8 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
                                    .mod_revision = sequel->last,
                                    .version = put->version + sequel->n};
     const uint64_t bytes = SHELF_ITEM_BYTES + version->key_len + version->entry.op.value_len;
-    /* Locks and jobs would seem quiet, since each delete resets their count. */
+    /* Short-lived keys, such as locks, rank last. They would seem quiet, since each delete resets
+     * their version count. */
     const bool is_short_lived =
         sequel->is_deleted && present_of(quiet) - put->created < 2 * span_of(quiet);
     const unsigned rank = put->version == 0 || is_short_lived
@@ -288,7 +311,7 @@ int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version)
                       SHELF_ITEM_BYTES + version->key_len + entry->author_len + entry->note_len);
 }
 
-/* ---- Sifting ---- */
+/* ---- Compaction ---- */
 
 struct step {
     struct quiet *quiet;
@@ -300,7 +323,8 @@ static bool is_spent(const struct step *step)
     return step->n >= STEP_VERSIONS || step->bytes >= STEP_BYTES;
 }
 
-/* Whole volumes expire, so each one has versions of about the same age. */
+/* Copies a version to the second store. Begins a new volume if the version is much younger than the
+ * volume's first, because only whole volumes expire. */
 static int item_move(struct quiet *quiet, const struct shelf_item *item, unsigned rank)
 {
     int error = 0;
@@ -311,6 +335,8 @@ static int item_move(struct quiet *quiet, const struct shelf_item *item, unsigne
     return error == 0 ? shelf_add(quiet->next, &item->version, item->stamp, rank) : error;
 }
 
+/* Ranks one version again, and counts, moves or drops it. Returns 1 when the step has reached its
+ * limits. */
 static int item_visit(void *context, const struct shelf_item *item)
 {
     struct step *step = context;
@@ -338,7 +364,8 @@ static bool is_overfull(const struct quiet *quiet)
     return quiet_bytes(quiet) > limit_of(quiet) + limit_of(quiet) / WORTH;
 }
 
-/* An overfull shelf rests, too, while it can take another flood. Each move copies all that stays. */
+/* Whether a compaction should begin. Each move copies all that stays, so even an overfull store
+ * pauses while it has room for another burst. */
 static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
 {
     if (is_overfull(quiet)) {
@@ -350,8 +377,9 @@ static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
            present_of(quiet) != quiet->begun_revision;
 }
 
-/* Gives the room to the ranks in their order. A small one stays all the same: it would free next to nothing.
- * The items share what the files take beyond them. */
+/* Sets the quotas of a move, giving the room to the lowest ranks first. A small rank stays even
+ * without room, since it would free almost nothing. The files' overhead is spread over the
+ * versions. */
 static void move_plan(struct quiet *quiet)
 {
     const struct quiet_tally *tally = &quiet->tally;

@@ -1,4 +1,12 @@
-/* See replaced.h. */
+/* Carries replaced versions from the applier to the history's files (replaced.h).
+ *
+ * 1. The applier appends each version to a list, with a reference to its record.
+ * 2. The history's thread takes the versions of the entries that it is about to add.
+ * 3. It stores those that are older than the journal, and syncs them.
+ *
+ * A version that finds no memory or disk space is counted as lost. The applier's write never fails
+ * for that.
+ */
 #include "cluster/history/replaced.h"
 
 #include "base/number.h"
@@ -10,14 +18,15 @@
 
 #define PREFETCH_VERSIONS  16
 #define PREFETCH_BYTES_MAX 1280
-/* A list also holds this much of durable versions, which spares the engine keeping them. */
+/* A list holds up to this many bytes of already flushed records, so that the engine need not keep
+ * them. */
 #define HELD_BYTES_MAX (12u << 20)
 /* The chunks of an entry grow by half, up to this size. */
 #define CHUNK_BYTES_MAX 4000
 
 struct replaced {
     uint64_t revision, until;
-    const struct tiers_record *record; /* NULL only if it is durable */
+    const struct tiers_record *record; /* May be NULL only if the engine has flushed the version */
     size_t key_len;
     unsigned char key[];
 };
@@ -26,7 +35,7 @@ struct replaced {
 struct replaced_chunk {
     struct replaced_chunk *next;
     uint64_t index;
-    size_t bytes, held_bytes; /* Its part of the list's */
+    size_t bytes, held_bytes; /* This chunk's share of the list's two sums */
     size_t used, capacity;
     unsigned char versions[];
 };
@@ -66,13 +75,13 @@ static bool chunk_reserve(struct replaced_list *list, uint64_t index, size_t siz
     return chunk != NULL;
 }
 
-/* A place in a list. It begins with the first chunk. */
+/* An iterator over a list. Initialize it with the first chunk. */
 struct cursor {
     const struct replaced_chunk *chunk;
     size_t at;
 };
 
-/* NULL: there are no more. */
+/* Returns the next version, or NULL at the end. */
 static const struct replaced *cursor_next(struct cursor *cursor)
 {
     if (cursor->chunk != NULL && cursor->at == cursor->chunk->used) {
@@ -87,7 +96,8 @@ static const struct replaced *cursor_next(struct cursor *cursor)
     return version;
 }
 
-/* The records are old, and in no cache of this processor. So another cursor goes ahead, and loads their heads or all of them. */
+/* Prefetches the headers, or the whole records, of the next versions. The records are old and in no
+ * CPU cache, so a second cursor runs ahead. */
 static void cursor_prefetch(struct cursor *ahead, size_t n_versions, bool is_whole)
 {
     for (const struct replaced *version;
@@ -225,7 +235,8 @@ struct saving {
     int error;
 };
 
-/* The engine has another version if it could not wait for the history. */
+/* Stores one version, or counts it as lost if it was not read. The engine may have overwritten it,
+ * if a flush could not wait for the history. */
 static void version_save(void *context, size_t i, int status, const struct tiers_record *record)
 {
     struct saving *saving = context;
@@ -244,7 +255,7 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
                   _Atomic uint64_t *n_read)
 {
     const struct archive *archive = &past->archive;
-    /* More would take the room that a delete is to make. */
+    /* Use at most half of the free disk space, so that a delete still frees room. */
     const uint64_t bytes_max =
         list->first != NULL ? shelf_bytes(&past->replaced) + archive_room(archive).bytes / 2 : 0;
     struct saving saving = {.past = past, .now_ms = now_ms};
@@ -254,7 +265,8 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
     cursor_prefetch(&ahead, 2, true);
     for (const struct replaced *version;
          saving.error == 0 && (version = cursor_next(&cursor)) != NULL;) {
-        if (n++ % PREFETCH_VERSIONS == 0) { /* Together, so that their TLB misses overlap */
+        if (n++ % PREFETCH_VERSIONS == 0) {
+            /* Prefetch several records at once, so that their TLB misses overlap. */
             cursor_prefetch(&far, PREFETCH_VERSIONS, false);
         }
         cursor_prefetch(&ahead, 1, true);

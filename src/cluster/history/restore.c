@@ -1,4 +1,6 @@
-/* See restore.h. The copy becomes eras. The present past begins empty, where the node's log does. */
+/* Builds a history from a backup (restore.h). First creates an empty journal where the node's log
+ * begins. Then imports the backup's pieces as closed periods (eras.h). A copy that ends within a
+ * period counts as damaged. */
 #include "cluster/history/restore.h"
 
 #include "cluster/history/copy_format.h"

@@ -8,15 +8,16 @@
 
 struct history_restore {
     const char *directory;
-    uint64_t revision; /* Of the backup. The revisions from there to `place` are left out */
-    struct history_place place; /* Of the restored state */
-    uint64_t erased;            /* The serial of its last erasure */
-    /* Lends the next piece. 1; 0: there is none; or a negative code, which ends the restore */
+    uint64_t revision; /* The backup's revision. The restore skips those from there to `place` */
+    struct history_place place; /* The log position and revision of the restored state */
+    uint64_t erased;            /* The serial of the restored state's last erasure */
+    /* Lends the next piece of the copy. Returns 1, 0 at the end, or a negative code, which ends the
+     * restore. */
     int (*next)(void *context, const void **ret_bytes, size_t *ret_n);
     void *context;
 };
 
-/* 0, the code of `next`, or a negative errno number. */
+/* Writes the history's files. Returns 0, the code of `next`, or a negative errno number. */
 int history_restore(const struct history_restore *restore, uint8_t command_type);
 
 #endif

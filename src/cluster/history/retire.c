@@ -1,9 +1,16 @@
-/* Before a volume of the archive goes: finds the successors of its versions, and moves those to the shelves that
- * are still needed. See past.h.
+/* Saves what is still needed of a journal volume before it is deleted (past.h).
  *
- * Successors are found in the directories alone, which all are in the order of their keys. Only the versions that stay
- * are read, in the order of the file. A volume with deletes, authors or notes is also read once as a whole, since its
- * directory tells neither of authors, nor of a delete whose command has made the key again. */
+ * 1. If the volume may have deletes, authors or notes, read all its entries. Its index shows
+ *    neither authors, nor a delete whose command has created the key again. Add the deletes to
+ *    their summary.
+ * 2. Load the volume's index, and merge it with the later volumes' indexes to find each version's
+ *    successors.
+ * 3. Choose the versions that a remaining change has replaced, and those among their key's last
+ *    ones. Of a current version, only the authorship is needed.
+ * 4. Read the chosen versions in file order, and add them to the version stores.
+ *
+ * A damaged entry costs only its own versions. A damaged index ends the work. Both give -EBADMSG.
+ */
 #include "cluster/history/past.h"
 
 #include "base/array.h"
@@ -13,23 +20,25 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Authorship records without author and note must cost a flood nothing. A volume gives so many, and none of a folder with more. */
+/* Limits on authorship records without an author or a note, so that a bulk load stays cheap. A
+ * volume gives about NAMELESS_MAX of them, and none for a folder with more than NAMELESS_FOLDER_MAX
+ * keys. */
 #define NAMELESS_MAX        4096
 #define NAMELESS_FOLDER_MAX 1024
 
-/* What follows a row of the volume. */
+/* What has happened to a row's key after that row. */
 struct fate {
-    uint64_t revision; /* Of the row */
-    uint64_t until;    /* Of the next change of its key; 0: there is none */
+    uint64_t revision; /* The row's own revision */
+    uint64_t until;    /* The revision of the key's next change; 0: there is none */
     struct quiet_sequel sequel;
     uint32_t row;
-    bool is_rare; /* It is in force, and its authorship is kept without a name, too */
+    bool is_rare; /* The version is current, and its authorship is kept even without an author */
 };
 
 struct retiring {
     struct archive *archive;
     size_t volume;
-    uint64_t begin; /* Of the archive, afterwards */
+    uint64_t begin; /* The revision after which the journal will begin */
     uint64_t oldest_ms;
     struct rows rows; /* In the order of the tree: the newest row of a key comes first */
     struct fate *fates;
@@ -55,6 +64,7 @@ static bool has_names(struct command_entry_view entry)
     return false;
 }
 
+/* Collects the loaded entry's deletes, and its position if it has an author or a note. */
 static int entry_survey(struct retiring *retiring, struct rows *deletes)
 {
     const struct entry_reader *reader = &retiring->archive->reader;
@@ -77,7 +87,8 @@ static int entry_survey(struct retiring *retiring, struct rows *deletes)
     return status == TIERS_NOT_FOUND ? 0 : -EBADMSG;
 }
 
-/* After damage the deletes are not known, but versions may still be read. */
+/* Runs step 1 of this file's head. Damage is no error here: the deletes stay unknown, but versions
+ * may still be readable. */
 static int volume_survey(struct past *past, struct retiring *retiring)
 {
     struct entry_reader *reader = &past->archive.reader;
@@ -158,6 +169,7 @@ static void successor_note(struct fate *fate, const struct tree_row *row)
     fate->sequel.n++;
 }
 
+/* Finds the successors in a later finished volume, by merging the two sorted indexes. */
 static int volume_follow(struct retiring *retiring, size_t volume)
 {
     struct tree_cursor cursor;
@@ -185,7 +197,8 @@ static bool is_older(const struct rows *rows, size_t i)
                     &(struct tree_row){.key = rows->keys + row->key, .key_len = row->key_len}) == 0;
 }
 
-/* The rows of the newest volume are in no order, so they find theirs by hash. */
+/* Finds the successors in the volume being written. Its rows are not sorted by key, so they are
+ * matched through a hash table. */
 static int writer_follow(struct retiring *retiring)
 {
     const struct rows *rows = &retiring->rows, *newest = &retiring->archive->writer.rows;
@@ -222,7 +235,7 @@ static int writer_follow(struct retiring *retiring)
 
 /* ---- Keeping ---- */
 
-/* Up to the last slash. */
+/* Returns the length of the row's key up to and including its last slash. */
 static size_t folder_len(const struct rows *rows, size_t i)
 {
     const unsigned char *key = rows->keys + rows->rows[i].key;
@@ -230,7 +243,7 @@ static size_t folder_len(const struct rows *rows, size_t i)
     return slash != NULL ? (size_t)(slash - key) + 1 : 0;
 }
 
-/* Marks the versions in force whose folder has few keys in the volume. */
+/* Sets `is_rare` for the current versions whose folder has few keys in the volume. */
 static void rare_mark(struct retiring *retiring)
 {
     const struct rows *rows = &retiring->rows;
@@ -257,8 +270,9 @@ static int fates_compare(const void *a, const void *b)
     return (x->revision > y->revision) - (x->revision < y->revision);
 }
 
-/* The newest row of each key has its fate. Completes the others. Then keeps those that may need a copy, by revision,
- * and returns their number. The engine has a put without a successor, but not its authorship. */
+/* Derives the successors of each key's older rows from its newest row. Then keeps only the rows
+ * that may need a copy, sorted by revision, and returns their number. The engine has a put without
+ * a successor, but not its authorship. */
 static size_t fates_complete(struct retiring *retiring)
 {
     struct fate newer = {0};
@@ -297,7 +311,8 @@ static uint64_t time_of(const struct archive *archive, uint64_t revision)
     return archive->writer.volume.last_ms;
 }
 
-/* A delete only ends the list of a quiet key. */
+/* Copies a version to the replaced versions, to the quiet keys, or to both. A delete goes only to
+ * the quiet keys, where it ends the key's list of versions. */
 static int version_keep(struct past *past, const struct retiring *retiring,
                         const struct tree_row *row, const struct fate *fate)
 {

@@ -1,8 +1,13 @@
-/* See revisions.h. Walks the volumes from the newest to the oldest. Their directories tell which entries have
- * changed the ranges, so no other entry is read.
+/* Lists the revisions that have changed some key ranges (revisions.h). For each volume, from the
+ * newest to the oldest:
  *
- * Runs on the history's thread, for which watches and the engine wait. So a walk counts its work, and ends at the
- * next revision or volume once that is used up. */
+ * 1. Collect the ranges' rows from the volume's index, and sort them by revision.
+ * 2. Read the entries of these rows, and no others. Erased versions are left out; damage fails the
+ *    query.
+ *
+ * Watches and the engine wait for the history's thread, which runs this. So a walk counts its work,
+ * and ends at the next revision or volume once that is used up.
+ */
 #include "base/array.h"
 #include "cluster/history/found.h"
 #include "cluster/history/history.h"
@@ -10,7 +15,7 @@
 
 #include <errno.h>
 
-/* Work counts in bytes of entries. */
+/* The work limit of a query, and the costs of its steps. The unit is one byte of an entry read. */
 #define WORK_MAX    (32u << 20)
 #define WORK_SEEK   (WORK_MAX / 64)
 #define WORK_CHANGE (WORK_MAX / 2048)
@@ -42,7 +47,8 @@ static bool is_asked(const struct history_revisions *back, const struct tree_row
     return low < back->n_spans && span_has(&back->spans[low], row);
 }
 
-/* Of the volume that is being written. One row beyond the limit shows that there are more. */
+/* Collects the requested rows of the volume being written. One row beyond the limit shows that
+ * there are more. */
 static int newest_collect(const struct walk *walk, struct found *found)
 {
     const struct rows *rows = &walk->archive->writer.rows;
@@ -73,6 +79,7 @@ static int finished_collect(struct walk *walk, size_t i, struct found *found)
 
 /* ---- Revisions ---- */
 
+/* Reads a row's change, and adds it to `revision` unless it is erased. */
 static int change_add(struct walk *walk, const struct volume *volume, const struct tree_row *row,
                       struct history_revision *revision)
 {
@@ -106,6 +113,7 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
     return error;
 }
 
+/* Adds the revision that these n rows share, with as many of its changes as fit. */
 static int revision_add(struct walk *walk, const struct volume *volume,
                         const struct found_row *rows, size_t n)
 {
@@ -119,7 +127,8 @@ static int revision_add(struct walk *walk, const struct volume *volume,
          error == 0 && i < n && i < HISTORY_REVISION_CHANGES_MAX && walk->bytes < bytes_end; i++) {
         error = change_add(walk, volume, &rows[i].row, &revision);
     }
-    if (error == 0 && revision.n_left_out > 0) { /* Not all are erased */
+    if (error == 0 && revision.n_left_out > 0) {
+        /* List the revision unless all its changes are erased. */
         revision.n_left_out -= revision.n;
         back->revisions[back->n++] = revision;
     }
@@ -127,7 +136,7 @@ static int revision_add(struct walk *walk, const struct volume *volume,
     return error;
 }
 
-/* Sets `next` if the answer cannot take all rows. */
+/* Adds the rows' revisions, the newest first. Sets `next` if the answer cannot take them all. */
 static int rows_take(struct walk *walk, const struct volume *volume, const struct found *found)
 {
     int error = 0;
@@ -148,7 +157,8 @@ static int rows_take(struct walk *walk, const struct volume *volume, const struc
 
 /* ---- Volumes ---- */
 
-/* The search counts as work only afterwards, so that every walk gets further. */
+/* Adds the revisions of volume `i`. The search of its index counts as work only afterwards, so that
+ * every query makes progress. */
 static int volume_walk(struct walk *walk, size_t i)
 {
     struct archive *archive = walk->archive;

@@ -1,33 +1,35 @@
-/* The revisions that have changed some ranges of keys, the newest first, as the history answers. */
+/* A query to the history for the revisions that have changed some key ranges, the newest first. */
 #ifndef TIERKV_CLUSTER_HISTORY_REVISIONS_H
 #define TIERKV_CLUSTER_HISTORY_REVISIONS_H
 
 #include "cluster/history/span.h"
 #include "cluster/history/versions.h"
 
-/* A revision lists so many changes, or about history_changes.bytes_max. It only counts the others. */
+/* A revision lists at most this many changes, or about history_changes.bytes_max. Further changes
+ * are only counted. */
 #define HISTORY_REVISION_CHANGES_MAX 100
 
 struct history_revision {
     uint64_t revision, time_ms;
     struct history_origin origin;
-    size_t first, n; /* Its part of history_changes.changes, in the order of the keys */
+    size_t first, n; /* The revision's slice of history_changes.changes, in key order */
     size_t n_left_out;
 };
 
-/* Question and answer. The work is limited, so an answer may be empty and still have `next`. */
+/* The query and its answer. The work is limited, so an answer may be empty and still have `next`.
+ */
 struct history_revisions {
-    uint64_t before; /* UINT64_MAX: all */
-    size_t n_max;    /* At least 1 */
+    uint64_t before; /* Only revisions before this one; UINT64_MAX: all */
+    size_t n_max;    /* The most revisions to return; at least 1 */
     bool with_values;
 
     struct history_revision *revisions;
     size_t n;
-    uint64_t next;      /* `before` for the rest; 0: there is none */
-    uint64_t oldest_ms; /* See history_versions */
+    uint64_t next;      /* The `before` of the next page; 0: this is the last */
+    uint64_t oldest_ms; /* The history is complete from this time on; 0: not known */
 
     size_t n_spans;
-    struct history_span spans[]; /* In order, and apart from each other */
+    struct history_span spans[]; /* The key ranges, sorted and disjoint */
 };
 
 #endif

@@ -1,4 +1,6 @@
-/* See rows.h. Adding only appends, since most rows are never asked for. */
+/* The in-memory index of the volume being written (rows.h). Adding only appends, since most rows
+ * are never asked for. A lookup scans the keys' hashes. The rows are sorted by key only on demand,
+ * with a radix sort. */
 #include "cluster/history/rows.h"
 
 #include "base/array.h"
@@ -11,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Behind the last key, so that part_of can read a whole word. */
+/* Spare bytes after the last key, so that part_of can read a whole word. */
 #define SLACK_BYTES 8
 
 void rows_clear(struct rows *rows)
@@ -44,7 +46,8 @@ int rows_add(struct rows *rows, const struct tree_row *row)
     memcpy(rows->keys + rows->keys_used, row->key, row->key_len);
     rows->keys_used += row->key_len;
     size_t most = rows->n == 0 || row->key_len < rows->common ? row->key_len : rows->common;
-    rows->common = key_shared(rows->keys, row->key, most); /* The first key lies at the beginning */
+    /* Compare with the first key, which begins the buffer. */
+    rows->common = key_shared(rows->keys, row->key, most);
     rows->n++;
     return 0;
 }
@@ -85,7 +88,8 @@ static bool has_key(const struct rows *rows, size_t i, const void *key, size_t k
 
 #define STRIDE 64
 
-/* With a constant number of turns the compiler uses vector instructions. */
+/* Whether any of STRIDE hashes equals `hash`. The constant loop count lets the compiler vectorize
+ * it. */
 static bool stride_has(const uint32_t hashes[static STRIDE], uint32_t hash)
 {
     uint32_t equal = 0;
@@ -121,9 +125,9 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
 #define INSERTION_MAX 48
 
 struct sorted {
-    uint64_t part; /* Bytes of the key, filled up with zeros; then their number, or PART_GOES_ON */
+    uint64_t part; /* PART_BYTES of the key, padded with zeros; then their count, or PART_GOES_ON */
     uint32_t row;
-    bool is_first; /* Of its key */
+    bool is_first; /* This is the first row of its key in the sorted order */
 };
 
 static uint64_t part_of(const struct rows *rows, const struct row *row, size_t at)
@@ -147,7 +151,8 @@ static void parts_insert(struct sorted *sorted, size_t n)
     }
 }
 
-/* `differing`: the bits that are not the same in all parts. */
+/* Sorts by `part`, with one counting pass for each byte. Skips bytes without a bit in `differing`,
+ * which are equal in all parts. */
 static void parts_distribute(struct sorted *sorted, struct sorted *spare, size_t n,
                              uint64_t differing)
 {
@@ -211,7 +216,8 @@ uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
         return NULL;
     }
     for (size_t i = 0; i < n; i++) {
-        sorted[i] = (struct sorted){.row = (uint32_t)(n - 1 - i)}; /* The newest first */
+        /* Reverse the rows, so that the stable sort puts a key's newest row first. */
+        sorted[i] = (struct sorted){.row = (uint32_t)(n - 1 - i)};
     }
     keys_sort(rows, sorted, sorted + n, n, rows->common);
     *ret_n = *ret_n_keys = 0;

@@ -1,4 +1,4 @@
-/* The directory of the volume that is being written, in memory: one row for each change. */
+/* The in-memory index of the volume that is being written: one row for each change. */
 #ifndef TIERKV_CLUSTER_HISTORY_ROWS_H
 #define TIERKV_CLUSTER_HISTORY_ROWS_H
 
@@ -6,19 +6,19 @@
 
 struct row {
     uint64_t revision;
-    uint32_t key, key_len;      /* Where it lies in `keys` */
-    uint32_t position, command; /* See struct tree_row */
+    uint32_t key, key_len;      /* The key's offset in `keys`, and its length */
+    uint32_t position, command; /* The same fields as in struct tree_row */
 };
 
-/* Begins as zeros. */
+/* A growing array of rows. Initialize it with zeros. */
 struct rows {
-    struct row *rows; /* By revision */
-    uint32_t *hashes; /* Of their keys */
+    struct row *rows; /* In the order of adding, which for a writer is by revision */
+    uint32_t *hashes; /* The hash of each row's key */
     size_t n, capacity, hashes_capacity;
     unsigned char *keys;
     size_t keys_used, keys_capacity;
-    size_t common;   /* So many first bytes all keys share */
-    uint32_t *order; /* See rows_sorted: it has n_sorted numbers, of the first n_seen rows */
+    size_t common;   /* The length of the prefix that all keys share */
+    uint32_t *order; /* The cache of rows_sorted: n_sorted numbers, for the first n_seen rows */
     size_t n_sorted, n_seen;
 };
 
@@ -27,12 +27,14 @@ void rows_free(struct rows *rows);
 /* Adds a change that comes after all others. 0 or -ENOMEM. */
 int rows_add(struct rows *rows, const struct tree_row *row);
 
-/* The last change of a key among the first `n` rows. Returns its number; SIZE_MAX: there is none. */
+/* Returns the number of the key's last row among the first `n` rows, or SIZE_MAX if there is none.
+ */
 size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n);
-/* How many rows come before that revision. */
+/* Returns how many rows come before `revision`. */
 size_t rows_before(const struct rows *rows, uint64_t revision);
 void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row);
-/* For a walk in another order, which comes to the row `soon`, and then to `later`. GCC would drop a call of it. */
+/* Prefetches the key of row `soon`, and the row `later`, for a walk in another order. Always
+ * inlined, because GCC would drop the call. */
 __attribute__((always_inline)) static inline void rows_prefetch(const struct rows *rows,
                                                                 size_t soon, size_t later)
 {
@@ -41,12 +43,14 @@ __attribute__((always_inline)) static inline void rows_prefetch(const struct row
     __builtin_prefetch(rows->keys + rows->rows[soon].key + rows->rows[soon].key_len);
 }
 
-/* The numbers of the rows in the order of the tree, from malloc. A command that changes a key twice
- * has one there. *ret_n_keys: the number of keys. NULL: out of memory. */
+/* Returns the numbers of the rows in the order of tree.h, or NULL if out of memory. The caller
+ * frees them. A command that changes a key twice gets one row. Sets *ret_n_keys to the number of
+ * distinct keys. */
 uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys);
-/* The same order, but the rows keep it, and sort only what was added since. Valid until they change. */
+/* Like rows_order, but caches the result, and sorts only the rows added since. The result is valid
+ * until the rows change. */
 const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n);
-/* How many of n rows in that order come before the place: see tree_compare. */
+/* Returns how many of the n rows in `order` come before this key and revision, by tree_compare. */
 size_t rows_seek(const struct rows *rows, const uint32_t *order, size_t n, const void *key,
                  size_t key_len, uint64_t revision);
 

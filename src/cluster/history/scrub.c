@@ -1,4 +1,13 @@
-/* See scrub.h. */
+/* The history's scrubber (scrub.h). One step does this:
+ *
+ * 1. If a pass is due, queue every volume.
+ * 2. Choose a queued volume, preferring one in which a reader has met damage.
+ * 3. Read its next piece from the disk, and verify the checksums.
+ * 4. Schedule the next step by the rate limit and the interval.
+ *
+ * A bad checksum, a short or missing file, or -EIO marks the volume as damaged. After any other
+ * failure the volume waits for the next pass.
+ */
 #include "cluster/history/scrub.h"
 
 #include "base/file.h"
@@ -11,7 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Queries and writes wait for one such read at most. */
+/* The usual size of one read. Queries and writes wait for one read at most. */
 #define PIECE_BYTES (256u << 10)
 
 /* Whole blocks of a volume. */
@@ -26,7 +35,8 @@ static uint64_t end_of(const struct past_volume *at)
     return at->i < at->archive->n_volumes ? at->volume->bytes : at->volume->entries_end;
 }
 
-/* What the file lacks so far comes from memory. */
+/* Reads a piece, bypassing the page cache. Bytes that are not written yet come from memory. The
+ * caller frees piece->bytes. */
 static int piece_read(struct piece *piece, int folder)
 {
     const struct volume *volume = piece->volume;
@@ -54,7 +64,8 @@ static int piece_read(struct piece *piece, int folder)
     return error;
 }
 
-/* Moves *offset over all that is whole in the piece. *ret_needed: the size of what follows, if that is known. */
+/* Verifies all complete entries and blocks in the piece, and advances *offset past them. Sets
+ * *ret_needed to the size of an incomplete entry, if that is known. */
 static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_needed)
 {
     const struct volume *volume = piece->volume;
@@ -83,7 +94,7 @@ static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_
     return 0;
 }
 
-/* Returns the number of bytes that it has read. A failure that is no damage is left to the next pass. */
+/* Verifies the volume's next piece, and updates its health. Returns the number of bytes read. */
 static uint64_t volume_scrub(const struct past_volume *at)
 {
     struct volume *volume = at->volume;

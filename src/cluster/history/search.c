@@ -1,4 +1,11 @@
-/* Reads the archive: see archive.h. */
+/* Searches a series of volumes (archive.h), for one key or for a key range.
+ *
+ * The search for a key begins with the rows in memory, and then goes through the finished volumes
+ * from the newest back. It asks each Bloom filter before it reads the tree. The search for a range
+ * is described further down.
+ *
+ * Damage fails the search, and makes the scrubber check the volume.
+ */
 #include "cluster/history/archive.h"
 #include "cluster/history/filter.h"
 #include "cluster/history/found.h"
@@ -34,7 +41,8 @@ static int lookup_visit(struct archive *archive, struct volume *volume, const st
                                  : 1;
 }
 
-/* 0 or 1, or a negative errno number. */
+/* Asks the volume's Bloom filter. Returns 1 if it may have the key, 0 if not, or a negative errno
+ * number. */
 static int volume_may_have(const struct volume *volume, uint64_t hash)
 {
     unsigned char block[BLOCK_BYTES];
@@ -55,6 +63,7 @@ static int volume_versions(struct archive *archive, struct volume *volume, struc
     return error == -ENOENT ? 0 : error;
 }
 
+/* Visits the key's changes in all volumes, the newest first. */
 static int lookup_run(struct archive *archive, struct lookup *lookup)
 {
     const void *key = lookup->key;
@@ -76,7 +85,8 @@ static int lookup_run(struct archive *archive, struct lookup *lookup)
         if (volume->tree.revision + 1 >= before) {
             continue;
         }
-        const bool is_in_use = volume->fd >= 0; /* A visitor may be the caller */
+        /* Leave an open file open: this may be a callback of another search that uses it. */
+        const bool is_in_use = volume->fd >= 0;
         error = archive_volume_use(archive, i - 1);
         int has = error == 0 ? volume_may_have(volume, hash) : error;
         error = volume_doubt(volume, has > 0 ? volume_versions(archive, volume, lookup) : has);
@@ -106,9 +116,10 @@ uint64_t archive_revision_before(struct archive *archive, const void *key, size_
  * A caller takes the changes in portions, and nothing is kept between them. So each portion must find its beginning
  * cheaply. A narrow range sorts its few rows of a volume's tree. A wide one reads the entries in their order. */
 
-/* With more rows in a volume, a range is wide. */
+/* A range is wide if it has more rows than this in a volume. */
 #define NARROW_ROWS_MAX 4096
-/* A wide range returns to the tree after so many bytes of entries without its keys, and so many for each change. */
+/* A wide range returns to the tree once it has read too many entries without its keys:
+ * PASSED_BYTES_MAX, plus PASSED_BYTES_PER_CHANGE for each change found. */
 #define PASSED_BYTES_MAX        (1u << 20)
 #define PASSED_BYTES_PER_CHANGE (8u << 10)
 
@@ -116,7 +127,7 @@ struct walk {
     struct archive *archive;
     struct volume *volume;
     struct history_span span;
-    uint64_t after; /* It has visited all changes up to here */
+    uint64_t after; /* All changes up to this revision were visited */
     archive_visit visit;
     void *context;
     struct found found;
@@ -135,7 +146,7 @@ static int found_visit(struct walk *walk)
     return error;
 }
 
-/* Revision by revision. */
+/* Visits the range's changes among rows in memory, revision by revision. */
 static int rows_visit(struct walk *walk, const struct rows *rows)
 {
     int error = 0;
@@ -145,7 +156,8 @@ static int rows_visit(struct walk *walk, const struct rows *rows)
         while (end < rows->n && rows->rows[end].revision == walk->after) {
             end++;
         }
-        for (size_t i = end; i > first && error == 0; i--) { /* The last change of a key counts */
+        for (size_t i = end; i > first && error == 0; i--) {
+            /* Go backwards, so that a key's last change in the revision wins. */
             struct tree_row row;
             rows_get(rows, i - 1, &row);
             error = span_has(&walk->span, &row) ? found_add(&walk->found, &row) : 0;
@@ -155,7 +167,8 @@ static int rows_visit(struct walk *walk, const struct rows *rows)
     return error;
 }
 
-/* -E2BIG: the range has more rows than these in the volume. None was visited. */
+/* Visits the range's changes by the volume's tree. Returns -E2BIG, and visits none, if the range
+ * has more than `rows_max` rows there. */
 static int tree_visit(struct walk *walk, size_t rows_max)
 {
     const int error = found_collect_few(&walk->found, walk->volume, &walk->span, walk->after,
@@ -166,6 +179,7 @@ static int tree_visit(struct walk *walk, size_t rows_max)
     return error == 0 ? found_visit(walk) : volume_doubt(walk->volume, error);
 }
 
+/* Fills volume->starts from the tree. Returns false if the tree cannot be read. */
 static bool starts_find(struct volume *volume)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
@@ -190,7 +204,8 @@ static struct volume_start start_after(const struct volume *volume, uint64_t aft
     return (struct volume_start){VOLUME_FIRST, volume->tree.revision};
 }
 
-/* It ends early where the range has become rare, and at damage: only the tree knows whose changes that has hit. */
+/* Visits the range's changes by reading the entries in order. Stops early where the range has
+ * become sparse, and at damage: only the tree knows which keys a damaged entry has. */
 static int entries_visit(struct walk *walk)
 {
     struct entry_reader *reader = &walk->archive->reader;

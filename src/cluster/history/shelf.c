@@ -1,4 +1,13 @@
-/* See shelf.h. */
+/* Stores single versions of keys in a series of volumes. shelf.h has the format.
+ *
+ * 1. shelf_add encodes a version as a command, and buffers it in an entry.
+ * 2. A full entry is compressed, unless its values look random, and appended to the series. Only
+ *    then can its versions be found.
+ * 3. shelf_sync makes the entries durable.
+ *
+ * Versions are deleted only with their whole volume. A version that cannot be decoded gives
+ * -EBADMSG.
+ */
 #include "cluster/history/shelf.h"
 
 #include "base/array.h"
@@ -14,7 +23,7 @@
 
 /* Versions are compressed together up to this size. A look-up reads all of them. */
 #define ENTRY_BYTES (32u << 10)
-/* Of small values, one in so many bytes is probed for entropy. */
+/* Small values are sampled: only one value in this many bytes is tested for entropy. */
 #define PROBE_BYTES 2048
 
 #define NUMBERS(X)                                                                                 \
@@ -61,7 +70,7 @@ void shelf_close(struct shelf *shelf)
     *shelf = (struct shelf){0};
 }
 
-/* By places that the other one does not reach. */
+/* Restarts the store with sequence numbers so high that `other` will not reach them. */
 int shelf_follow(struct shelf *shelf, const struct shelf *other)
 {
     const struct history_place place = {.revision =
@@ -108,6 +117,8 @@ static size_t entry_bytes(const struct shelf *shelf)
     return shelf->writer.next != NULL ? (size_t)(shelf->writer.next - shelf->entry) : 0;
 }
 
+/* Compresses the buffered entry if that is worthwhile, and appends it to the series. Creates the
+ * folder on first use. */
 static int entry_end(struct shelf *shelf)
 {
     struct log_entry entry = {
@@ -206,7 +217,7 @@ int shelf_sync(struct shelf *shelf, bool finish)
 {
     const struct writer *writer = &shelf->archive.writer;
     const int error = entry_end(shelf);
-    free(shelf->entry); /* A value may be large */
+    free(shelf->entry); /* Free the buffer, which a large value may have grown */
     shelf->entry = NULL;
     shelf->capacity = 0;
     if (error != 0 || !has_begun(shelf)) {
@@ -229,7 +240,8 @@ static int oldest_remove(struct shelf *shelf)
     return archive_restart(archive, &place);
 }
 
-/* The first one with a version after that place, or else the one that is being written. */
+/* Returns the first volume with a version after the sequence number `place`, or else the volume
+ * being written. */
 static const struct volume *volume_after(const struct shelf *shelf, uint64_t place)
 {
     const struct archive *archive = &shelf->archive;
@@ -267,7 +279,8 @@ uint64_t shelf_bytes(const struct shelf *shelf)
 
 /* ---- Finding ---- */
 
-/* Returns NULL for an empty text. Fails if the text is longer than `most`. */
+/* Decodes a string after its length, and returns NULL if it is empty. Fails the reader if it is
+ * longer than `most`. */
 static const void *text_get(struct bytes_reader *in, size_t most, size_t *ret_n)
 {
     *ret_n = (size_t)bytes_get_varint_lax(in);

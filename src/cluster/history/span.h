@@ -4,7 +4,7 @@
 
 #include <stddef.h>
 
-/* Keys from `from` on and before `to`. to_len 0: there is no end. */
+/* The keys in [from, to). If to_len is 0, the range has no end. */
 struct history_span {
     const void *from, *to;
     size_t from_len, to_len;

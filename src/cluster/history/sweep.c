@@ -1,4 +1,18 @@
-/* See sweep.h. */
+/* Rewrites a volume without its erased values and its damage (sweep.h).
+ *
+ * For a sound volume:
+ * 1. Read the entries. If none has an erased value, the volume stays as it is.
+ * 2. Otherwise start again, and copy each entry to a draft file, with those values zeroed.
+ * 3. Replace the volume by the draft, with one rename.
+ *
+ * A damaged volume always gets a draft. Its unreadable ranges of revisions are called holes:
+ * 1. The first run lists the holes, so that members can send these entries as patches.
+ * 2. The second run fills the holes from the patches. A hole without a patch keeps its keys in the
+ *    index.
+ *
+ * A failure before the rename leaves the volume unchanged. Entries are not given up for read errors
+ * that may be temporary.
+ */
 #include "cluster/history/sweep.h"
 
 #include "base/clock.h"
@@ -16,12 +30,14 @@ struct entry {
     struct past *present;
     const struct volume *volume;
     bool is_shelf;
-    unsigned char *copy; /* Without the erased values. NULL: it has none so far */
+    /* A copy of the entry without erased values; NULL: none was erased so far. */
+    unsigned char *copy;
 };
 
 /* ---- An entry ---- */
 
-/* Only the last put of a key counts in a command, and only if no delete follows. */
+/* Returns 1 if this put has made the row's version, 0 if not, or a negative errno number. Only a
+ * key's last put in a command counts, and only if no delete follows. */
 static int is_current(struct entry *entry, const struct tree_row *row, const struct command_op *put)
 {
     struct entry_reader *reader = entry->reader;
@@ -33,7 +49,8 @@ static int is_current(struct entry *entry, const struct tree_row *row, const str
                      (change.put.version != 0 || reader->is_puts || !reader->outcome.has_puts);
 }
 
-/* `row` has the command's revision; 0: it has changed nothing. 1, 0, or a negative errno number. */
+/* Returns 1 if the erasure at revision `erased` covers the put, 0 if not, or a negative errno
+ * number. `row` has the command's revision, or 0 if the command has changed nothing. */
 static int put_is_erased(struct entry *entry, struct tree_row row, const struct command_op *put,
                          uint64_t erased)
 {
@@ -63,6 +80,7 @@ static int put_erase(struct entry *entry, const unsigned char *op)
     return 0;
 }
 
+/* Zeroes the command's erased values in the entry's copy. */
 static int command_sweep(struct entry *entry, struct command_view command, struct tree_row row)
 {
     const struct erasures *erasures = entry->present->archive.options.erasures;
@@ -85,6 +103,8 @@ static int command_sweep(struct entry *entry, struct command_view command, struc
     return error;
 }
 
+/* Finds the revision of each command, and zeroes its erased values. `revision` is the revision
+ * before the entry. */
 static int entry_sweep(struct entry *entry, uint64_t revision)
 {
     const struct entry_reader *reader = entry->reader;
@@ -128,12 +148,13 @@ int sweep_entry(struct past *present, struct entry_reader *reader, const struct 
 
 /* ---- The draft ---- */
 
+/* Creates the draft file, and goes back to the volume's first entry. */
 static int draft_begin(struct sweep *sweep, const struct past *present,
                        const struct archive *archive, const struct volume *volume)
 {
     struct history_place place = archive->writer.place;
     if (archive_room(&present->archive).bytes < volume->entries_end) {
-        return -ENOSPC; /* Writes come first */
+        return -ENOSPC; /* Leave the remaining space to clients' writes */
     }
     const int folder = file_open(archive->folder, ".", O_RDONLY | O_DIRECTORY, 0);
     if (folder < 0) {
@@ -188,7 +209,8 @@ struct step {
     struct patches *patches;
 };
 
-/* The reader has it. It lies in the volume, or in that of the patches. */
+/* Copies the loaded entry to the draft without its erased values, or begins the draft at the first
+ * such value. `volume` holds the entry: it is the one being rewritten, or that of the patches. */
 static int entry_take(const struct step *step, const struct volume *volume, uint64_t index)
 {
     struct sweep *sweep = step->sweep;
@@ -208,7 +230,8 @@ static int entry_take(const struct step *step, const struct volume *volume, uint
     return error;
 }
 
-/* No patch has the changes up to that revision. */
+/* Handles a hole up to `upto` that has no patch. The first run asks for patches. The second copies
+ * the hole's index rows to the draft, as lost changes. */
 static int hole_keep(const struct step *step, uint64_t upto)
 {
     struct sweep *sweep = step->sweep;
@@ -232,6 +255,8 @@ static int hole_keep(const struct step *step, uint64_t upto)
     return error;
 }
 
+/* Skips the damaged entries at the current position, and fills their revisions from the patches
+ * where possible. */
 static int hole_pass(const struct step *step)
 {
     struct sweep *sweep = step->sweep;
@@ -242,7 +267,7 @@ static int hole_pass(const struct step *step)
     while (error == 0 && sweep->revision < upto) {
         const struct patch *patch = patches_from(step->patches, sweep->revision);
         if (patch != NULL && patch->before == sweep->revision && patch->after > upto) {
-            break; /* It is the next entry itself, which leaves out revisions */
+            break; /* The patch is the next readable entry itself, which skips revisions */
         }
         if (patch == NULL || patch->before >= upto) {
             error = hole_keep(step, upto);
@@ -256,7 +281,7 @@ static int hole_pass(const struct step *step)
     return error;
 }
 
-/* 1: it has found that the volume is damaged. */
+/* Processes the next entry. Returns 1 if it finds damage in a volume that was believed sound. */
 static int next_sweep(const struct step *step)
 {
     struct sweep *sweep = step->sweep;
@@ -285,7 +310,7 @@ static int volume_begin(const struct step *step)
                           : 0;
 }
 
-/* Reads the beginning of the draft, past the page cache. */
+/* Whether the disk can read at all. Tries the draft's first block, bypassing the page cache. */
 static bool disk_reads(const struct sweep *sweep)
 {
     _Alignas(BLOCK_BYTES) unsigned char block[BLOCK_BYTES];
@@ -293,7 +318,7 @@ static bool disk_reads(const struct sweep *sweep)
     return fd >= 0 && file_close(fd, file_read(fd, block, sizeof(block), 0) > 0 ? 0 : -1) == 0;
 }
 
-/* Whether the end of this sweep would give up entries that a later one may read. */
+/* Whether finishing now would give up entries for read errors that may be temporary. */
 static bool must_read_again(const struct step *step, bool erases)
 {
     const struct sweep *sweep = step->sweep;
@@ -307,7 +332,8 @@ static bool must_read_again(const struct step *step, bool erases)
     return gives_up && has_failed && !lasts;
 }
 
-/* The draft of a damaged volume is complete. */
+/* Ends a run through a damaged volume. Either asks for patches, or asks for a retry with -EAGAIN,
+ * or updates the volume's health after replacing it by a useful draft. */
 static int mending_end(const struct step *step, bool erases)
 {
     struct sweep *sweep = step->sweep;
@@ -330,7 +356,7 @@ static int mending_end(const struct step *step, bool erases)
         error =
             step->at.part == PART_REPLACED ? past_lack(step->at.past, past_end(step->at.past)) : 0;
     }
-    if (sweep->lost != 0) { /* It ages as before */
+    if (sweep->lost != 0) { /* Keep the volume's age, although its last entries may be lost */
         sweep->draft.volume.last_ms = former.last_ms;
     }
     error = error == 0 && publishes ? archive_replace(step->at.archive, step->at.i, &sweep->draft)

@@ -1,4 +1,11 @@
-/* See tree.h. */
+/* Writes and searches the index of a volume. tree.h has the format.
+ *
+ * Writing packs the sorted rows into leaves. The first rows of those blocks form the next level,
+ * and so on until one block, the root, remains. A search descends from the root, and scans each
+ * block from its start. The leaves are adjacent in the file, so a cursor just reads the next block.
+ *
+ * A bad checksum, or a length that is out of bounds, gives -EBADMSG.
+ */
 #include "cluster/history/tree.h"
 
 #include "base/array.h"
@@ -25,14 +32,14 @@ int tree_compare(const struct tree_row *row, const void *key, size_t key_len, ui
 
 /* A block that is being filled. */
 struct page {
-    /* With room for a row that turns out not to fit */
+    /* The block's contents, with spare room for a row that turns out not to fit. */
     unsigned char bytes[BLOCK_ROOM + TREE_KEY_BYTES_MAX + 5 * (size_t)VARINT_BYTES_MAX];
     size_t used;
-    const unsigned char *key; /* Of the last row */
+    const unsigned char *key; /* The key of the last row */
     size_t key_len;
 };
 
-/* False: the row does not fit. */
+/* Appends a row to the block. Returns false if it does not fit. */
 static bool page_add(struct page *page, const struct tree_row *row, uint64_t revision)
 {
     unsigned char *encoded = page->bytes + page->used;
@@ -70,7 +77,7 @@ static int page_put(struct page *page, struct block_writer *writer)
 /* The blocks of a level, which are the rows of the next one. */
 struct level {
     struct child {
-        size_t row; /* The first below it */
+        size_t row; /* The first leaf row below this block */
         uint64_t block;
     } * children;
     size_t n, capacity;
@@ -89,7 +96,7 @@ struct rows {
     void (*row)(void *context, size_t i, struct tree_row *ret_row);
     void *context;
     size_t n;
-    const struct level *below; /* NULL: these are the leaves' rows */
+    const struct level *below; /* The level below; NULL while the leaves are written */
 };
 
 static void row_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
@@ -101,6 +108,7 @@ static void row_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
     }
 }
 
+/* Packs the rows of one level into blocks, and lists these blocks in *ret_level. */
 static int level_write(const struct rows *rows, uint64_t revision, struct block_writer *writer,
                        struct level *ret_level)
 {
@@ -161,8 +169,8 @@ static int block_load(struct tree_cursor *cursor, uint64_t number)
                                                                                   : error;
 }
 
-/* The lengths of neighbouring numbers differ at random, so a loop would mispredict. The block's check lies behind its
- * rows: four bytes can always be read. */
+/* Decodes a varint of up to four bytes without a loop, whose branches would mispredict on the
+ * random lengths. Four bytes can always be read, because the block's checksum follows its rows. */
 static inline uint64_t number_get(struct bytes_reader *in)
 {
     const uint32_t word = (uint32_t)little_endian_get(in->at, 4), ends = ~word & 0x80808080u;
@@ -215,7 +223,8 @@ int tree_seek(struct tree_cursor *cursor, const void *key, size_t key_len, uint6
     for (uint64_t level = cursor->tree->height; level > 0 && error == 0; level--) {
         error = block_load(cursor, number);
         error = error == 0 ? row_next(cursor) : error;
-        while (error == 0) { /* The last child that begins before the place, or else the first */
+        while (error == 0) {
+            /* Choose the last child that begins at or before the target, or else the first. */
             number = cursor->row.position;
             error = row_next(cursor);
             if (error == 0 && tree_compare(&cursor->row, key, key_len, revision) > 0) {

@@ -1,9 +1,15 @@
-/* The history's thread. In each turn it runs the jobs that are due (jobs.c). Without any, it asks for more entries. */
+/* The main loop of the history's thread. Each turn takes over other threads' requests, and runs one
+ * step of every job that is due (jobs.c). If none is due, the thread asks for more log entries and
+ * sleeps.
+ *
+ * After a failure the files are closed. The thread then only fails queries, and retries the
+ * opening.
+ */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/history_private.h"
 
-/* Takes what other threads have left. The lock is held. */
+/* Takes over the entries, erasures and requests from other threads. The caller holds the lock. */
 static void news_take(struct history *history)
 {
     if (history->told.is_new &&
@@ -24,8 +30,8 @@ static bool may_run(const struct history *history, const struct history_job *job
     return history->trouble == 0 || job->runs_in_trouble;
 }
 
-/* Runs one step of each job that is due, without the lock that it holds. Returns JOB_NOW then, or else the time of the
- * next job. */
+/* Runs one step of each job that is due, and releases the caller's lock meanwhile. Returns JOB_NOW
+ * if any has run, or else the time of the next job. */
 static uint64_t turn(struct history *history)
 {
     const uint64_t now_ms = clock_now_ms();
@@ -49,16 +55,17 @@ static uint64_t turn(struct history *history)
     return JOB_NOW;
 }
 
-/* Asks the log's owner for more. */
+/* Asks the log's owner for the next entries. */
 static void ask(struct history *history)
 {
     uint64_t index = history->past.archive.writer.place.index;
     bool hurries =
         history->first != NULL || history->thread.stopping || history->news.applied > index;
-    history->news.n_entries = 0; /* The owner takes them back */
+    history->news.n_entries = 0; /* Asking ends the loan of the previous entries */
     bool hurried = atomic_exchange(&history->hurries, hurries);
     bool asked = atomic_exchange(&history->asks, history->lost ? HISTORY_LOST : index + 1) != 0;
-    if (hurries && (!hurried || !asked)) { /* Otherwise the owner's next turn is soon enough */
+    if (hurries && (!hurried || !asked)) {
+        /* Wake the owner only for a new urgent request; otherwise its next turn is soon enough. */
         history->options.ask(history->options.context);
     }
 }
@@ -74,7 +81,8 @@ static void rest(struct history *history, uint64_t wake_ms)
     thread_wait(&history->thread, &until);
 }
 
-/* The engine's last flush needs the outcomes stored. */
+/* Whether the thread should run another turn. A stop waits a while for the queued outcomes, because
+ * the engine's last flush needs them stored. */
 static bool goes_on(const struct history *history)
 {
     return !history->thread.stopping ||
@@ -94,7 +102,8 @@ void history_run(void *context)
         }
     }
     thread_unlock(&history->thread);
-    if (history->trouble == 0) { /* Otherwise the next start reads it again */
+    if (history->trouble == 0) {
+        /* Sync, so that the next start need not read these entries from the log again. */
         const int error = archive_sync(&history->past.archive);
         history_settle(history, error == 0 ? history_kept_note(history, true) : error);
     }

@@ -1,7 +1,15 @@
-/* Opens, trims and closes the history's files, and notes the result of each change. The history's thread.
+/* Opens, trims and closes the history's files, and publishes the result of each job. Runs on the
+ * history's thread.
  *
- * A replaced version is either in the archive, or the applier reports it: if it is not later than the horizon. So before
- * a volume goes, the thread raises the horizon, and adds all entries that were applied under the old one. */
+ * A replaced version must either be in the journal, or be reported by the applier. The applier
+ * reports those up to a revision, the report limit. So deleting a volume takes three steps:
+ * 1. A trim raises the report limit to the volume's last revision.
+ * 2. The journal gets all entries that were applied under the old limit.
+ * 3. The next trim saves the volume's needed versions, and deletes it.
+ *
+ * Any failure closes the files. They are reopened after a pause, and the history catches up from
+ * the log.
+ */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/eras.h"
@@ -19,10 +27,12 @@
 #define RETRY_MS 10000
 /* Flushes wait this long for a history that fails. So a short outage loses nothing. */
 #define PATIENCE_MS 10000
-/* Writes need nothing of a disk without the log. Cold values leave more than this, so they never stop the history. */
+/* The space left free on a disk without the log, of which writes need nothing. The cold tier leaves
+ * more than this, so it never stops the history. */
 #define OWN_DISK_FREE_BYTES (8u << 20)
-/* On such a disk the history gives up only what its own growth needs, until the disk has had room for that long.
- * Another program that fills the disk would else take all of it. */
+/* On a disk without the log, the history shrinks by at most OWN_DISK_YIELD_BYTES until the disk has
+ * had room for OWN_DISK_CALM_MS. Otherwise another program that fills the disk would displace the
+ * whole history. */
 #define OWN_DISK_YIELD_BYTES (32u << 20)
 #define OWN_DISK_CALM_MS     600000
 #define TRIM_KEY_WAITS_MAX   256
@@ -35,7 +45,9 @@ static void values_close(struct history *history)
     }
 }
 
-/* Flushes wait for this thread, so it waits for few keys. The others keep their rank: a busy key is in memory. */
+/* Reads a key's present metadata, by which quiet.h ranks its versions. Flushes wait for this
+ * thread, so each trim reads only a few keys from the SSD. The others keep their rank; a busy key
+ * is in memory anyway. */
 static bool key_find(void *context, const void *key, size_t key_len, struct tiers_meta *ret_meta)
 {
     struct history *history = context;
@@ -70,7 +82,8 @@ void history_files_close(struct history *history)
     history->news = (struct news){0};
 }
 
-/* The engine may wait for this. */
+/* Publishes the first unsynced entry. Wakes the log's owner once there is none, because a flush may
+ * be waiting. */
 static void unsynced_tell(struct history *history)
 {
     if (atomic_exchange(&history->unsynced_told, history->unsynced) != 0 &&
@@ -79,6 +92,7 @@ static void unsynced_tell(struct history *history)
     }
 }
 
+/* Publishes or withdraws the request for members' copies of damaged entries. */
 static void holes_tell(struct history *history)
 {
     const struct patches *patches = &history->erasing.patches;
@@ -97,7 +111,8 @@ static int damage_survey(struct history *history)
     const uint64_t n_losses = healing->n_losses;
     const int error = healing_survey(healing, &history->past, clock_now_ms());
     if (healing->n_losses > n_losses) {
-        history->source++; /* The places on a shelf may have moved */
+        /* Restart running exports: the loss may have renumbered stored versions. */
+        history->source++;
         history->lacks_told = history->past.lacks;
     }
     atomic_store(&history->damaged_files, healing->n_volumes + healing->n_losses);
@@ -108,7 +123,7 @@ static int damage_survey(struct history *history)
     return error;
 }
 
-/* Takes over what the engine has given up of the versions that it keeps. */
+/* Reads the size of the engine's kept versions, and records those that it has dropped as lost. */
 static int engine_follow(struct history *history)
 {
     struct past *past = &history->past;
@@ -121,8 +136,8 @@ static int engine_follow(struct history *history)
     return past_lack(past, kept.lost_until);
 }
 
-/* Notes the result of a change. After a failure the archive is opened again later. It then has what
- * was stored, and goes on if the log still has the rest. */
+/* Ends a job's step with its result. On success, publishes the history's status. On failure, closes
+ * the files until a retry, which goes on from the stored entries if the log still has the rest. */
 void history_settle(struct history *history, int error)
 {
     error = error == 0 ? damage_survey(history) : error;
@@ -161,11 +176,12 @@ void history_settle(struct history *history, int error)
     if (error == -ENOSPC) {
         tiers_keep_limit(history->options.tiers, 0);
     }
-    thread_lock(&history->thread); /* Their entries will be read again */
+    /* Queue the unsynced outcomes again, because their entries will be read again. */
+    thread_lock(&history->thread);
     outcome_queue_put_back(&history->outcomes, &history->taken);
     thread_unlock(&history->thread);
     history->unsynced = 0;
-    /* Only a flush frees the room of deleted keys. */
+    /* On a full shared disk, flushes must not wait: only a flush frees the room of deleted keys. */
     atomic_store(&history->gives_up, lasts || (error == -ENOSPC && history->shares_disk));
     atomic_store(&history->failing, true);
     unsynced_tell(history);
@@ -206,7 +222,8 @@ void history_horizon_raise(struct history *history, uint64_t revision)
     }
 }
 
-/* A volume may have gone before its time. The entries that were applied meanwhile have not reported its versions. */
+/* Raises the report limit if a volume beyond it was deleted early. The entries applied so far have
+ * not reported that volume's versions, so the history is recorded as incomplete up to now. */
 int history_horizon_follow(struct history *history)
 {
     const uint64_t begin = archive_begin(&history->past.archive);
@@ -231,7 +248,8 @@ static bool shares_disk(const struct history *history)
            stat(history->options.log_directory, &log) == 0 && own.st_dev == log.st_dev;
 }
 
-/* A trim follows each piece, and comes again later. So each loss is told, but not in a line of its own. */
+/* Warns of lost replaced versions, at most once in RETRY_MS. Trims call this again and again, so
+ * every loss is counted in some line. */
 static void losses_tell(struct history *history)
 {
     if ((history->past.n_lost > 0 || history->past.lacks > history->lacks_told) &&
@@ -246,7 +264,8 @@ static void losses_tell(struct history *history)
     }
 }
 
-/* A state that arrives from another node lacks the versions that the engine has kept. So a stop notes them. */
+/* Records at a stop up to which revision the engine keeps versions. If they are gone at the next
+ * opening, records their loss: a state from another node lacks them. */
 int history_kept_note(struct history *history, bool stops)
 {
     const char *directory = history->options.directory;
@@ -259,6 +278,7 @@ int history_kept_note(struct history *history, bool stops)
     return error == 0 && until != noted ? note_write(directory, NOTE_KEPT, until) : error;
 }
 
+/* Warns when a shortage of disk space begins, and sets how far the history may shrink. */
 static void shortage_note(struct history *history)
 {
     if (history->short_ms == 0 || clock_now_ms() - history->short_ms > OWN_DISK_CALM_MS) {
@@ -274,6 +294,8 @@ static void shortage_note(struct history *history)
             : PAST_LEAST_BYTES;
 }
 
+/* Deletes what exceeds the limits, as far as the report limit allows. Raises that limit if more
+ * should go. */
 int history_trim(struct history *history)
 {
     uint64_t wanted = 0;
@@ -293,10 +315,11 @@ int history_trim(struct history *history)
     if (room.is_short) {
         shortage_note(history);
     }
-    /* Deletes must free space. */
+    /* Limit the engine's kept versions by the free disk space, so that deletes still free room. */
     tiers_keep_limit(history->options.tiers,
                      number_least(history->options.bytes_max, room.bytes / 2));
-    /* The outcomes that it has taken may not outlast a full disk. */
+    /* Sync now if the disk is full, because the unsynced outcomes might not outlast the coming
+     * failure. */
     int error =
         history->unsynced != 0 && room.bytes == 0 ? archive_sync(&history->past.archive) : 0;
     error =
@@ -312,7 +335,8 @@ int history_trim(struct history *history)
     return error;
 }
 
-/* Where the stored history ends. A crash may have left the present past without a beginning. */
+/* Returns where the stored history ends. That is in the newest closed period if a crash has left
+ * the present one without a beginning. */
 const struct history_place *history_end_of(const struct history *history)
 {
     const struct past *past = &history->past;
@@ -327,6 +351,7 @@ bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint
            end->cluster_id != id_before;
 }
 
+/* Opens all files, deletes another cluster's history, and trims. Schedules a retry on failure. */
 void history_files_open(struct history *history)
 {
     const struct history_options *options = &history->options;
@@ -340,7 +365,8 @@ void history_files_open(struct history *history)
                                                     .erasures = &history->erasing.waiting,
                                                     .inventory = &history->inventory};
     uint64_t wanted = 0;
-    history->news = (struct news){0}; /* Told while the archive was closed */
+    /* Drop entries that were offered while the files were closed. */
+    history->news = (struct news){0};
     int error = healing_open(&history->healing, &history->past, &archive_options);
     history->past.tiers = options->tiers;
     error = error == 0 ? history_kept_note(history, false) : error;

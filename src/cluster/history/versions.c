@@ -1,5 +1,5 @@
-/* See versions.h. Copies the versions of a key from the archive into the answer to a query. Runs on the
- * history's thread. */
+/* Copies the versions of a key into the answer to a query (versions.h). Runs on the history's
+ * thread. */
 #include "base/array.h"
 #include "cluster/history/history.h"
 #include "cluster/history/past.h"
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Values are read even if the answer leaves them out. It then ends after so many. */
+/* An answer without values ends after this many bytes of values, because they are read anyway. */
 #define SKIPPED_BYTES_MAX (64u << 20)
 
 static size_t text_copy(char *to, const void *text, size_t n)
@@ -33,6 +33,7 @@ void history_origin_copy(const struct entry_change *change, struct history_origi
     }
 }
 
+/* Appends a version to the answer. Returns 1 if the answer is full. */
 static int version_add(void *context, const struct archive_change *change)
 {
     struct history_query *query = context;
@@ -80,13 +81,15 @@ int history_versions_find(struct past *past, struct history_query *query)
     query->versions.oldest_ms = past_oldest_ms(past);
     const int error = past_versions(past, query->key, query->key_len, query->before, query->gaps,
                                     version_add, query);
-    if (volume_is_damage(error) && query->versions.n > 0) { /* Only the next page fails */
+    if (volume_is_damage(error) && query->versions.n > 0) {
+        /* Return the versions before the damage; only the next page fails. */
         query->versions.more = true;
     } else if (error < 0) {
         return error;
     }
     if (error == PAST_LOST && query->versions.n == 0 && query->versions.oldest <= query->before) {
-        query->versions.oldest = query->before + 1; /* Or the key would count as absent */
+        /* Report the revision as too old, or the key would count as absent. */
+        query->versions.oldest = query->before + 1;
         query->versions.oldest_ms = 0;
     }
     if (error == PAST_ERASED && query->versions.oldest <= past_erased(past)) {

@@ -1,4 +1,4 @@
-/* Earlier versions of a key, as the history answers. */
+/* The history's answer to a query for the earlier versions of a key. */
 #ifndef TIERKV_CLUSTER_HISTORY_VERSIONS_H
 #define TIERKV_CLUSTER_HISTORY_VERSIONS_H
 
@@ -7,8 +7,8 @@
 
 /* Who has made a change, and why. Each text may be empty. */
 struct history_origin {
-    char author[64], note[200]; /* As the client says */
-    char user[128];             /* As the node that took the write has found */
+    char author[64], note[200]; /* Given by the client, and not verified */
+    char user[128];             /* Authenticated by the node that took the write */
     size_t author_len, note_len, user_len;
     struct source source;
 };
@@ -16,8 +16,8 @@ struct history_origin {
 struct history_version {
     uint64_t revision;
     uint64_t time_ms;          /* By the wall clock of the node that took the write */
-    bool deleted;              /* Then the rest is 0 */
-    uint64_t created, version; /* 0: not known */
+    bool deleted;              /* The version is a delete, without a value or metadata */
+    uint64_t created, version; /* The key's create revision and version; 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
     struct history_origin origin;
@@ -28,11 +28,12 @@ struct history_version {
 struct history_versions {
     struct history_version *versions; /* The newest first */
     size_t n;
-    bool may_lack_newest; /* Only with gaps: the engine may have a later version */
-    bool more;            /* There are older ones, which did not fit */
+    bool may_lack_newest; /* Only with history_query.gaps: the engine may have a later version */
+    bool more;            /* There are older versions, which did not fit */
     uint64_t oldest;      /* The history has all changes from this revision on */
-    uint64_t oldest_ms;   /* And from this time on; 0: not known */
-    /* Only with gaps: revision, time and origin of a later version, which the engine may have. Revision 0: none */
+    uint64_t oldest_ms;   /* The time of `oldest`; 0: not known */
+    /* Only with history_query.gaps: the revision, time and authorship of a later version, which the
+     * engine may have. Revision 0: there is none. */
     struct history_version later;
     /* Only with history_query.asks_engine: the revision of the key's present version. 0: absent, or not known */
     uint64_t present;

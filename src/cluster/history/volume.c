@@ -1,4 +1,9 @@
-/* See volume.h. */
+/* Opens volumes and reads their entries. volume.h has the format.
+ *
+ * Loading an entry reads ahead, verifies the checksums of the entry and its outcome, and
+ * decompresses and decodes them. Any mismatch gives -EBADMSG. entry_hole_skip can then scan for the
+ * next valid entry.
+ */
 #include "cluster/history/volume.h"
 
 #include "base/array.h"
@@ -18,14 +23,14 @@
 #define MAGIC   UINT64_C(0x454d554c4f564b54) /* "TKVOLUME" */
 #define VERSION 1
 
-/* An entry is read with so much at first. */
+/* The size of the first read for an entry. */
 #define ENTRY_BYTES (64u << 10)
-/* Blocks at the end of a damaged volume. */
+/* How many blocks at the end of a damaged volume are searched for its index. */
 #define DIRECTORY_LOOKS 16
 
 /* ---- The last block ---- */
 
-/* The order in the block. */
+/* The number of fields in the last block. fields_of gives their order. */
 enum { FIELDS = 15 };
 
 static void fields_of(struct volume *volume, uint64_t *ret_fields[FIELDS])
@@ -102,7 +107,8 @@ int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *
     return 0;
 }
 
-/* One that was never finished has no block of a directory. 0, -EBADMSG, or the error of a read. */
+/* Looks for a valid index block near the file's end; a volume that was never finished has none.
+ * Returns 0, -EBADMSG if there is none, or the error of a read. */
 static int directory_find(int fd, uint64_t number, uint64_t blocks)
 {
     unsigned char block[BLOCK_BYTES];
@@ -138,7 +144,8 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
         close(fd);
         return -EBADMSG;
     }
-    /* Its tree and its filter are said to lie in the header, which is no valid block. */
+    /* The tree and the filter point at the header, which is no valid block. So every search reports
+     * damage. */
     *ret_volume = (struct volume){.number = number,
                                   .fd = fd,
                                   .index = origin.index,
@@ -157,7 +164,8 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
 
 /* ---- Entries ---- */
 
-/* Reads from the file, and from what is not there yet. */
+/* Reads bytes of entries: from the file, and from the writer's buffer if they are not written yet.
+ */
 static int volume_read(const struct volume *volume, uint64_t offset, unsigned char *buffer,
                        size_t bytes, size_t *ret_n)
 {
@@ -191,8 +199,8 @@ static int memory_reserve(struct entry_reader *reader, size_t bytes)
     return 0;
 }
 
-/* Decodes an entry with its outcome, which begins there or is missing. *ret_needed: see
- * log_group_decode. */
+/* Decodes an entry, and the outcome that may precede it. Returns false if they are incomplete or
+ * damaged, and sets *ret_needed like log_group_decode. */
 static bool entry_decode(const struct volume *volume, const unsigned char *bytes, size_t n,
                          struct log_entry *ret_outcome, struct log_group *ret_entry,
                          size_t *ret_needed)
@@ -215,7 +223,8 @@ static bool entry_decode(const struct volume *volume, const unsigned char *bytes
     return true;
 }
 
-/* Keeps what the last read has brought of this entry, and reads only the rest. */
+/* Reads and verifies the entry at `position`. Reuses the bytes that the previous read has fetched
+ * ahead. */
 static int entry_read(struct entry_reader *reader, const struct volume *volume, uint64_t position,
                       struct log_entry *ret_outcome, struct log_group *ret_entry)
 {
@@ -303,7 +312,8 @@ static uint64_t revision_before(const struct entry_reader *reader)
                                                  : reader->outcome.revision;
 }
 
-/* Only an outcome tells the revision of an entry. Groups begin at multiples of 8. */
+/* Tries each multiple of 8 as the start of an entry. In the journal, accepts only an entry with an
+ * outcome, because nothing else tells its revision. */
 int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_shelf,
                     uint64_t *position, uint64_t *ret_revision)
 {

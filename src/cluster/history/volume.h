@@ -1,15 +1,16 @@
-/* A file of the history, named NUMBER.history. Integers are little-endian.
+/* A volume: one file of the history, named NUMBER.history. Integers are little-endian.
  *
- *   header    as a segment of the log begins (log/format.h). Its contents: u64 revision before the
+ *   header    like that of a log segment (log/format.h). Its contents: u64 revision before the
  *             first entry, cluster id, and the id before the last reset
  *   entries   the log's own, as groups of log/format.h, without padding. Before an entry comes its
  *             outcome (command/outcome.h), as a group of type VOLUME_OUTCOME with the same index.
- *             Entries of puts alone may be without
- *   tree      of the keys (tree.h), from the next block on
- *   filter    of the keys (filter.h)
- *   the last block says where all of that is
+ *             An entry with only plain puts may have no outcome
+ *   tree      the index of the keys (tree.h), from the next block on
+ *   filter    the Bloom filter of the keys (filter.h)
+ *   trailer   one block that says where these parts are
  *
- * Only the header and the entries exist while a volume is written (writer.h). */
+ * Only the header and the entries exist while a volume is written (writer.h).
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_VOLUME_H
 #define TIERKV_CLUSTER_HISTORY_VOLUME_H
 
@@ -27,36 +28,42 @@ struct command_decompressor;
 
 /* An entry at which reading can begin. */
 struct volume_start {
-    uint64_t position; /* 0: there is none */
-    uint64_t before;   /* No earlier entry has a later change. Exact for an entry of puts alone */
+    uint64_t position; /* The entry's offset; 0: there is no entry */
+    /* No earlier entry has a change after this revision. Exact if the entry has only plain puts. */
+    uint64_t before;
 };
 
 struct volume {
     uint64_t number;
-    int fd;                      /* -1: to be opened at need */
-    uint64_t index, last_index;  /* Of the last entry before, and of the last one here */
-    uint64_t last_revision;      /* The one before is tree.revision */
+    int fd; /* -1: the file is closed, and is opened on demand */
+    /* Log indexes of the entry before the volume, and of its last entry. */
+    uint64_t index, last_index;
+    uint64_t last_revision; /* The volume has the revisions after tree.revision up to this one */
     uint64_t first_ms, last_ms;  /* Times of the first and the last command */
-    uint64_t entries_end, bytes; /* Of the entries and of the file */
-    bool is_plain;               /* It is known to have no delete, author or note. Not stored */
-    uint64_t replaced_bytes;     /* What its changes need of the shelf: see past.c. Not stored */
+    uint64_t entries_end, bytes; /* The offset at which the entries end, and the file's size */
+    bool is_plain; /* The volume is known to have no delete, author or note. Not stored */
+    /* The size of the saved versions that this volume's changes have replaced. Not stored. */
+    uint64_t replaced_bytes;
     struct tree tree;
     uint64_t filter, filter_blocks;
-    const unsigned char *unsaved; /* The entries from here on are still in memory */
+    const unsigned char *unsaved; /* The bytes from unsaved_offset on, which are still in memory */
     uint64_t unsaved_offset;
-    enum { VOLUME_CLEAN, VOLUME_SUSPECT, VOLUME_SWEEPING } sweep; /* See erasing.h */
+    /* Whether the volume is queued for a rewrite: see erasing.h. */
+    enum { VOLUME_CLEAN, VOLUME_SUSPECT, VOLUME_SWEEPING } sweep;
 
-    /* One for each equal part of a finished volume's entries. search.c finds them at need. Not stored */
+    /* One starting point for each equal part of a finished volume's entries. search.c computes them
+     * on demand. Not stored. */
     bool has_starts;
     struct volume_start starts[VOLUME_STARTS];
 
-    /* See healing.h. None of it is stored */
+    /* The state of the volume's repair (healing.h). None of these fields is stored. */
     enum { VOLUME_SOUND, VOLUME_DOUBTED, VOLUME_DAMAGED, VOLUME_LOST } health;
-    bool is_told;                  /* Its damage is logged and counted */
-    bool is_patched;               /* The patches are its own */
-    uint64_t lost;                 /* The last revision that no member could give; or 0 */
-    uint64_t scrub_offset;         /* 1 + how far the scrubber is; 0: it has nothing to do here */
-    struct read_failures failures; /* Of its sweeps */
+    bool is_told;    /* The damage was logged and counted */
+    bool is_patched; /* The current patches (patches.h) are for this volume */
+    uint64_t lost;   /* The last damaged revision that no member could supply; or 0 */
+    /* 1 + the scrubber's offset; 0: the volume is not queued for scrubbing. */
+    uint64_t scrub_offset;
+    struct read_failures failures; /* Failed reads during rewrites */
 };
 
 static inline bool volume_is_damage(int error)
@@ -64,7 +71,7 @@ static inline bool volume_is_damage(int error)
     return error == -EBADMSG || error == -EIO;
 }
 
-/* For the result of a read, which it returns. After damage the scrubber looks at the volume at once. */
+/* Has the scrubber check the volume at once, if a read's `error` means damage. Returns `error`. */
 static inline int volume_doubt(struct volume *volume, int error)
 {
     if (volume_is_damage(error) && volume->health == VOLUME_SOUND) {
@@ -74,25 +81,27 @@ static inline int volume_doubt(struct volume *volume, int error)
     return error;
 }
 
-#define VOLUME_OUTCOME 255 /* No type of Raft's */
+#define VOLUME_OUTCOME 255 /* The entry type of an outcome; Raft does not use it */
 
 /* The name of a volume, from its number as unsigned long long. */
 #define VOLUME_SUFFIX ".history"
 #define VOLUME_NAME   "%016llu" VOLUME_SUFFIX
-/* Of those that are to take the place of another: its end, or all of it without erased values. */
+/* Names of drafts that will replace a volume: a copy of its end, and a copy without erased values
+ * or damage. */
 #define VOLUME_DRAFT "draft" VOLUME_SUFFIX
 #define VOLUME_SWEPT "swept" VOLUME_SUFFIX
-/* The position of its first entry. */
+/* The offset of a volume's first entry. */
 #define VOLUME_FIRST BLOCK_BYTES
 
-/* Opens the file and reads where its parts are. 0. -EBADMSG: damaged, or not complete. Or another
- * negative errno number. The caller closes volume->fd. */
+/* Opens a finished volume, and reads its trailer. Returns 0, -EBADMSG if it is damaged or
+ * unfinished, or another negative errno number. The caller closes volume->fd. */
 int volume_open(int folder, uint64_t number, struct volume *ret_volume);
-/* For a finished volume whose last block is damaged: it has its entries, and no key is found in it. `next` follows it.
- * Results as for volume_open. */
+/* Opens a finished volume whose trailer is damaged. Its entries can be read, but its index cannot.
+ * `next` is the following volume. Results as for volume_open. */
 int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
                         struct volume *ret_volume);
-/* Reads the index before the first entry from the file `name`. -EBADMSG: that does not begin as volume `number`. */
+/* Reads the log index before the first entry from the header of the file `name`. Returns -EBADMSG
+ * if that is no header of volume `number`. */
 int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *ret_index);
 /* Writes the last block, and syncs the file. 0 or a negative errno number. */
 int volume_seal(const struct volume *volume, struct block_writer *writer);
@@ -100,29 +109,30 @@ int volume_seal(const struct volume *volume, struct block_writer *writer);
 /* Reads entries, and keeps the last one in memory. Zero it, and set the decompressor. */
 struct entry_reader {
     struct command_decompressor *decompressor;
-    uint64_t volume, position; /* Of the entry in memory; volume 0: there is none */
+    uint64_t volume, position; /* Where the loaded entry lies; volume 0: none is loaded */
     unsigned char *memory;
     size_t capacity;
-    uint64_t memory_position; /* With an entry in memory: what `memory` has of its volume */
+    uint64_t memory_position; /* While an entry is loaded: the offset of `memory` in the volume */
     size_t memory_bytes;
-    bool has_read_error; /* The disk has failed any of its reads */
+    bool has_read_error; /* Some read of this reader has failed with an I/O error */
     struct command_entry_view entry;
-    size_t entry_bytes;                      /* Decompressed, with its outcome */
-    size_t stored_bytes;                     /* As in the file, without that */
-    uint64_t index, end;                     /* Its own; the position of the next one */
-    struct log_entry stored, stored_outcome; /* As in the file. Without an outcome, zeros */
+    size_t entry_bytes;  /* The entry's decompressed size, with its outcome */
+    size_t stored_bytes; /* The entry's size in the file, without its outcome */
+    uint64_t index, end; /* The entry's log index, and the offset of the next entry */
+    /* The entry and its outcome as in the file; zeros for no outcome. */
+    struct log_entry stored, stored_outcome;
     const void *plain;
     size_t plain_bytes;
-    struct outcome_reader outcome; /* At its first change. Zeros: there is none */
-    bool is_puts; /* The outcome names no keys: the entry is of puts alone, or has none */
+    struct outcome_reader outcome; /* Points at the entry's first change; zeros for no outcome */
+    bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
 
-    /* For entry_change.c */
+    /* The caches of entry_change.c. */
     struct entry_mark *marks; /* Where the first commands begin */
     size_t n_marks, marks_capacity;
-    uint64_t asked, n_asks; /* The command of the last call, and how often in a row */
-    struct entry_key *keys; /* Its table, if it has one */
+    uint64_t asked, n_asks; /* The command asked for last, and how often in a row */
+    struct entry_key *keys; /* That command's keys, if it has a hash table */
     size_t n_keys, keys_capacity;
-    uint32_t *slots; /* By hash: the number of a key plus 1 */
+    uint32_t *slots; /* The hash table: an index into `keys`, plus 1 */
 
     uint64_t n_loads, n_steps; /* The work so far: entries read; operations and changes looked at */
 };
@@ -130,33 +140,35 @@ struct entry_reader {
 void entry_reader_close(struct entry_reader *reader);
 /* Brings the entry at that position into memory. Results as for entry_change. */
 int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_t position);
-/* The store's revision after that entry, from the one before it. */
+/* Returns the store's revision after the loaded entry, given the revision before it. */
 static inline uint64_t entry_revision(const struct entry_reader *reader, uint64_t before)
 {
     return outcome_is_needed(reader->entry) ? reader->outcome.revision
                                             : before + reader->entry.count;
 }
 
-/* The entry at *position is damaged. Moves on to the next one that is not, or to the end. *ret_revision: the last one
- * that lies before it, or 0 on a shelf. 0 or a negative errno number. */
+/* Advances *position from a damaged entry to the next sound one, or to the end. Sets *ret_revision
+ * to the last revision before the new position, or to 0 in a version store (shelf.h). Returns 0 or
+ * a negative errno number. */
 int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_shelf,
                     uint64_t *position, uint64_t *ret_revision);
 
 struct entry_change {
     struct command_op op; /* A put, a lock, an unlock, or a delete */
-    size_t
-        number;  /* Of that operation in its command; 0 if the end of a lease has deleted the key */
+    /* The operation's index in its command; 0 if the end of a lease has deleted the key. */
+    size_t number;
     bool is_new; /* The key is known not to have existed before the command */
     uint64_t time_ms;
-    const void *author, *note; /* Length 0: there is none */
+    const void *author, *note; /* Each is absent if its length is 0 */
     size_t author_len, note_len;
-    struct command_signature signature; /* Zeros: there is none */
-    struct command_view command;        /* At its first operation */
-    struct outcome_put put;             /* Zeros: it is a delete, or not known */
+    struct command_signature signature; /* The client's user and address; zeros if absent */
+    struct command_view command;        /* The whole command, positioned at its first operation */
+    /* The key's metadata after a put; zeros for a delete, or if not known. */
+    struct outcome_put put;
 };
 
-/* Finds what a row tells of. The change is valid until the next call. 0. -EBADMSG: damaged. Or
- * another negative errno number. */
+/* Reads the change that an index row points to. The change is valid until the next call. Returns 0,
+ * -EBADMSG for damage, or another negative errno number. */
 int entry_change(struct entry_reader *reader, const struct volume *volume,
                  const struct tree_row *row, struct entry_change *ret_change);
 

@@ -1,6 +1,15 @@
-/* See writer.h. Entries are collected in memory first, so that a quiet node leaves its cold disk
- * asleep. The log keeps what is not durable here. Few will ask for old values, so writes go past the
- * page cache. The directory goes through it. */
+/* Writes the newest volume of a series (writer.h).
+ *
+ * 1. writer_begin writes and syncs the header.
+ * 2. writer_add indexes each entry in memory, and buffers it, so that an idle node's cold disk can
+ *    sleep. The log keeps what is not durable here.
+ * 3. A full buffer or writer_sync writes the entries. They bypass the page cache, since old values
+ *    are seldom read.
+ * 4. writer_finish appends the tree, the filter and the trailer through the page cache, and syncs.
+ *
+ * After a restart, writer_resume indexes the valid entries again, and truncates the rest. It sets
+ * `has_cut` if the rest is damage rather than a torn write.
+ */
 #include "cluster/history/writer.h"
 
 #include "base/file.h"
@@ -81,8 +90,9 @@ static int buffer_reserve(struct writer *writer, size_t bytes)
     return 0;
 }
 
-/* Writes the whole blocks, with `all` the last one, too. A crash that tears a block which is written
- * again does no harm: what it had stays as it was. */
+/* Writes the buffer's full blocks, and with `all` the partial last block, too. That block is
+ * written again later. A crash that tears this second write does no harm, because the earlier bytes
+ * are the same. */
 static int save(struct writer *writer, bool all)
 {
     struct volume *volume = &writer->volume;
@@ -104,7 +114,8 @@ static int save(struct writer *writer, bool all)
 
 /* ---- Entries ---- */
 
-/* Follows the cluster's id, by which a history is recognised. */
+/* Updates the cluster's id if the command sets it. The id tells which cluster a history belongs to.
+ */
 static void cluster_follow(struct history_place *place, const struct outline_item *item)
 {
     uint64_t id = item->type != COMMAND_WRITE ? command_id_decode(item->key) : 0;
@@ -116,7 +127,8 @@ static void cluster_follow(struct history_place *place, const struct outline_ite
     }
 }
 
-/* Puts alone: each command takes a revision. */
+/* Adds a row for each key of an entry that has only plain puts. Each command takes the next
+ * revision. */
 static int puts_follow(struct rows *rows, const struct outline *outline, uint64_t before,
                        uint64_t position)
 {
@@ -182,7 +194,8 @@ static int entry_outline(struct writer *writer, const struct log_entry *entry,
     return *ret_outline != NULL ? 0 : -ENOMEM;
 }
 
-/* Notes what the entry has changed. `outline` and `outcome` may be NULL. `position` is where the entry lies. */
+/* Adds the rows for the entry at `position`, and updates the revision and the volume's times.
+ * `outline` and `outcome` may be NULL. */
 static int entry_follow(struct writer *writer, const struct log_entry *entry,
                         const struct outline *outline, const void *outcome, size_t outcome_bytes,
                         uint64_t position)
@@ -216,7 +229,8 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
     return error_of(error);
 }
 
-/* In pieces: the buffer must not grow to the size of the largest entry. */
+/* Appends bytes to the buffer, and writes it whenever it is full. So the buffer never grows to the
+ * size of the largest entry. */
 static int bytes_add(struct writer *writer, const void *bytes, size_t n)
 {
     int error = 0;
@@ -320,7 +334,7 @@ static int volume_attach(struct writer *writer, uint64_t number, int flags)
     return flags == 0 || file_sync(writer->folder) == 0 ? 0 : -errno;
 }
 
-#define ORIGIN_WORDS 3 /* Revision, cluster id, and the id before */
+#define ORIGIN_WORDS 3 /* The header holds the revision, the cluster id, and the previous id */
 
 int writer_begin(struct writer *writer, uint64_t number)
 {
@@ -365,7 +379,8 @@ static int origin_follow(struct writer *writer, const struct log_origin *origin)
     return 0;
 }
 
-/* Follows the entries in `bytes`, whose place in the volume is entries_end, from *at on. *at moves to their end. */
+/* Indexes the valid entries in `bytes` from *at on, and advances *at past them. `bytes` begins at
+ * the offset entries_end of the volume. */
 static int entries_resume(struct writer *writer, const unsigned char *bytes, size_t n, size_t *at)
 {
     uint64_t number = writer->volume.number;
@@ -390,7 +405,7 @@ static int entries_resume(struct writer *writer, const unsigned char *bytes, siz
     return error;
 }
 
-/* Whether a sector was not written, from that offset on. */
+/* Whether any sector between the two offsets holds only zeros, and so was never written. */
 static bool has_blank_sector(const unsigned char *bytes, size_t from, size_t to)
 {
     static const unsigned char zeros[SECTOR_BYTES];
@@ -403,8 +418,10 @@ static bool has_blank_sector(const unsigned char *bytes, size_t from, size_t to)
     return false;
 }
 
-/* The entries end at `at`. That is damage if a group there was written in full, or a later one was added after a sync of
- * more. A group's write_first is the last durable index. Earlier releases have its own index there. */
+/* Whether the valid entries end at `at` because of damage rather than a torn write. That is so if
+ * the bad entry was written in full, or if a later entry shows that it had been synced. An entry's
+ * write_first is the last index synced before it; earlier releases put the entry's own index there.
+ */
 static bool ends_at_damage(const struct writer *writer, const unsigned char *bytes, size_t n,
                            size_t at)
 {
@@ -413,7 +430,7 @@ static bool ends_at_damage(const struct writer *writer, const unsigned char *byt
     size_t needed;
     n -= n % SECTOR_BYTES;
     while (at < n && log_group_decode(number, bytes + at, n - at, &group, &needed)) {
-        at += log_group_bytes(group.entry.bytes); /* An outcome */
+        at += log_group_bytes(group.entry.bytes); /* Skip the bad entry's valid outcome */
     }
     if (at + LOG_HEADER_BYTES <= n &&
         !log_group_decode(number, bytes + at, LOG_HEADER_BYTES, &group, &needed) && needed > 0 &&
@@ -474,7 +491,8 @@ int writer_read(struct writer *writer, uint64_t number)
 int writer_resume(struct writer *writer, uint64_t number)
 {
     int error = writer_read(writer, number);
-    /* A directory may follow that was not complete. And what was not durable must be so now. */
+    /* Cut off a torn entry or an incomplete index. Then sync, because the entries just read may not
+     * be durable yet. */
     if (error == 0 && file_truncate(writer->volume.fd, writer->volume.entries_end) != 0) {
         error = -errno;
     }
@@ -505,7 +523,7 @@ int writer_copy(struct writer *writer, const struct volume *volume, uint64_t pos
                                                                                       : error;
 }
 
-/* ---- The directory ---- */
+/* ---- The index ---- */
 
 struct order {
     const struct rows *rows;
@@ -513,7 +531,8 @@ struct order {
     size_t n;
 };
 
-/* Neighbours in this order lie far from each other. */
+/* Supplies row `i` in key order to tree_write. Rows that are adjacent in key order are scattered in
+ * memory, so later ones are prefetched. */
 static void row_of(void *context, size_t i, struct tree_row *ret_row)
 {
     const struct order *order = context;

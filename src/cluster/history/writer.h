@@ -1,10 +1,12 @@
-/* The newest volume of the history, which takes the log's entries.
+/* Writes the newest volume of the history, which takes the log's entries.
  *
- * Its directory is made when the volume is finished. Until then one row for each change is in
- * memory; a full volume has at most about WRITER_ROWS_MAX of them. A start reads the entries again.
+ * The volume's index is written when the volume is finished. Until then one row for each change is
+ * in memory; a full volume has at most about WRITER_ROWS_MAX of them. A start rebuilds the rows
+ * from the entries.
  *
  * The functions return 0 or a negative errno number, unless marked otherwise. After a failure only
- * writer_begin and writer_close may follow. */
+ * writer_begin and writer_close may follow.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_WRITER_H
 #define TIERKV_CLUSTER_HISTORY_WRITER_H
 
@@ -19,51 +21,52 @@
 
 struct writer {
     int folder;
-    uint8_t command_type; /* Of entries that have commands */
-    uint64_t bytes_max;   /* Of a volume's entries */
-    const char *draft;    /* The name of its file, if that is not the usual one */
+    uint8_t command_type; /* The type of the log entries that hold commands */
+    uint64_t bytes_max;   /* A volume is full when its entries reach this size */
+    const char *draft;    /* A file name to use instead of the volume's own, or NULL */
 
-    struct history_place place; /* After the last entry */
+    struct history_place place; /* The log index and revision after the last entry */
 
-    struct volume volume;  /* fd -1: there is none */
-    int direct_fd;         /* The same file, past the page cache where that is possible */
-    unsigned char *buffer; /* What is not in the file yet, and the rest of its block */
+    struct volume volume;  /* The volume being written; fd -1: there is none */
+    int direct_fd;         /* The volume's file again, bypassing the page cache if possible */
+    unsigned char *buffer; /* The unwritten bytes, from the start of their first block */
     size_t used, capacity;
-    uint64_t synced; /* Index: the entries up to here are durable */
+    uint64_t synced; /* The entries up to this log index are durable */
 
-    bool has_cut; /* writer_read has ended at damage, and not at a write that was cut off */
+    bool has_cut; /* writer_read has stopped at damage, not at a torn write */
 
     struct rows rows;
     struct command_decompressor *decompressor;
     struct outline_buffer outline;
 };
 
-/* `folder` is a descriptor that the owner keeps open. */
+/* Initializes a writer without a volume. `folder` is a descriptor that the owner keeps open. */
 int writer_open(struct writer *writer, int folder, uint8_t command_type, uint64_t bytes_max);
 void writer_close(struct writer *writer);
 
-/* Begins a volume with the state that the writer knows, durably: all others may go then. */
+/* Durably begins a volume at writer->place. All older volumes may be deleted afterwards. */
 int writer_begin(struct writer *writer, uint64_t number);
-/* The same with another state. */
+/* Like writer_begin, but at `place`. */
 int writer_restart(struct writer *writer, uint64_t number, const struct history_place *place);
-/* Goes on with a volume of an earlier run: reads what it has, and with it the state. -EBADMSG: not
- * even its beginning is there. */
+/* Reopens an existing volume for appending, and restores the rows and `place` from it. Returns
+ * -EBADMSG if not even its header is valid. */
 int writer_resume(struct writer *writer, uint64_t number);
-/* The same, but changes no file. Nothing may be added afterwards. */
+/* Like writer_resume, but changes no file. Nothing may be added afterwards. */
 int writer_read(struct writer *writer, uint64_t number);
 
 /* Adds the entry `index`, which follows the last one. -EBADMSG: it is damaged. -ENODATA: it needs an
  * outcome (command/outcome.h), and `outcome` is NULL. `outline` may be NULL. */
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
                const struct outline *outline, const void *outcome, size_t outcome_bytes);
-/* Adds rows whose entries are lost, in the order of their revisions, up to that one. Reading them meets damage. Only for
- * a volume that is finished before it is opened again. */
+/* Adds rows whose entries are lost, sorted by revision, and advances to `revision`. Reading these
+ * rows reports damage. The volume must be finished before it is opened again. */
 int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t revision);
-/* Writes the entries of a finished volume, from that position on, to a volume with the same number. `place` is the
- * state before them, but for its index. */
+/* Copies the entries of a finished volume, from `position` on, to a new volume with the same
+ * number. `place` is the state before these entries; its index is ignored. */
 int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,
                 struct history_place place);
-/* Adds the rows that a writer has made for the reader's entry. `before` is the revision before the entry. */
+/* Adds the index rows of the reader's loaded entry to `rows`. `before` is the revision before the
+ * entry. */
 int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows);
 /* Whether the volume should be finished. */
 bool writer_is_full(const struct writer *writer);
