@@ -230,9 +230,11 @@ static int newest_finish(struct archive *archive, uint64_t n_missing)
     }
     assert(finished.last_index == archive->writer.place.index);
     error = volume_add(archive, &finished);
-    return error == 0 ? volume_begin_beyond(archive, finished.number + n_missing + 1,
-                                            n_missing * VOLUME_PLACES_MAX)
-                      : error;
+    if (error != 0) {
+        return error;
+    }
+    return volume_begin_beyond(archive, finished.number + n_missing + 1,
+                               n_missing * VOLUME_PLACES_MAX);
 }
 
 /* Resumes the newest volume that has a valid header, and deletes later ones, which a crash may have
@@ -306,14 +308,19 @@ int archive_open(struct archive *archive, const struct archive_options *options)
         draft_remove(archive, VOLUME_DRAFT);
     }
     error = newest_open(archive, numbers, &n, marked);
-    error = error == 0 && n > 0 ? volumes_open(archive, numbers, n - 1) : error;
+    if (error == 0 && n > 0) {
+        error = volumes_open(archive, numbers, n - 1);
+    }
     free(numbers);
     if (error != 0) {
         return error;
     }
     draft_remove(archive, VOLUME_DRAFT);
     const uint64_t newest = archive->writer.volume.number;
-    return marked > newest ? newest_finish(archive, marked - newest) : 0;
+    if (marked > newest) {
+        return newest_finish(archive, marked - newest);
+    }
+    return 0;
 }
 
 void archive_close(struct archive *archive)
@@ -340,10 +347,14 @@ int archive_restart(struct archive *archive, const struct history_place *place)
         return error;
     }
     error = archive_remove_oldest(archive, archive->n_volumes);
-    error = error == 0 ? writer_restart(&archive->writer, former + 1, place) : error;
+    if (error == 0) {
+        error = writer_restart(&archive->writer, former + 1, place);
+    }
     /* Delete the former volume durably: if a crash brought it back, it would look damaged. */
     file_remove(archive, former);
-    error = error == 0 && file_sync(archive->folder) != 0 ? -errno : error;
+    if (error == 0 && file_sync(archive->folder) != 0) {
+        error = -errno;
+    }
     archive->reader.volume = archive->guessed = 0;
     return error;
 }
@@ -384,7 +395,13 @@ int archive_add_outlined(struct archive *archive, uint64_t index, const struct l
                          const struct outline *outline, const void *outcome, size_t outcome_bytes)
 {
     int error = writer_add(&archive->writer, index, entry, outline, outcome, outcome_bytes);
-    return error == 0 && writer_is_full(&archive->writer) ? archive_finish(archive) : error;
+    if (error != 0) {
+        return error;
+    }
+    if (writer_is_full(&archive->writer)) {
+        return archive_finish(archive);
+    }
+    return 0;
 }
 
 int archive_add_puts(struct archive *archive, const struct log_entry *entry)
@@ -484,6 +501,28 @@ static uint64_t keys_bytes(const struct volume *volume)
     return n_rows > 0 ? volume->bytes * n_keys / n_rows : 0;
 }
 
+/* Writes a finished draft with the volume's entries from the change `first` on. */
+static int draft_write(const struct archive *archive, const struct volume *volume,
+                       const struct tree_row *first, struct volume *ret_draft)
+{
+    struct history_place place = archive->writer.place;
+    struct writer writer;
+    place.revision = first->revision - 1;
+    int error = writer_open(&writer, archive->folder, archive->options.command_type, UINT64_MAX);
+    if (error != 0) {
+        goto done;
+    }
+    writer.draft = VOLUME_DRAFT;
+    error = writer_copy(&writer, volume, first->position, place);
+    if (error != 0) {
+        goto done;
+    }
+    error = writer_finish(&writer, ret_draft);
+done:
+    writer_close(&writer);
+    return error;
+}
+
 /* Copies the newest entries of volume `i` to a draft file. The cut leaves room for one more volume,
  * for quiet keys, and for copies of the versions that the remaining entries replace. A second cut
  * would free none of those copies. */
@@ -507,15 +546,7 @@ bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes
     if (!change_from(volume, position, &first)) {
         return false;
     }
-    struct history_place place = archive->writer.place;
-    struct writer writer;
-    place.revision = first.revision - 1;
-    int error = writer_open(&writer, archive->folder, archive->options.command_type, UINT64_MAX);
-    writer.draft = VOLUME_DRAFT;
-    error = error == 0 ? writer_copy(&writer, volume, first.position, place) : error;
-    error = error == 0 ? writer_finish(&writer, ret_draft) : error;
-    writer_close(&writer);
-    if (error != 0) {
+    if (draft_write(archive, volume, &first, ret_draft) != 0) {
         draft_remove(archive, VOLUME_DRAFT);
         return false;
     }
@@ -539,7 +570,10 @@ int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
 {
     const bool is_clean = archive->volumes[i].sweep == VOLUME_CLEAN;
     int error = inventory_withdraw(archive->options.inventory);
-    error = error == 0 ? draft_publish(archive, VOLUME_DRAFT, draft->number) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = draft_publish(archive, VOLUME_DRAFT, draft->number);
     if (error != 0) {
         return error;
     }
@@ -557,7 +591,12 @@ int archive_replace(struct archive *archive, size_t i, struct writer *draft)
     const struct history_place place = archive->writer.place;
     const bool is_finished = i < archive->n_volumes;
     draft->volume.last_index = volume->last_index;
-    int error = is_finished ? writer_finish(draft, &finished) : writer_sync(draft);
+    int error;
+    if (is_finished) {
+        error = writer_finish(draft, &finished);
+    } else {
+        error = writer_sync(draft);
+    }
     if (error != 0) {
         return error;
     }
@@ -568,7 +607,9 @@ int archive_replace(struct archive *archive, size_t i, struct writer *draft)
         *volume = finished;
         return error;
     }
-    error = error == 0 ? writer_resume(&archive->writer, volume->number) : error;
+    if (error == 0) {
+        error = writer_resume(&archive->writer, volume->number);
+    }
     archive->writer.place = place;
     archive->writer.synced = volume->last_index = place.index;
     return error;

@@ -109,7 +109,10 @@ static int mark_write(const char *directory, const char *folder, const char *nam
 {
     uint64_t erased;
     const int error = note_read(directory, NOTE_ERASED, 0, &erased);
-    return error == 0 ? note_write(folder, name, erased) : error;
+    if (error != 0) {
+        return error;
+    }
+    return note_write(folder, name, erased);
 }
 
 /* Makes the erasures that have finished since the mark `name` was written pending again. Returns 0,
@@ -124,7 +127,10 @@ static int erasures_repeat(const char *directory, const char *folder, const char
         return error;
     }
     if (mark != SERIAL_UNKNOWN && mark >= mark_min) {
-        return mark < erased ? note_write(directory, NOTE_ERASED, mark) : 0;
+        if (mark < erased) {
+            return note_write(directory, NOTE_ERASED, mark);
+        }
+        return 0;
     }
     log_warning("a file of the history has missed erasures that are no longer known: it is removed",
                 LOG_TEXT("directory", folder), LOG_TEXT("mark", name));
@@ -141,10 +147,13 @@ static int volumes_mark(const struct site *site, uint64_t first, uint64_t last, 
         if (may_have(site->path, number, VOLUME_SUFFIX) || away_is_marked(site->path, number)) {
             continue;
         }
-        error = is_loss && site->is_replaced ? note_write(site->past, NOTE_LACKS, UINT64_MAX) : 0;
-        if (error == 0) {
-            error = mark_write(site->directory, site->path, name_of(number, AWAY_SUFFIX, name));
+        if (is_loss && site->is_replaced) {
+            error = note_write(site->past, NOTE_LACKS, UINT64_MAX);
         }
+        if (error != 0) {
+            return error;
+        }
+        error = mark_write(site->directory, site->path, name_of(number, AWAY_SUFFIX, name));
     }
     return error;
 }
@@ -163,11 +172,11 @@ int away_mark(const char *directory, const struct inventory_row *row)
         if (file_exists(site.past, NULL, 0) == 0) {
             return mark_write(directory, directory, name);
         }
-        const int error = may_have(directory, era, AWAY_ERA_SUFFIX)
-                              ? 0
-                              : note_write(directory, name, ERA_IS_HERE);
-        if (error != 0) {
-            return error;
+        if (!may_have(directory, era, AWAY_ERA_SUFFIX)) {
+            const int error = note_write(directory, name, ERA_IS_HERE);
+            if (error != 0) {
+                return error;
+            }
         }
     }
     const int fd = file_folder_open(site.path); /* Creates the folder if that is missing, too */
@@ -287,8 +296,10 @@ static int returned_check(const struct site *site, uint64_t number, struct terms
         }
         writer_close(&writer);
     }
-    return result > 0 || result == -EBADMSG ? durably_remove(site->path, number, VOLUME_SUFFIX)
-                                            : result;
+    if (result > 0 || result == -EBADMSG) {
+        return durably_remove(site->path, number, VOLUME_SUFFIX);
+    }
+    return result;
 }
 
 /* Moves returned volumes of a journal into a closed period, unless the next volume continues them.
@@ -299,7 +310,11 @@ static int returned_split(struct site *site)
     int result = 0;
     for (size_t first = 0, i = 1; i < site->n && result >= 0; i++) {
         if (has_returned(site, i - 1)) {
-            result = numbers[i] == numbers[i - 1] + 1 ? follows(site, i) : 0;
+            if (numbers[i] == numbers[i - 1] + 1) {
+                result = follows(site, i);
+            } else {
+                result = 0;
+            }
             if (result != 0) {
                 continue;
             }
@@ -307,7 +322,10 @@ static int returned_split(struct site *site)
         }
         first = i;
     }
-    return result < 0 ? result : site_list(site);
+    if (result < 0) {
+        return result;
+    }
+    return site_list(site);
 }
 
 /* Counts the oldest volumes that an interrupted archive_remove_oldest has left. archive_open
@@ -317,9 +335,10 @@ static int leftovers_count(const struct site *site, size_t *ret_n)
     *ret_n = 0;
     for (size_t i = 1; i < site->n; i++) {
         const uint64_t last = site->numbers[i] - 1;
-        const int error = last != site->numbers[i - 1]
-                              ? volume_origin_read(site->fd, VOLUME_DRAFT, last, &(uint64_t){0})
-                              : -ENOENT;
+        int error = -ENOENT;
+        if (last != site->numbers[i - 1]) {
+            error = volume_origin_read(site->fd, VOLUME_DRAFT, last, &(uint64_t){0});
+        }
         if (error == 0) {
             *ret_n = i;
         } else if (error != -ENOENT && error != -EBADMSG) {
@@ -347,7 +366,10 @@ static int older_split(const struct site *site, size_t first, size_t end)
 static int gaps_secure(const struct site *site)
 {
     size_t first = 0;
-    int result = site->is_shelf ? 0 : leftovers_count(site, &first);
+    int result = 0;
+    if (!site->is_shelf) {
+        result = leftovers_count(site, &first);
+    }
     for (size_t i = first + 1; i < site->n && result >= 0; i++) {
         const uint64_t before = site->numbers[i - 1], n = site->numbers[i] - before - 1;
         if (n == 0) {
@@ -368,15 +390,34 @@ static int gaps_secure(const struct site *site)
 static int site_settle(struct site *site, struct terms terms)
 {
     int error = history_folder_list(site->path, AWAY_SUFFIX, &site->marks, &site->n_marks);
-    if (error == 0) {
-        error = site_list(site);
+    if (error != 0) {
+        return error;
     }
+    error = site_list(site);
     for (size_t i = 0; i < site->n && error == 0; i++) {
-        error = has_returned(site, i) ? returned_check(site, site->numbers[i], terms) : 0;
+        if (has_returned(site, i)) {
+            error = returned_check(site, site->numbers[i], terms);
+        }
     }
-    if (error != 0 || (error = site_list(site)) != 0 ||
-        (!site->is_shelf && (error = returned_split(site)) != 0) ||
-        (error = gaps_secure(site)) != 0 || (error = site_list(site)) != 0) {
+    if (error != 0) {
+        return error;
+    }
+    error = site_list(site);
+    if (error != 0) {
+        return error;
+    }
+    if (!site->is_shelf) {
+        error = returned_split(site);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = gaps_secure(site);
+    if (error != 0) {
+        return error;
+    }
+    error = site_list(site);
+    if (error != 0) {
         return error;
     }
     for (size_t i = 0; i < site->n && error == 0; i++) {
@@ -416,15 +457,21 @@ static int era_settle(const char *directory, uint64_t era, struct terms terms)
     uint64_t mark = ERA_IS_HERE;
     name_of(era, AWAY_ERA_SUFFIX, name);
     int result = file_exists(path_of(directory, era, AWAY_ERA_SUFFIX, path), NULL, 0);
-    if (result != 0) {
-        result = result > 0 ? note_read(directory, name, 0, &mark) : -EIO;
+    if (result < 0) {
+        return -EIO;
+    }
+    if (result > 0) {
+        result = note_read(directory, name, 0, &mark);
     }
     if (result == 0 && mark != ERA_IS_HERE &&
         (result = erasures_repeat(directory, directory, name, terms.mark_min)) == 0) {
         result = note_write(directory, name, ERA_IS_HERE);
     }
-    if (result != 0) {
-        return result > 0 ? history_folder_remove(path_of(directory, era, ".era", path)) : result;
+    if (result < 0) {
+        return result;
+    }
+    if (result > 0) {
+        return history_folder_remove(path_of(directory, era, ".era", path));
     }
     snprintf(name, sizeof(name), HISTORY_ERA_PATH, "", (unsigned long long)era);
     return parts_settle(directory, name, terms);
@@ -435,8 +482,15 @@ int away_settle(const char *directory, uint8_t command_type, uint64_t forgotten)
     uint64_t *eras, erased;
     size_t n;
     int error = history_folder_split_end(directory);
-    if (error != 0 || (error = note_read(directory, NOTE_ERASED, SERIAL_UNKNOWN, &erased)) != 0 ||
-        (error = history_folder_eras(directory, &eras, &n)) != 0) {
+    if (error != 0) {
+        return error;
+    }
+    error = note_read(directory, NOTE_ERASED, SERIAL_UNKNOWN, &erased);
+    if (error != 0) {
+        return error;
+    }
+    error = history_folder_eras(directory, &eras, &n);
+    if (error != 0) {
         return error;
     }
     const uint64_t n_known = number_least(erased > forgotten ? erased - forgotten : 0, REPEATS_MAX);
@@ -445,5 +499,8 @@ int away_settle(const char *directory, uint8_t command_type, uint64_t forgotten)
         error = era_settle(directory, eras[i], terms);
     }
     free(eras);
-    return error == 0 ? parts_settle(directory, "", terms) : error;
+    if (error != 0) {
+        return error;
+    }
+    return parts_settle(directory, "", terms);
 }

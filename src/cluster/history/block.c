@@ -45,7 +45,10 @@ int block_put(struct block_writer *writer, const void *contents)
     memcpy(block + BLOCK_ROOM, &sum, sizeof(sum));
     writer->used += BLOCK_BYTES;
     writer->next++;
-    return writer->used == writer->capacity ? block_flush(writer) : 0;
+    if (writer->used == writer->capacity) {
+        return block_flush(writer);
+    }
+    return 0;
 }
 
 bool block_is_sound(const void *block, uint64_t volume, uint64_t number)

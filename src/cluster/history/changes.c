@@ -200,11 +200,12 @@ static size_t wanted_list(struct past *past, struct history_change *changes, siz
     size_t n_wanted = 0;
     for (struct history_change *change = changes; change < changes + n; change++) {
         if (change->existed && change->created != change->revision) {
-            ret_wanted[n_wanted++] = (struct wanted){
-                n > UNSORTED_MAX ? archive_revision_before(&past->archive, change->key,
-                                                           change->key_len, change->revision)
-                                 : 0,
-                change};
+            uint64_t revision = 0;
+            if (n > UNSORTED_MAX) {
+                revision = archive_revision_before(&past->archive, change->key, change->key_len,
+                                                   change->revision);
+            }
+            ret_wanted[n_wanted++] = (struct wanted){revision, change};
         }
     }
     qsort(ret_wanted, n_wanted, sizeof(*ret_wanted), wanted_compare);
@@ -218,12 +219,16 @@ static int wanted_find(struct past *past, struct history_changes *changes,
 {
     for (size_t i = 0; i < n; i++) {
         struct history_change *change = wanted[i].change;
-        const int error = *bytes >= PREVIOUS_BYTES_MAX
-                              ? 1
-                              : past_versions(past, change->key, change->key_len, change->revision,
-                                              false, previous_take, &change->previous);
-        if (error != 0 || (change->previous == NULL && has_surely_replaced(change))) {
-            return error != 0 ? error : 1;
+        if (*bytes >= PREVIOUS_BYTES_MAX) {
+            return 1;
+        }
+        const int error = past_versions(past, change->key, change->key_len, change->revision, false,
+                                        previous_take, &change->previous);
+        if (error != 0) {
+            return error;
+        }
+        if (change->previous == NULL && has_surely_replaced(change)) {
+            return 1;
         }
         *bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
         if (!may_hold(changes, held_bytes + *bytes)) {
@@ -245,11 +250,13 @@ static int previous_find(struct past *past, struct history_changes *changes, siz
         while (end < changes->n && all[end].revision == all[first].revision) {
             end++;
         }
-        error = first > 0 && bytes >= changes->bytes_max
-                    ? 1
-                    : wanted_find(past, changes, wanted,
-                                  wanted_list(past, all + first, end - first, wanted), held_bytes,
-                                  &bytes);
+        if (first > 0 && bytes >= changes->bytes_max) {
+            error = 1;
+        } else {
+            error = wanted_find(past, changes, wanted,
+                                wanted_list(past, all + first, end - first, wanted), held_bytes,
+                                &bytes);
+        }
         if (error > 0) {
             changes_end_before(changes, all[first].revision, all[first].revision + 1);
         }

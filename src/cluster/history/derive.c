@@ -83,7 +83,9 @@ int outcome_derive(struct archive *archive, const struct log_entry *entry,
     uint64_t revision = archive->writer.place.revision;
     int error = command_entry_decompress(archive->writer.decompressor, entry->payload, entry->bytes,
                                          &plain, &bytes);
-    error = error == 0 ? command_entry_decode(plain, bytes, &view) : error;
+    if (error == 0) {
+        error = command_entry_decode(plain, bytes, &view);
+    }
     if (error != 0) {
         return error == TIERS_NO_MEMORY ? -ENOMEM : -EBADMSG;
     }

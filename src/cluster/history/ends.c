@@ -138,7 +138,9 @@ static int ends_decode(struct ends *ends, const unsigned char *file, size_t n, u
             delete_note(&end, revision <= upto ? revision : 0);
         }
         end.unlisted = number_least(bytes_get_varint(&in), upto);
-        error = newest_of(&end) > 0 ? end_append(ends, end) : 0;
+        if (newest_of(&end) > 0) {
+            error = end_append(ends, end);
+        }
     }
     ends->after = after;
     ends->upto = in.failed || after >= upto ? 0 : upto;
@@ -167,7 +169,10 @@ static int ends_load(const struct past *past, struct ends *ends)
 {
     size_t n;
     const int error = ends_export(past, &ends->file, &n);
-    return error == 0 ? ends_decode(ends, ends->file, n, UINT64_MAX) : error;
+    if (error != 0) {
+        return error;
+    }
+    return ends_decode(ends, ends->file, n, UINT64_MAX);
 }
 
 static size_t bytes_of(const struct ends *ends)
@@ -222,8 +227,13 @@ static int ends_store(const char *directory, const struct ends *ends)
 int ends_import(const char *directory, const unsigned char *bytes, size_t n, uint64_t upto)
 {
     struct ends ends = {0};
-    int error = n <= ENDS_BYTES_MAX ? ends_decode(&ends, bytes, n, upto) : 0;
-    error = error == 0 && ends.upto > 0 ? ends_store(directory, &ends) : error;
+    if (n > ENDS_BYTES_MAX) {
+        return 0;
+    }
+    int error = ends_decode(&ends, bytes, n, upto);
+    if (error == 0 && ends.upto > 0) {
+        error = ends_store(directory, &ends);
+    }
     ends_free(&ends);
     return error;
 }
@@ -243,7 +253,9 @@ int ends_check(const struct past *past)
     unsigned char *file;
     size_t n;
     int error = ends_export(past, &file, &n);
-    error = error == 0 && past->ends_bytes > 0 && !is_sound(file, n) ? -EBADMSG : error;
+    if (error == 0 && past->ends_bytes > 0 && !is_sound(file, n)) {
+        error = -EBADMSG;
+    }
     free(file);
     return error;
 }
@@ -251,13 +263,15 @@ int ends_check(const struct past *past)
 int ends_remove(struct past *past)
 {
     const int folder = past->archive.folder;
-    const int error =
-        past->ends_bytes > 0 ? inventory_withdraw(past->archive.options.inventory) : 0;
+    if (past->ends_bytes == 0) {
+        return 0;
+    }
+    const int error = inventory_withdraw(past->archive.options.inventory);
     if (error != 0) {
         return error;
     }
-    if (past->ends_bytes > 0 && ((file_unlink(folder, HISTORY_ENDS_NAME) != 0 && errno != ENOENT) ||
-                                 file_sync(folder) != 0)) {
+    if ((file_unlink(folder, HISTORY_ENDS_NAME) != 0 && errno != ENOENT) ||
+        file_sync(folder) != 0) {
         return -errno;
     }
     past->ends_bytes = 0;

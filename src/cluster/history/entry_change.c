@@ -93,8 +93,11 @@ static int marks_extend(struct entry_reader *reader, size_t number)
         const unsigned char *next = cursor_set(reader, reader->n_marks - 1, &cursor);
         int error = 0;
         for (size_t i = 0; error == 0 && (!reader->is_puts || i < cursor.command.n_ops); i++) {
-            error = reader->is_puts ? outcome_next_put(&cursor.outcome, UINT64_MAX, &change.put)
-                                    : change_next(reader, &cursor, &change);
+            if (reader->is_puts) {
+                error = outcome_next_put(&cursor.outcome, UINT64_MAX, &change.put);
+            } else {
+                error = change_next(reader, &cursor, &change);
+            }
         }
         if (error == TIERS_CORRUPT) {
             return -EBADMSG;
@@ -189,7 +192,9 @@ static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64
         struct command_op op;
         command_view_next(&cursor.command, &op);
         struct entry_key *key = key_find(keys, op.key, op.key_len);
-        error = reader->is_puts ? outcome_next_put(&cursor.outcome, revision, &change.put) : 0;
+        if (reader->is_puts) {
+            error = outcome_next_put(&cursor.outcome, revision, &change.put);
+        }
         if (op.type == COMMAND_OP_DELETE_RANGE) {
             range_note(keys, &op, i);
         } else if (key != NULL && op.type == COMMAND_OP_DELETE) {
@@ -336,8 +341,11 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
     struct cursor cursor;
     struct entry_key key;
     int error = entry_load(reader, volume, row->position);
-    if (error != 0 || row->command / 2 >= reader->entry.count) {
-        return error != 0 ? error : -EBADMSG;
+    if (error != 0) {
+        return error;
+    }
+    if (row->command / 2 >= reader->entry.count) {
+        return -EBADMSG;
     }
     if (reader->n_marks == 0) { /* The reader has loaded another entry */
         table_drop(reader);
@@ -347,8 +355,11 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
     }
     (void)cursor_set(reader, row->command / 2, &cursor);
     error = key_get(reader, &cursor, row, &key);
-    if (error != 0 || (!deleted && key.put_op == NULL)) {
-        return error != 0 ? error : -EBADMSG;
+    if (error != 0) {
+        return error;
+    }
+    if (!deleted && key.put_op == NULL) {
+        return -EBADMSG;
     }
     *ret_change = (struct entry_change){
         .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},

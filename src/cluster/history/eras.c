@@ -34,7 +34,9 @@ static int era_remove(struct past **link)
     *link = era->past.older;
     int error = inventory_withdraw(era->past.archive.options.inventory);
     past_close(&era->past);
-    error = error == 0 ? history_folder_remove(era->directory) : error;
+    if (error == 0) {
+        error = history_folder_remove(era->directory);
+    }
     free(era);
     return error;
 }
@@ -45,7 +47,10 @@ static int smallest_remove(struct past *past)
     for (struct past **link = smallest; *link != NULL; link = &(*link)->older) {
         smallest = past_bytes(*link) <= past_bytes(*smallest) ? link : smallest;
     }
-    return *smallest != NULL ? era_remove(smallest) : 0;
+    if (*smallest != NULL) {
+        return era_remove(smallest);
+    }
+    return 0;
 }
 
 /* Opens a closed period, and inserts it into the list by its last revision. It is inserted even
@@ -82,7 +87,13 @@ int eras_adopt(struct past *past, uint64_t number)
         n++;
     }
     const int error = era_open(past, number);
-    return error == 0 && n >= PAST_ERAS_MAX ? smallest_remove(past) : error;
+    if (error != 0) {
+        return error;
+    }
+    if (n >= PAST_ERAS_MAX) {
+        return smallest_remove(past);
+    }
+    return 0;
 }
 
 /* Opens all periods. With `sets_aside`, first moves the present period's files into a new closed
@@ -93,14 +104,26 @@ static int all_open(struct past *past, const struct archive_options *options, bo
     uint64_t *numbers = NULL;
     size_t n = 0;
     *past = (struct past){.archive.folder = -1};
-    int error = sets_aside ? inventory_withdraw(options->inventory) : 0;
-    error = error == 0 && sets_aside ? history_folder_set_aside(options->directory) : error;
-    if (error != 0 ||
-        (error = away_settle(options->directory, options->command_type, forgotten)) != 0) {
+    int error;
+    if (sets_aside) {
+        error = inventory_withdraw(options->inventory);
+        if (error != 0) {
+            return error;
+        }
+        error = history_folder_set_aside(options->directory);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = away_settle(options->directory, options->command_type, forgotten);
+    if (error != 0) {
         return error;
     }
     error = past_open(past, options);
-    error = error == 0 ? history_folder_eras(options->directory, &numbers, &n) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = history_folder_eras(options->directory, &numbers, &n);
     for (size_t i = 0; i < n && error == 0; i++) {
         error = eras_adopt(past, numbers[i]);
     }
@@ -131,20 +154,38 @@ void eras_close(struct past *past)
 int eras_restart(struct past *past, const struct history_place *place)
 {
     const bool has_begun = past->archive.writer.place.index != 0 || past->older != NULL;
-    int error = has_begun ? away_disown(past->archive.options.directory) : 0;
+    int error = 0;
+    if (has_begun) {
+        error = away_disown(past->archive.options.directory);
+    }
     while (error == 0 && past->older != NULL) {
         error = era_remove(&past->older);
     }
-    return error == 0 ? past_restart(past, place) : error;
+    if (error != 0) {
+        return error;
+    }
+    return past_restart(past, place);
 }
 
 /* Finishes the period's unfinished volumes, so that their indexes need no memory. */
 static int volumes_finish(struct past *past)
 {
-    int error = past->archive.writer.rows.n > 0 ? archive_finish(&past->archive) : 0;
-    error = error == 0 ? shelf_sync(&past->replaced, true) : error;
-    error = error == 0 ? shelf_sync(past->origins.kept, true) : error;
-    return error == 0 ? shelf_sync(past->quiet.kept, true) : error;
+    int error = 0;
+    if (past->archive.writer.rows.n > 0) {
+        error = archive_finish(&past->archive);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = shelf_sync(&past->replaced, true);
+    if (error != 0) {
+        return error;
+    }
+    error = shelf_sync(past->origins.kept, true);
+    if (error != 0) {
+        return error;
+    }
+    return shelf_sync(past->quiet.kept, true);
 }
 
 int eras_skip(struct past *past, const struct history_place *place)
@@ -162,7 +203,10 @@ int eras_skip(struct past *past, const struct history_place *place)
         }
         past->tiers = tiers;
     }
-    return error == 0 ? past_restart(past, place) : error;
+    if (error != 0) {
+        return error;
+    }
+    return past_restart(past, place);
 }
 
 uint64_t eras_bytes(const struct past *past)
@@ -182,7 +226,10 @@ static int space_make(struct past *past)
     while ((*link)->older != NULL) {
         link = &(*link)->older;
     }
-    return (*link)->archive.n_volumes > 0 ? past_give_up_oldest(*link) : era_remove(link);
+    if ((*link)->archive.n_volumes > 0) {
+        return past_give_up_oldest(*link);
+    }
+    return era_remove(link);
 }
 
 /* Whether another closed period, such as a copy from a member, has all changes and replaced
@@ -203,11 +250,21 @@ static bool is_covered(const struct past *past, const struct past *era)
 static int era_trim(const struct past *past, struct past *era, uint64_t now_ms)
 {
     uint64_t unused;
-    int error =
-        is_covered(past, era) ? archive_remove_oldest(&era->archive, era->archive.n_volumes) : 0;
-    error = error == 0 ? past_trim(era, now_ms, UINT64_MAX, &unused) : error;
-    return error == 0 && era->archive.n_volumes == 0 ? shelf_expire(&era->replaced, UINT64_MAX)
-                                                     : error;
+    int error = 0;
+    if (is_covered(past, era)) {
+        error = archive_remove_oldest(&era->archive, era->archive.n_volumes);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = past_trim(era, now_ms, UINT64_MAX, &unused);
+    if (error != 0) {
+        return error;
+    }
+    if (era->archive.n_volumes == 0) {
+        return shelf_expire(&era->replaced, UINT64_MAX);
+    }
+    return 0;
 }
 
 /* Trims each closed period to the room that the newer ones leave, and deletes those that hold
@@ -247,6 +304,11 @@ int eras_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     if (is_short && eras_bytes(past) > past->least_bytes) {
         return space_make(past);
     }
-    const int error = is_short ? 0 : older_trim(past, now_ms);
-    return error == 0 ? past_trim(past, now_ms, horizon, ret_wanted) : error;
+    if (!is_short) {
+        const int error = older_trim(past, now_ms);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return past_trim(past, now_ms, horizon, ret_wanted);
 }

@@ -30,9 +30,10 @@ static int done_note(struct erasing *erasing, const struct past *present, uint64
 
 int erasing_restart(struct erasing *erasing, const struct past *present)
 {
-    return erasing->done > erasing->waiting.serial
-               ? done_note(erasing, present, erasing->waiting.serial)
-               : 0;
+    if (erasing->done > erasing->waiting.serial) {
+        return done_note(erasing, present, erasing->waiting.serial);
+    }
+    return 0;
 }
 
 /* Returns the serial of the last erasure for which the journal has all preceding entries. */
@@ -121,7 +122,9 @@ static int pass_begin(struct erasing *erasing, struct past *present)
     for (struct past *past = present; past != NULL && error == 0; past = past->older) {
         const uint64_t all = erasing->waiting.all_revision, end = past_end(past);
         error = past_sync(past);
-        error = error == 0 ? past_lack(past, all < end ? all : end) : error;
+        if (error == 0) {
+            error = past_lack(past, all < end ? all : end);
+        }
     }
     for (struct past_volume at = {0}; past_volume_next(present, &at);) {
         at.volume->sweep = VOLUME_SUSPECT;
@@ -139,16 +142,26 @@ static int damage_remove(struct past_volume suspect)
     log_warning("the history gives up old versions to carry out an erasure: a file is damaged",
                 LOG_TEXT("directory", archive->options.directory));
     archive->has_lost = true;
-    const int error = n > archive->n_volumes ? archive_restart(archive, &place)
-                                             : archive_remove_oldest(archive, n);
-    return error == 0 ? past_lack(suspect.past, past_end(suspect.past)) : error;
+    int error;
+    if (n > archive->n_volumes) {
+        error = archive_restart(archive, &place);
+    } else {
+        error = archive_remove_oldest(archive, n);
+    }
+    if (error != 0) {
+        return error;
+    }
+    return past_lack(suspect.past, past_end(suspect.past));
 }
 
 int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_ms)
 {
     struct past_volume suspect;
     bool waits = false;
-    int error = erasing_begins(erasing, present) ? pass_begin(erasing, present) : 0;
+    int error = 0;
+    if (erasing_begins(erasing, present)) {
+        error = pass_begin(erasing, present);
+    }
     while (error == 0 && suspect_find(erasing, present, &suspect, &waits)) {
         /* Finish a damaged volume before the rewrite, which needs its index on disk. */
         if (suspect.volume->health >= VOLUME_DAMAGED && suspect.i == suspect.archive->n_volumes) {
@@ -161,8 +174,11 @@ int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_m
             return ERASING_UNREAD;
         }
         erasing->pause_ms = suspect.volume->sweep == VOLUME_CLEAN ? 0 : erasing->pause_ms;
-        if (error == -ENOSPC || (error == -EBADMSG && present->is_marked)) {
-            return error == -ENOSPC ? ERASING_NO_ROOM : damage_remove(suspect);
+        if (error == -ENOSPC) {
+            return ERASING_NO_ROOM;
+        }
+        if (error == -EBADMSG && present->is_marked) {
+            return damage_remove(suspect);
         }
         if (clock_now_ms() >= until_ms || suspect.volume->health == VOLUME_DAMAGED) {
             return error;
@@ -173,7 +189,13 @@ int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_m
         return error;
     }
     present->is_marked = false;
+    if (error != 0) {
+        return error;
+    }
     /* Sync first, so that no restart adds entries from before the erasure again. */
-    error = error == 0 ? archive_sync(&present->archive) : error;
-    return error == 0 ? done_note(erasing, present, erasing->pass) : error;
+    error = archive_sync(&present->archive);
+    if (error != 0) {
+        return error;
+    }
+    return done_note(erasing, present, erasing->pass);
 }

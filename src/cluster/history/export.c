@@ -94,7 +94,10 @@ static int position_find(struct archive *archive, size_t i, uint64_t revision,
         return 0;
     }
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    int error = revision > volume->tree.revision ? tree_seek(&cursor, "", 0, UINT64_MAX) : -ENOENT;
+    if (revision <= volume->tree.revision) {
+        return 0;
+    }
+    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
     for (; error == 0; error = tree_next(&cursor)) {
         if (cursor.row.revision <= revision && cursor.row.position > *ret_position) {
             *ret_position = cursor.row.position;
@@ -115,8 +118,9 @@ static int entry_put(struct piece *piece, struct archive *archive, const struct 
     if (swept != NULL) {
         entry[1] = (struct log_entry){.payload = swept, .bytes = reader->plain_bytes};
     }
-    error =
-        error == 0 ? record_put(piece, COPY_ENTRY, entry[0].bytes, entry[1].bytes, entry) : error;
+    if (error == 0) {
+        error = record_put(piece, COPY_ENTRY, entry[0].bytes, entry[1].bytes, entry);
+    }
     free(swept);
     return error;
 }
@@ -146,15 +150,19 @@ static int volume_send(struct piece *piece, struct archive *archive, size_t i, u
             if (revision > upto) {
                 return 1;
             }
-            error = revision > *after
-                        ? entry_put(piece, archive, volume, piece->cursor.step > 1, *after)
-                        : 0;
+            if (revision > *after) {
+                error = entry_put(piece, archive, volume, piece->cursor.step > 1, *after);
+            }
             *after = revision;
         }
     }
-    return error == 0 && *after == volume->last_revision
-               ? record_put(piece, COPY_VOLUME, 0, 0, NULL)
-               : error;
+    if (error != 0) {
+        return error;
+    }
+    if (*after == volume->last_revision) {
+        return record_put(piece, COPY_VOLUME, 0, 0, NULL);
+    }
+    return 0;
 }
 
 static int archive_send(struct piece *piece, struct archive *archive, uint64_t upto)
@@ -166,11 +174,13 @@ static int archive_send(struct piece *piece, struct archive *archive, uint64_t u
         if (volume->last_revision > *after && volume->last_revision > volume->tree.revision) {
             *after = volume->tree.revision > *after ? volume->tree.revision : *after;
             error = archive_volume_use(archive, i);
-            error = error == 0 ? volume_send(piece, archive, i, upto) : error;
+            if (error == 0) {
+                error = volume_send(piece, archive, i, upto);
+            }
             /* The receiver should retry if the damage is still being repaired. */
-            error = volume_is_damage(volume_doubt(volume, error)) && volume->health != VOLUME_LOST
-                        ? -EAGAIN
-                        : error;
+            if (volume_is_damage(volume_doubt(volume, error)) && volume->health != VOLUME_LOST) {
+                error = -EAGAIN;
+            }
             archive_volume_leave(archive, i);
         }
     }
@@ -238,7 +248,9 @@ static int shelf_send(struct piece *piece, enum history_part part, struct past *
     if (archive != NULL && (part != PART_REPLACED || cursor->end > cursor->begin)) {
         const bool is_other = part == PART_QUIET_OTHER || part == PART_ORIGINS_OTHER;
         error = record_put(piece, COPY_PART, is_other ? part - 1 : part, 0, NULL);
-        error = error == 0 ? archive_send(piece, archive, UINT64_MAX) : error;
+        if (error == 0) {
+            error = archive_send(piece, archive, UINT64_MAX);
+        }
     }
     if (!is_full(piece)) {
         cursor->step++;
@@ -253,13 +265,20 @@ static int ends_send(struct piece *piece)
     unsigned char *bytes;
     size_t n;
     int error = ends_export(piece->run[piece->n - 1], &bytes, &n);
-    if (error == 0 && n > 0 && (error = record_put(piece, COPY_ENDS, n, 0, NULL)) == 0) {
-        error = array_reserve(&copy->bytes, &piece->capacity, copy->n + n) ? 0 : -ENOMEM;
+    if (error != 0 || n == 0) {
+        goto done;
     }
-    if (error == 0 && n > 0) {
-        memcpy(copy->bytes + copy->n, bytes, n);
-        copy->n += n;
+    error = record_put(piece, COPY_ENDS, n, 0, NULL);
+    if (error != 0) {
+        goto done;
     }
+    if (!array_reserve(&copy->bytes, &piece->capacity, copy->n + n)) {
+        error = -ENOMEM;
+        goto done;
+    }
+    memcpy(copy->bytes + copy->n, bytes, n);
+    copy->n += n;
+done:
     free(bytes);
     return error;
 }
@@ -295,8 +314,10 @@ static int run_send(struct piece *piece)
         /* Each period has one store of replaced versions, two of quiet keys, and two of authorship.
          */
         const uint64_t shelf = cursor->step - 2;
-        if (cursor->step < 2) {
-            error = cursor->step == 0 ? run_begin(piece) : changes_send(piece);
+        if (cursor->step == 0) {
+            error = run_begin(piece);
+        } else if (cursor->step == 1) {
+            error = changes_send(piece);
         } else if (shelf < n) {
             error = shelf_send(piece, PART_REPLACED, piece->run[n - 1 - shelf]);
         } else if (shelf < 3 * n) {
@@ -307,7 +328,10 @@ static int run_send(struct piece *piece)
                                piece->run[n - 1 - (shelf - 3 * n) / 2]);
         } else {
             error = ends_send(piece);
-            return error == 0 ? run_end(piece) : error;
+            if (error != 0) {
+                return error;
+            }
+            return run_end(piece);
         }
     }
     return error;
@@ -367,9 +391,9 @@ static int patches_send(struct piece *piece, struct past_volume at)
         const uint64_t before = revision;
         error = volume_doubt(at.volume, entry_load(reader, at.volume, position));
         if (error != 0) {
-            error = volume_is_damage(error)
-                        ? entry_hole_skip(reader, at.volume, false, &position, &revision)
-                        : error;
+            if (volume_is_damage(error)) {
+                error = entry_hole_skip(reader, at.volume, false, &position, &revision);
+            }
             continue;
         }
         position = reader->end;
@@ -379,7 +403,9 @@ static int patches_send(struct piece *piece, struct past_volume at)
             *misses |= before > *after;
             *after = revision;
             error = record_put(piece, COPY_RUN, before, 0, NULL);
-            error = error == 0 ? entry_put(piece, at.archive, at.volume, false, before) : error;
+            if (error == 0) {
+                error = entry_put(piece, at.archive, at.volume, false, before);
+            }
         }
     }
     if (!is_full(piece) && *after < piece->copy->upto && *after < at.volume->last_revision) {
@@ -407,7 +433,9 @@ static int patches_export(struct piece *piece)
     }
     if (first.volume != NULL) {
         error = archive_volume_use(first.archive, first.i);
-        error = error == 0 ? patches_send(piece, first) : error;
+        if (error == 0) {
+            error = patches_send(piece, first);
+        }
         archive_volume_leave(first.archive, first.i);
     }
     copy->cursor[2] |= first.volume == NULL;
@@ -429,7 +457,10 @@ static int copy_export(struct piece *piece, uint64_t source)
     }
     run_find(piece, piece->present);
     piece->copy->is_last = piece->n == 0;
-    const int error = piece->n > 0 ? run_send(piece) : 0;
+    int error = 0;
+    if (piece->n > 0) {
+        error = run_send(piece);
+    }
     for (size_t i = 0; i < piece->n; i++) {
         piece->run[i]->copied_until_ms =
             piece->cursor.step >= 2 + piece->n ? clock_now_ms() + HOLD_MS : 0;
@@ -445,8 +476,12 @@ int history_export(struct past *present, uint64_t source, struct history_copy *c
     struct piece piece = {.copy = copy, .present = present};
     copy->bytes = NULL;
     copy->n = 0;
-    const int error = copy->cursor[0] == HISTORY_CURSOR_PATCHES ? patches_export(&piece)
-                                                                : copy_export(&piece, source);
+    int error;
+    if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
+        error = patches_export(&piece);
+    } else {
+        error = copy_export(&piece, source);
+    }
     if (error != 0) {
         free(copy->bytes);
         copy->bytes = NULL;

@@ -93,17 +93,23 @@ static int volumes_move(const char *from, const char *to)
     uint64_t *numbers;
     size_t n;
     int error = history_folder_list(from, VOLUME_SUFFIX, &numbers, &n);
-    if (error == 0) {
-        error = numbers_move(from, to, numbers, n);
+    if (error != 0) {
+        goto done;
     }
-    free(numbers);
-    if (error == 0 && access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
+    error = numbers_move(from, to, numbers, n);
+    if (error != 0) {
+        goto done;
+    }
+    if (access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
         file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_ENDS_NAME, to)) != 0) {
         error = -errno;
+        goto done;
     }
-    if (error == 0 && (file_sync(folder) != 0 || file_path_sync(from) != 0)) {
+    if (file_sync(folder) != 0 || file_path_sync(from) != 0) {
         error = -errno;
     }
+done:
+    free(numbers);
     close(folder);
     return error;
 }
@@ -131,8 +137,16 @@ int history_folder_set_aside(const char *directory)
                              PATH_MAKE(to, "%s" NEXT "%s", directory, history_parts[i]));
     }
     const char *next = PATH_MAKE(to, "%s" NEXT, directory);
-    error = error == 0 && lacks != 0 ? note_write(next, NOTE_LACKS, lacks) : error;
-    return error == 0 ? history_folder_publish(directory, next, &number) : error;
+    if (error != 0) {
+        return error;
+    }
+    if (lacks != 0) {
+        error = note_write(next, NOTE_LACKS, lacks);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return history_folder_publish(directory, next, &number);
 }
 
 int history_folder_split_end(const char *directory)
@@ -143,8 +157,10 @@ int history_folder_split_end(const char *directory)
     if (n <= 0) {
         return n == 0 ? 0 : -errno;
     }
-    return file_path_sync(draft) == 0 ? history_folder_publish(directory, draft, &(uint64_t){0})
-                                      : -errno;
+    if (file_path_sync(draft) != 0) {
+        return -errno;
+    }
+    return history_folder_publish(directory, draft, &(uint64_t){0});
 }
 
 /* Moves journal volumes into a new closed period. That period is recorded as incomplete, because it
@@ -198,7 +214,9 @@ int history_folder_remove(const char *directory)
     uint64_t *eras;
     size_t n;
     int error = history_folder_eras(directory, &eras, &n);
-    error = error == 0 ? inventory_withdraw(&(struct inventory){.directory = directory}) : error;
+    if (error == 0) {
+        error = inventory_withdraw(&(struct inventory){.directory = directory});
+    }
     for (size_t i = 0; i < n && error == 0; i++) {
         error =
             past_remove(PATH_MAKE(path, HISTORY_ERA_PATH, directory, (unsigned long long)eras[i]));
@@ -208,6 +226,12 @@ int history_folder_remove(const char *directory)
     for (size_t i = 0; i < sizeof(drafts) / sizeof(*drafts) && error == 0; i++) {
         error = past_remove(PATH_MAKE(path, "%s%s", directory, drafts[i]));
     }
-    error = error == 0 ? past_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory)) : error;
-    return error == 0 ? past_remove(directory) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = past_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory));
+    if (error != 0) {
+        return error;
+    }
+    return past_remove(directory);
 }

@@ -55,7 +55,9 @@ int found_collect_few(struct found *found, const struct volume *volume,
         if (cursor.row.revision > after && cursor.row.revision < before) {
             error = found_add(found, &cursor.row);
         }
-        error = error == 0 ? tree_next(&cursor) : error;
+        if (error == 0) {
+            error = tree_next(&cursor);
+        }
     }
     return error == -ENOENT ? 0 : error;
 }

@@ -59,15 +59,19 @@ static int promises_reduce(struct past *past, const struct inventory_gap *gap)
 {
     const char *name = gap->row.name;
     const bool is_archive = name[0] == '\0';
-    const int error = is_archive || strcmp(name, history_parts[PART_REPLACED]) == 0 ||
-                              strcmp(name, "/" NOTE_LACKS) == 0
-                          ? past_lack(past, past_end(past))
-                          : 0;
+    int error = 0;
+    if (is_archive || strcmp(name, history_parts[PART_REPLACED]) == 0 ||
+        strcmp(name, "/" NOTE_LACKS) == 0) {
+        error = past_lack(past, past_end(past));
+    }
     if (!is_archive || !gap->has_last || past->resumes == 0) {
         return error;
     }
     past->resumes = 0;
-    return error == 0 ? note_write(past->archive.options.directory, NOTE_RESUMES, 0) : error;
+    if (error != 0) {
+        return error;
+    }
+    return note_write(past->archive.options.directory, NOTE_RESUMES, 0);
 }
 
 /* Logs and counts the missing files of one inventory row. Asks for a copy of the history, unless
@@ -95,7 +99,10 @@ static int gap_tell(struct healing *healing, struct past *present, const struct 
         return 0;
     }
     copy_want(healing, present, directory);
-    const int error = past != NULL ? promises_reduce(past, gap) : 0;
+    if (past == NULL) {
+        return 0;
+    }
+    const int error = promises_reduce(past, gap);
     /* A full disk is no failure here: a trim makes room, and the scrubber writes the numbers later.
      */
     return error == -ENOSPC ? 0 : error;
@@ -110,18 +117,28 @@ int healing_open(struct healing *healing, struct past *present,
     for (size_t i = 0; i < missing.n && error == 0; i++) {
         error = away_mark(options->directory, &missing.gaps[i].row);
     }
-    error = error == 0 ? eras_open(present, options) : error;
-    if (error == 0 && missing.is_damaged) {
+    if (error != 0) {
+        return error;
+    }
+    error = eras_open(present, options);
+    if (error != 0) {
+        return error;
+    }
+    if (missing.is_damaged) {
         damage_tell(healing, options->directory, HISTORY_INVENTORY_NAME);
     }
     for (size_t i = 0; i < missing.n && error == 0; i++) {
         error = gap_tell(healing, present, &missing.gaps[i]);
     }
+    if (error != 0) {
+        return error;
+    }
     /* Delete the inventory, so that each finding counts once even if a failing history is reopened
      * many times. */
-    return error == 0 && (missing.n > 0 || missing.is_damaged)
-               ? inventory_withdraw(options->inventory)
-               : error;
+    if (missing.n > 0 || missing.is_damaged) {
+        return inventory_withdraw(options->inventory);
+    }
+    return 0;
 }
 
 /* Reports that a folder's newest volume was cut at damage, or that the folder has lost volumes.
@@ -142,7 +159,10 @@ static int folder_survey(struct healing *healing, const struct past *present,
     archive->has_lost = false;
     /* A loss from a volume known as damaged is counted already. */
     healing->damages_total += healing->n_volumes == 0;
-    return at->part <= PART_REPLACED ? past_lack(at->past, past_end(at->past)) : 0;
+    if (at->part <= PART_REPLACED) {
+        return past_lack(at->past, past_end(at->past));
+    }
+    return 0;
 }
 
 int healing_survey(struct healing *healing, struct past *present, uint64_t now_ms)
@@ -164,7 +184,9 @@ int healing_survey(struct healing *healing, struct past *present, uint64_t now_m
         healing->has_doubt |= volume->health == VOLUME_DOUBTED;
         lost = volume->lost > lost ? volume->lost : lost;
         begin = number_least(begin, archive_begin(&at.past->archive));
-        error = at.i == at.archive->n_volumes ? folder_survey(healing, present, &at) : 0;
+        if (at.i == at.archive->n_volumes) {
+            error = folder_survey(healing, present, &at);
+        }
     }
     if (lost > present->lost) {
         log_error("changes of the history are lost unless a member that has them comes back",
@@ -219,10 +241,14 @@ int healing_files_check(struct healing *healing, struct past *present)
             healing->wants_copy = true;
             error = ends_remove(past);
         }
-        error =
-            error == 0 ? healing_note_check(healing, directory, NOTE_LACKS, past->lacks) : error;
-        error = error == 0 ? healing_note_check(healing, directory, NOTE_RESUMES, past->resumes)
-                           : error;
+        if (error != 0) {
+            return error;
+        }
+        error = healing_note_check(healing, directory, NOTE_LACKS, past->lacks);
+        if (error != 0) {
+            return error;
+        }
+        error = healing_note_check(healing, directory, NOTE_RESUMES, past->resumes);
     }
     return error;
 }

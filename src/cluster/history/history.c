@@ -158,7 +158,10 @@ uint64_t history_progress(const struct history *history)
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed)
 {
-    struct told_outcome *told = outcome != NULL ? told_outcome_new(index, outcome, bytes) : NULL;
+    struct told_outcome *told = NULL;
+    if (outcome != NULL) {
+        told = told_outcome_new(index, outcome, bytes);
+    }
     thread_lock(&history->thread);
     if (told != NULL && outcome_queue_add(&history->outcomes, told, needed)) {
         told = NULL;
@@ -200,7 +203,9 @@ uint64_t history_needs(struct history *history)
     /* Drop outcomes that are stored already: after a crash the log replays such entries. */
     free(outcome_queue_take(&history->outcomes, atomic_load(&history->durable)));
     first = atomic_load(&history->unsynced_told);
-    first = first != 0 ? first : outcome_queue_first_index(&history->outcomes);
+    if (first == 0) {
+        first = outcome_queue_first_index(&history->outcomes);
+    }
     thread_unlock(&history->thread);
     return first;
 }

@@ -51,13 +51,19 @@ static int part_open(struct taking *taking, enum history_part part, uint64_t rev
     import->is_open = true;
     import->part = part;
     const int error = archive_open(&import->archive, &options);
-    return error == 0 ? archive_restart(&import->archive, &place) : error;
+    if (error != 0) {
+        return error;
+    }
+    return archive_restart(&import->archive, &place);
 }
 
 static int volume_end(struct history_import *import)
 {
     struct archive *archive = &import->archive;
-    int error = archive->writer.volume.entries_end > VOLUME_FIRST ? archive_finish(archive) : 0;
+    int error = 0;
+    if (archive->writer.volume.entries_end > VOLUME_FIRST) {
+        error = archive_finish(archive);
+    }
     while (error == 0 && archive->n_volumes > 1 &&
            archive_bytes(archive) / EXCESS_MAX > archive->options.bytes_max) {
         import->lacks |= import->part <= PART_REPLACED;
@@ -87,11 +93,23 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
     if (in->failed) {
         return -EBADMSG;
     }
-    const int error = outcome_bytes > 0 ? archive_add(archive, archive->writer.place.index + 1,
-                                                      &entry, outcome, outcome_bytes)
-                                        : archive_add_puts(archive, &entry);
-    return error == -ENODATA || (error == 0 && archive->writer.place.revision <= before) ? -EBADMSG
-                                                                                         : error;
+    int error;
+    if (outcome_bytes > 0) {
+        error =
+            archive_add(archive, archive->writer.place.index + 1, &entry, outcome, outcome_bytes);
+    } else {
+        error = archive_add_puts(archive, &entry);
+    }
+    if (error == -ENODATA) {
+        return -EBADMSG;
+    }
+    if (error != 0) {
+        return error;
+    }
+    if (archive->writer.place.revision <= before) {
+        return -EBADMSG;
+    }
+    return 0;
 }
 
 /* Stores the summary of deletes, up to the run's last revision. After a restore, the source's later
@@ -102,19 +120,30 @@ static int ends_take(const struct taking *taking, struct bytes_reader *in, uint6
     const unsigned char *bytes = bytes_take(in, n);
     const uint64_t end =
         import->part == PART_ARCHIVE ? import->archive.writer.place.revision : import->end;
-    return in->failed ? -EBADMSG : ends_import(taking->folder, bytes, (size_t)n, end);
+    if (in->failed) {
+        return -EBADMSG;
+    }
+    return ends_import(taking->folder, bytes, (size_t)n, end);
 }
 
 static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, uint64_t *ret_era)
 {
     struct history_import *import = taking->import;
     int error = part_close(import);
-    if (error == 0) {
-        error = note_write(taking->folder, NOTE_LACKS, import->lacks ? import->end : complete);
+    if (error != 0) {
+        return error;
     }
-    error = error == 0 && resumes != 0 ? note_write(taking->folder, NOTE_RESUMES, resumes) : error;
-    return error == 0 ? history_folder_publish(taking->options->directory, taking->folder, ret_era)
-                      : error;
+    error = note_write(taking->folder, NOTE_LACKS, import->lacks ? import->end : complete);
+    if (error != 0) {
+        return error;
+    }
+    if (resumes != 0) {
+        error = note_write(taking->folder, NOTE_RESUMES, resumes);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return history_folder_publish(taking->options->directory, taking->folder, ret_era);
 }
 
 /* Decodes one record, and applies it to the draft folder. */
@@ -130,7 +159,10 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
     switch (kind) {
     case COPY_RUN:
         error = history_import_drop(import, taking->options->directory);
-        return error == 0 ? part_open(taking, PART_ARCHIVE, first) : error;
+        if (error != 0) {
+            return error;
+        }
+        return part_open(taking, PART_ARCHIVE, first);
     case COPY_ENTRY:
         return entry_take(&import->archive, in, first, second);
     case COPY_VOLUME:
@@ -139,13 +171,21 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
         if (first < import->part || first >= HISTORY_PARTS) {
             return -EBADMSG;
         }
-        error = first > import->part ? part_close(import) : 0;
-        return error == 0 && !import->is_open ? part_open(taking, (enum history_part)first, 0)
-                                              : error;
+        if (first == import->part) {
+            return 0;
+        }
+        error = part_close(import);
+        if (error != 0) {
+            return error;
+        }
+        return part_open(taking, (enum history_part)first, 0);
     case COPY_ENDS:
         return ends_take(taking, in, first);
     case COPY_END:
-        return bytes_left(in) == 0 ? run_end(taking, first, second, ret_era) : -EBADMSG;
+        if (bytes_left(in) != 0) {
+            return -EBADMSG;
+        }
+        return run_end(taking, first, second, ret_era);
     default:
         return -EBADMSG;
     }
@@ -157,10 +197,12 @@ int history_import_take(struct history_import *import, const struct archive_opti
 {
     struct taking taking = {import, options, owner, ""};
     struct bytes_reader in = bytes_reader_of(bytes, n);
-    int error = n == 0                              ? 0
-                : bytes_get(&in, 8) != COPY_MAGIC   ? -EBADMSG
-                : bytes_get(&in, 1) != COPY_VERSION ? -EPROTO
-                                                    : 0;
+    int error = 0;
+    if (n > 0 && bytes_get(&in, 8) != COPY_MAGIC) {
+        error = -EBADMSG;
+    } else if (n > 0 && bytes_get(&in, 1) != COPY_VERSION) {
+        error = -EPROTO;
+    }
     snprintf(taking.folder, sizeof(taking.folder), HISTORY_COPY_PATH, options->directory);
     *ret_era = 0;
     while (error == 0 && bytes_left(&in) > 0) {

@@ -44,7 +44,11 @@ static void begin_anew(struct history *history)
     }
     int error = history_wanted_note(history, from->revision);
     if (error == 0) {
-        error = stays ? eras_skip(&history->past, from) : history_all_forget(history, from);
+        if (stays) {
+            error = eras_skip(&history->past, from);
+        } else {
+            error = history_all_forget(history, from);
+        }
     }
     news->begin = history->lost = false;
     atomic_store(&history->log_error, 0);
@@ -81,9 +85,12 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     history->unsynced_bytes += entry->bytes;
     struct archive *archive = &history->past.archive;
     const void *known = outline != NULL ? outline->outcome : NULL;
-    const int error = told != NULL ? archive_add_outlined(archive, index, entry, known,
-                                                          told->outcome, told->bytes)
-                                   : archive_add(archive, index, entry, NULL, 0);
+    int error;
+    if (told != NULL) {
+        error = archive_add_outlined(archive, index, entry, known, told->outcome, told->bytes);
+    } else {
+        error = archive_add(archive, index, entry, NULL, 0);
+    }
     free(outline);
     if (told != NULL && !outcome_queue_add(&history->taken, told, false)) {
         free(told);
@@ -119,7 +126,9 @@ static int entries_add(struct history *history, const struct log_entry *entries,
         error = entry_add(history, place->index + 1, &entries[i]);
     }
     struct past *past = &history->past;
-    error = error == 0 ? past_lack(past, past->archive.guessed) : error;
+    if (error == 0) {
+        error = past_lack(past, past->archive.guessed);
+    }
     bool differs = error == 0 && place->index == news->applied && place->revision != news->revision;
     /* A replay on a damaged index may skip revisions (state/machine/doubts.h). The history then has
      * a gap, but is not wrong. */
@@ -149,7 +158,10 @@ static int restart_follow(struct history *history, struct restart restart)
         return 0;
     }
     const int error = history_all_forget(history, &place);
-    return error == 0 ? history_horizon_follow(history) : error;
+    if (error != 0) {
+        return error;
+    }
+    return history_horizon_follow(history);
 }
 
 /* Adds the next batch of offered entries, and schedules a trim. The batch ends at the entry of a
@@ -178,7 +190,9 @@ static void piece_read(struct history *history)
     if (error == 0) {
         error = entries_add(history, entries, n);
     }
-    error = error == 0 ? restart_follow(history, restart) : error;
+    if (error == 0) {
+        error = restart_follow(history, restart);
+    }
     const bool has_grown = past_bytes(&history->past) > history->bytes_trimmed + TRIM_BYTES;
     uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
     history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;

@@ -28,9 +28,10 @@ static int piece_import(struct history *history, const struct history_copy *copy
     uint64_t era = 0;
     if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
         /* Pending erasures are applied to patches when these are used. */
-        return erasing->patches.state == PATCHES_WANTED && copy->erased >= erasing->done
-                   ? patches_take(&erasing->patches, &past->archive, copy->bytes, copy->n)
-                   : -EAGAIN;
+        if (erasing->patches.state == PATCHES_WANTED && copy->erased >= erasing->done) {
+            return patches_take(&erasing->patches, &past->archive, copy->bytes, copy->n);
+        }
+        return -EAGAIN;
     }
     if (erasing->waiting.all_serial != 0 || copy->erased < erasing_covered(erasing, past) ||
         past->archive.writer.place.index == 0) {
@@ -39,9 +40,12 @@ static int piece_import(struct history *history, const struct history_copy *copy
     const int error = history_import_take(&history->import, &past->archive.options,
                                           &past->archive.writer.place, copy->bytes, copy->n, &era);
     if (error == 0 && era != 0) {
-        const int adopted = eras_adopt(past, era);
+        int adopt_error = eras_adopt(past, era);
         history->has_adopted = true;
-        history_settle(history, adopted == 0 ? history_trim(history) : adopted);
+        if (adopt_error == 0) {
+            adopt_error = history_trim(history);
+        }
+        history_settle(history, adopt_error);
     }
     return error != 0 ? error : history->trouble;
 }
@@ -52,11 +56,12 @@ static int piece_import(struct history *history, const struct history_copy *copy
 static int piece_export(struct history *history, struct history_copy *copy)
 {
     const uint64_t upto = number_least(copy->upto, past_end(&history->past));
-    return history->erasing.waiting.all_serial != 0 ||
-                   (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
-                    !kept_fetch_hurry(&history->fetch, &history->past, upto))
-               ? -EAGAIN
-               : history_export(&history->past, history->source, copy);
+    if (history->erasing.waiting.all_serial != 0 ||
+        (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
+         !kept_fetch_hurry(&history->fetch, &history->past, upto))) {
+        return -EAGAIN;
+    }
+    return history_export(&history->past, history->source, copy);
 }
 
 /* Returns the revision of the key's present version in the engine, or 0 if it is absent or
@@ -71,23 +76,35 @@ static uint64_t present_find(struct history *history, const struct history_query
     return is_found ? meta.mod_revision : 0;
 }
 
-static void answer(struct history *history, struct history_query *query)
+static int query_run(struct history *history, struct history_query *query)
 {
     struct past *past = &history->past;
-    int error = history->trouble;
-    /* query_find has checked this. */
-    assert(error != 0 || query->index <= past->archive.writer.place.index);
-    if (error == 0 && query->copy != NULL) {
-        error = query->copy->is_import ? piece_import(history, query->copy)
-                                       : piece_export(history, query->copy);
-    } else if (error == 0 && query->changes != NULL) {
-        error = query->changes->back != NULL
-                    ? history_revisions_find(past, query->changes, query->before)
-                    : history_changes_find(past, query->changes, query->before);
-    } else if (error == 0) {
-        error = history_versions_find(past, query);
-        query->versions.present = query->asks_engine ? present_find(history, query) : 0;
+    if (history->trouble != 0) {
+        return history->trouble;
     }
+    assert(query->index <= past->archive.writer.place.index); /* query_find has checked this */
+    if (query->copy != NULL && query->copy->is_import) {
+        return piece_import(history, query->copy);
+    }
+    if (query->copy != NULL) {
+        return piece_export(history, query->copy);
+    }
+    if (query->changes != NULL && query->changes->back != NULL) {
+        return history_revisions_find(past, query->changes, query->before);
+    }
+    if (query->changes != NULL) {
+        return history_changes_find(past, query->changes, query->before);
+    }
+    const int error = history_versions_find(past, query);
+    if (query->asks_engine) {
+        query->versions.present = present_find(history, query);
+    }
+    return error;
+}
+
+static void answer(struct history *history, struct history_query *query)
+{
+    const int error = query_run(history, query);
     if (error != 0) {
         history_versions_free(&query->versions);
     }
@@ -200,9 +217,10 @@ static void erase_step(struct history *history)
     history->healing.wants_copy |= begins && waiting->all_serial != 0 &&
                                    (atomic_load(&history->wanted) == 0 ||
                                     waiting->all_revision > archive_begin(&history->past.archive));
-    int error = begins && history->import.is_open
-                    ? history_import_drop(&history->import, history->options.directory)
-                    : 0;
+    int error = 0;
+    if (begins && history->import.is_open) {
+        error = history_import_drop(&history->import, history->options.directory);
+    }
     if (error == 0) {
         error = erasing_step(&history->erasing, &history->past, began_ms + ERASE_STEP_MS);
     }
@@ -223,7 +241,9 @@ static void erase_step(struct history *history)
         history->erase_at_ms += RETRY_SOON_MS;
         return;
     }
-    error = error == 0 ? history_horizon_follow(history) : error;
+    if (error == 0) {
+        error = history_horizon_follow(history);
+    }
     history_settle(history, error);
     /* The log's owner waits for erasures to finish. */
     history->options.ask(history->options.context);
@@ -246,7 +266,10 @@ static void copy_end_step(struct history *history)
             history->healing.n_losses = 0;
         }
         error = history_import_drop(&history->import, history->options.directory);
-        history_settle(history, error == 0 ? history_wanted_note(history, 0) : error);
+        if (error == 0) {
+            error = history_wanted_note(history, 0);
+        }
+        history_settle(history, error);
     }
 }
 
@@ -261,6 +284,19 @@ static void aside_begin(struct history *history)
     history->aside_at = atomic_load(&history->applying) + 1;
 }
 
+static int present_set_aside(struct history *history, const struct history_place *place)
+{
+    int error = archive_sync(&history->past.archive);
+    if (error != 0) {
+        return error;
+    }
+    error = history_wanted_note(history, place->revision);
+    if (error != 0) {
+        return error;
+    }
+    return eras_skip(&history->past, place);
+}
+
 /* Closes the present period, begins an empty one, and asks for a copy of everything before it. */
 static void aside_step(struct history *history)
 {
@@ -269,11 +305,12 @@ static void aside_step(struct history *history)
     history->aside_at = history->raised = 0;
     history->agreed = place.revision;
     erasing_close(&history->erasing);
-    int error = archive_sync(&history->past.archive);
-    error = error == 0 ? history_wanted_note(history, place.revision) : error;
-    error = error == 0 ? eras_skip(&history->past, &place) : error;
+    int error = present_set_aside(history, &place);
     atomic_store(&history->horizon, place.revision);
-    history_settle(history, error == 0 ? history_trim(history) : error);
+    if (error == 0) {
+        error = history_trim(history);
+    }
+    history_settle(history, error);
 }
 
 static uint64_t aside_due_ms(struct history *history)
@@ -284,20 +321,27 @@ static uint64_t aside_due_ms(struct history *history)
                : JOB_NEVER;
 }
 
-static void check_step(struct history *history)
+static int small_files_check(struct history *history)
 {
     struct healing *healing = &history->healing;
     const char *directory = history->options.directory;
+    int error = healing_files_check(healing, &history->past);
+    if (error != 0) {
+        return error;
+    }
+    error = healing_note_check(healing, directory, NOTE_WANTED, atomic_load(&history->wanted));
+    if (error != 0) {
+        return error;
+    }
+    return healing_note_check(healing, directory, NOTE_ERASED, history->erasing.done);
+}
+
+static void check_step(struct history *history)
+{
     int error = 0;
-    if (clock_now_ms() >= scrub_due_ms(&history->scrub, healing->has_doubt) &&
+    if (clock_now_ms() >= scrub_due_ms(&history->scrub, history->healing.has_doubt) &&
         scrub_step(&history->scrub, &history->past, clock_now_ms())) {
-        error = healing_files_check(healing, &history->past);
-        error = error == 0 ? healing_note_check(healing, directory, NOTE_WANTED,
-                                                atomic_load(&history->wanted))
-                           : error;
-        error = error == 0
-                    ? healing_note_check(healing, directory, NOTE_ERASED, history->erasing.done)
-                    : error;
+        error = small_files_check(history);
     }
     history_settle(history, error);
 }

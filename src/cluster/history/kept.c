@@ -113,10 +113,16 @@ static struct past *past_of(struct past *past, const struct tiers_kept *version)
 static enum fate fate_of(struct past *present, const struct tiers_kept *version)
 {
     const struct past *past = past_of(present, version);
-    return version->until > past_end(present)                  ? FATE_LATER
-           : past == NULL                                      ? FATE_EXPIRED
-           : version->revision > archive_begin(&past->archive) ? FATE_NEEDLESS
-                                                               : FATE_REPLACED;
+    if (version->until > past_end(present)) {
+        return FATE_LATER;
+    }
+    if (past == NULL) {
+        return FATE_EXPIRED;
+    }
+    if (version->revision > archive_begin(&past->archive)) {
+        return FATE_NEEDLESS;
+    }
+    return FATE_REPLACED;
 }
 
 /* ---- Listing ---- */
@@ -154,9 +160,10 @@ static void choice_offer(struct kept_round *round, const struct tiers_kept *vers
     const unsigned class = version->segment == 0 ? 0 : is_first ? 1 : 2;
     struct choice choice = {*version,
                             2 * class + (tiers_kept_compare(version, &round->fetch->head) < 0)};
-    void *key = !round->is_cut || choices_compare(&choice, &round->cut) < 0
-                    ? malloc(version->key_len)
-                    : NULL;
+    if (round->is_cut && choices_compare(&choice, &round->cut) >= 0) {
+        return;
+    }
+    void *key = malloc(version->key_len);
     if (key == NULL || !array_reserve(&round->choices, &round->capacity, round->n + 1)) {
         free(key);
         return;
@@ -177,7 +184,10 @@ static int revision_note(void *context, const struct archive_change *version)
 
 static int value_note(void *context, const struct archive_change *version)
 {
-    return version->entry.op.expires_ms != COMMAND_ERASED ? revision_note(context, version) : 1;
+    if (version->entry.op.expires_ms == COMMAND_ERASED) {
+        return 1;
+    }
+    return revision_note(context, version);
 }
 
 /* Whether the store of replaced versions already has the version. A stop may have come between its
@@ -292,8 +302,11 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
     const int listed =
         tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
     round->listing_ms += clock_now_ms() - now_ms;
+    if (round->error != 0) {
+        return round->error;
+    }
     /* The sync makes the losses durable that the listing has recorded. */
-    const int error = round->error != 0 ? round->error : pasts_sync(round->past);
+    const int error = pasts_sync(round->past);
     if (error != 0) {
         return error;
     }
@@ -302,7 +315,10 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
         round_free(round->fetch);
         return 0;
     }
-    return listed == TIERS_NOT_FOUND ? listing_end(round) : 0;
+    if (listed == TIERS_NOT_FOUND) {
+        return listing_end(round);
+    }
+    return 0;
 }
 
 /* ---- Reading ---- */
@@ -331,8 +347,9 @@ static void version_take(void *context, size_t i, int status, const struct tiers
         kept->until = 0;
     } else if (fate != FATE_NEEDLESS) {
         const struct archive_change version = replaced_change(kept, record);
-        round->error =
-            fate == FATE_REPLACED ? past_keep_replaced(past_of(round->past, kept), &version) : 0;
+        if (fate == FATE_REPLACED) {
+            round->error = past_keep_replaced(past_of(round->past, kept), &version);
+        }
         if (round->error == 0 && is_in_order(round->past, kept)) {
             round->error = replaced_keep_quiet(round->past, &version, clock_wall_ms());
         }
@@ -441,8 +458,10 @@ int kept_fetch_step(struct kept_fetch *fetch, struct past *past)
         return round_begin(fetch, past, now_ms);
     }
     fetch->round->step_end_ms = now_ms + STEP_MS;
-    return fetch->round->end_ms == 0 ? listing_step(fetch->round, now_ms)
-                                     : reading_step(fetch->round, now_ms);
+    if (fetch->round->end_ms == 0) {
+        return listing_step(fetch->round, now_ms);
+    }
+    return reading_step(fetch->round, now_ms);
 }
 
 bool kept_fetch_hurry(struct kept_fetch *fetch, struct past *past, uint64_t revision)

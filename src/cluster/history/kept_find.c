@@ -62,9 +62,10 @@ int kept_find(struct past *past, const void *key, size_t key_len, uint64_t befor
               archive_visit visit, void *context)
 {
     struct tiers_kept kept;
-    const int status = past->tiers != NULL
-                           ? tiers_kept_find(past->tiers, key, key_len, before, &kept)
-                           : TIERS_NOT_FOUND;
+    if (past->tiers == NULL) {
+        return 0;
+    }
+    const int status = tiers_kept_find(past->tiers, key, key_len, before, &kept);
     if (status != 0) {
         return error_of(status);
     }

@@ -64,9 +64,10 @@ static int version_visit(void *context, const struct archive_change *found)
         lookup->is_over = lookup->is_erased = true;
         return 1;
     }
-    const int result = lookup->gaps || version.until >= lookup->before
-                           ? lookup->visit(lookup->context, &version)
-                           : 1;
+    int result = 1;
+    if (lookup->gaps || version.until >= lookup->before) {
+        result = lookup->visit(lookup->context, &version);
+    }
     lookup->before = version.revision;
     lookup->is_over = result != 0;
     return result;
@@ -95,10 +96,12 @@ static int source_find(struct source *source, const struct lookup *lookup, archi
         return kept_find(source->engine, lookup->key, lookup->key_len, lookup->before,
                          visit != source_note, visit, context);
     }
-    return source->archive != NULL ? archive_versions(source->archive, lookup->key, lookup->key_len,
-                                                      lookup->before, visit, context)
-                                   : shelf_find(source->shelf, lookup->key, lookup->key_len,
-                                                lookup->before, &source->place, visit, context);
+    if (source->archive != NULL) {
+        return archive_versions(source->archive, lookup->key, lookup->key_len, lookup->before,
+                                visit, context);
+    }
+    return shelf_find(source->shelf, lookup->key, lookup->key_len, lookup->before, &source->place,
+                      visit, context);
 }
 
 static size_t sources_list(struct past *present, struct source ret_sources[SOURCES_MAX])
@@ -140,7 +143,10 @@ static int next_visit(struct lookup *lookup, struct source *sources, size_t n)
         }
     }
     lookup->is_over = true;
-    return best != NULL ? source_find(best, lookup, first_visit, lookup) : 0;
+    if (best != NULL) {
+        return source_find(best, lookup, first_visit, lookup);
+    }
+    return 0;
 }
 
 int past_versions(struct past *past, const void *key, size_t key_len, uint64_t before, bool gaps,
@@ -161,7 +167,16 @@ int past_versions(struct past *past, const void *key, size_t key_len, uint64_t b
     while (error == 0 && !lookup.is_over) {
         error = next_visit(&lookup, sources, n);
     }
-    return error != 0 ? error : lookup.is_erased ? PAST_ERASED : lookup.is_lost ? PAST_LOST : 0;
+    if (error != 0) {
+        return error;
+    }
+    if (lookup.is_erased) {
+        return PAST_ERASED;
+    }
+    if (lookup.is_lost) {
+        return PAST_LOST;
+    }
+    return 0;
 }
 
 /* ---- Erased versions ---- */

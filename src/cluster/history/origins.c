@@ -33,12 +33,15 @@ static int newest_find(struct past *past, const struct history_query *query, uin
 int history_origins_add(struct past *past, struct history_query *query)
 {
     struct history_versions *found = &query->versions;
-    int error = found->n == 0 || found->may_lack_newest
-                    ? newest_find(past, query, query->before, &found->later)
-                    : 0;
+    int error = 0;
+    if (found->n == 0 || found->may_lack_newest) {
+        error = newest_find(past, query, query->before, &found->later);
+    }
     for (size_t i = 0; i < found->n && error == 0; i++) {
         struct history_version *version = &found->versions[i], kept = {0};
-        error = version->time_ms == 0 ? newest_find(past, query, version->revision + 1, &kept) : 0;
+        if (version->time_ms == 0) {
+            error = newest_find(past, query, version->revision + 1, &kept);
+        }
         if (kept.revision == version->revision) {
             version->time_ms = kept.time_ms;
             version->origin = kept.origin;

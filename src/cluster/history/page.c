@@ -76,7 +76,10 @@ static int walk_arrive(struct walk *walk, int error)
 static int walk_next(struct walk *walk)
 {
     walk->at++;
-    return walk_arrive(walk, walk->order == NULL ? tree_next(&walk->cursor) : 0);
+    if (walk->order == NULL) {
+        return walk_arrive(walk, tree_next(&walk->cursor));
+    }
+    return walk_arrive(walk, 0);
 }
 
 static int walk_seek(struct walk *walk, const void *key, size_t key_len, uint64_t revision)
@@ -103,9 +106,14 @@ static int volume_walk(struct page *page, struct archive *archive, size_t i, uin
         walk.order = rows_sorted(&archive->writer.rows, &walk.n);
         error = walk.order != NULL ? 0 : -ENOMEM;
     }
-    error = error == 0 ? visit(page, &walk, revision) : error;
+    if (error == 0) {
+        error = visit(page, &walk, revision);
+    }
     archive_volume_leave(archive, i);
-    return error == -ENOENT ? 0 : volume_doubt(volume, error);
+    if (error == -ENOENT) {
+        return 0;
+    }
+    return volume_doubt(volume, error);
 }
 
 /* ---- The keys that have changed ---- */
@@ -168,7 +176,9 @@ static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
     size_t n = 0, i = 0, bytes = 0;
     int error = walk_seek(walk, changes->from, changes->from_len, UINT64_MAX);
     for (;;) {
-        error = error == 0 ? change_seek(page, walk, after, end) : error;
+        if (error == 0) {
+            error = change_seek(page, walk, after, end);
+        }
         if (error != 0 && i == page->n) {
             break;
         }
@@ -176,10 +186,12 @@ static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
             changes->is_cut = true;
             break;
         }
-        const int order = error != 0 ? 1
-                          : i == page->n
-                              ? -1
-                              : key_order(&walk->place.row, known[i].row.key, known[i].row.key_len);
+        int order = 1;
+        if (error == 0) {
+            order = i == page->n
+                        ? -1
+                        : key_order(&walk->place.row, known[i].row.key, known[i].row.key_len);
+        }
         if (order < 0) {
             error = first_take(walk, after, &merged[n]);
         } else {
@@ -272,6 +284,26 @@ static void answer_bound(struct page *page)
 
 typedef int (*reading_take)(void *page, size_t change, const struct archive_change *found);
 
+static int reading_do(struct page *page, const struct reading *reading, reading_take take)
+{
+    const struct place *place = &reading->place;
+    struct archive *archive = place->archive;
+    struct archive_change found = {.key = place->row.key,
+                                   .key_len = place->row.key_len,
+                                   .revision = place->row.revision,
+                                   .until = UINT64_MAX};
+    int error = archive_volume_use(archive, place->volume);
+    if (error != 0) {
+        return error;
+    }
+    error = entry_change(&archive->reader, archive_volume(archive, place->volume), &place->row,
+                         &found.entry);
+    if (error != 0) {
+        return error;
+    }
+    return take(page, reading->change, &found);
+}
+
 /* Reads the entries of all queued rows in file order, and calls `take` for each. Skips damaged
  * entries, unless they `are_needed`. */
 static int readings_do(struct page *page, reading_take take, bool are_needed)
@@ -284,14 +316,7 @@ static int readings_do(struct page *page, reading_take take, bool are_needed)
         struct archive *archive = place->archive;
         struct volume *volume = archive_volume(archive, place->volume);
         if (at->change < page->changes->n) {
-            struct archive_change found = {.key = place->row.key,
-                                           .key_len = place->row.key_len,
-                                           .revision = place->row.revision,
-                                           .until = UINT64_MAX};
-            error = archive_volume_use(archive, place->volume);
-            error = error == 0 ? entry_change(&archive->reader, volume, &place->row, &found.entry)
-                               : error;
-            error = volume_doubt(volume, error == 0 ? take(page, at->change, &found) : error);
+            error = volume_doubt(volume, reading_do(page, at, take));
             error = volume_is_damage(error) && !are_needed ? 0 : error;
             answer_bound(page);
         }
@@ -367,7 +392,10 @@ static int version_take(void *context, size_t i, const struct archive_change *fo
 static int shelved_take(void *page, size_t i, const struct archive_change *found)
 {
     struct shelf_item item;
-    return shelf_item_read(found, &item) ? version_take(page, i, &item.version) : -EBADMSG;
+    if (!shelf_item_read(found, &item)) {
+        return -EBADMSG;
+    }
+    return version_take(page, i, &item.version);
 }
 
 /* Looks up each queued key that has no row yet in this volume, and takes its newest row up to
@@ -414,7 +442,10 @@ static int versions_read(struct page *page, struct archive *archive, uint64_t re
         }
     }
     page->n_readings = n;
-    return error == 0 || volume_is_damage(error) ? readings_do(page, take, false) : error;
+    if (error == 0 || volume_is_damage(error)) {
+        return readings_do(page, take, false);
+    }
+    return error;
 }
 
 /* Takes a version from the engine. Returns 1 if the answer must be shortened before more are read.
@@ -423,7 +454,10 @@ static int kept_take(void *context, size_t i, const struct archive_change *found
 {
     struct page *page = context;
     const int error = version_take(page, page->readings[i].change, found);
-    return error != 0 ? error : page->value_bytes > page->changes->bytes_max || is_late(page);
+    if (error != 0) {
+        return error;
+    }
+    return page->value_bytes > page->changes->bytes_max || is_late(page);
 }
 
 /* Reads the remaining versions from the engine, and starts again whenever the answer was shortened.
@@ -455,9 +489,14 @@ static int versions_find(struct page *page, const struct page_stretch *stretches
     int error = versions_read(page, &stretches->past->archive, stretches->after, version_take);
     for (size_t i = 0; i < n && error == 0; i++) {
         struct shelf *shelf = &stretches[i].past->replaced;
-        error = shelf->is_open ? versions_read(page, &shelf->archive, UINT64_MAX, shelved_take) : 0;
+        if (shelf->is_open) {
+            error = versions_read(page, &shelf->archive, UINT64_MAX, shelved_take);
+        }
     }
-    return error == 0 ? kept_read(page) : error;
+    if (error != 0) {
+        return error;
+    }
+    return kept_read(page);
 }
 
 /* Runs steps 2 to 4 of this file's head. Puts are checked first, because the search for a new key's
@@ -466,11 +505,20 @@ static int versions_find(struct page *page, const struct page_stretch *stretches
 static int answer_complete(struct page *page, const struct page_stretch *stretches, size_t n)
 {
     page->readings = malloc((page->n + 1) * sizeof(*page->readings));
-    int error = page->readings != NULL ? firsts_read(page, false) : -ENOMEM;
-    if (error == 0 && page->changes->detail != HISTORY_EXISTENCE) {
-        error = versions_find(page, stretches, n);
+    if (page->readings == NULL) {
+        return -ENOMEM;
     }
-    return error == 0 ? firsts_read(page, true) : error;
+    int error = firsts_read(page, false);
+    if (error != 0) {
+        return error;
+    }
+    if (page->changes->detail != HISTORY_EXISTENCE) {
+        error = versions_find(page, stretches, n);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return firsts_read(page, true);
 }
 
 int page_find(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
@@ -492,11 +540,15 @@ int page_find(const struct page_stretch *stretches, size_t n, struct history_cha
     for (size_t i = 0; i < n && error == 0; i++) {
         error = firsts_collect(&page, &stretches[i]);
     }
-    error = error == 0 ? answer_begin(&page) : error;
+    if (error == 0) {
+        error = answer_begin(&page);
+    }
     for (size_t i = changes->n; i < page.n; i++) {
         key_free(&page.firsts[i]);
     }
-    error = error == 0 ? answer_complete(&page, stretches, n) : error;
+    if (error == 0) {
+        error = answer_complete(&page, stretches, n);
+    }
     if (changes->n == present->page_keys && clock_now_ms() < page.began_ms + present->page_ms / 2) {
         present->page_keys = number_least(2 * present->page_keys, PAGE_KEYS_MAX);
     }

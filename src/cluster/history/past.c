@@ -35,20 +35,43 @@ static int notes_read(struct past *past)
 {
     const char *directory = past->archive.options.directory;
     int error = note_read(directory, NOTE_LACKS, UINT64_MAX, &past->lacks);
-    error = error == 0 && past->lacks == UINT64_MAX ? lacks_write(past, past_end(past)) : error;
-    return error == 0 ? note_read(directory, NOTE_RESUMES, 0, &past->resumes) : error;
+    if (error != 0) {
+        return error;
+    }
+    if (past->lacks == UINT64_MAX) {
+        error = lacks_write(past, past_end(past));
+        if (error != 0) {
+            return error;
+        }
+    }
+    return note_read(directory, NOTE_RESUMES, 0, &past->resumes);
 }
 
 int past_open(struct past *past, const struct archive_options *options)
 {
     *past = (struct past){.least_bytes = PAST_LEAST_BYTES, .page_ms = PAST_PAGE_MS};
     int error = archive_open(&past->archive, options);
-    error = error == 0 ? notes_read(past) : error;
-    error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;
+    if (error != 0) {
+        return error;
+    }
+    error = notes_read(past);
+    if (error != 0) {
+        return error;
+    }
+    error = shelf_open(&past->replaced, options, "replaced");
     past->archive.writer.volume.replaced_bytes = shelf_bytes(&past->replaced);
-    error = error == 0 ? ends_open(past) : error;
-    error = error == 0 ? quiet_open(&past->quiet, &past->archive, QUIET_VALUES) : error;
-    return error == 0 ? quiet_open(&past->origins, &past->archive, QUIET_ORIGINS) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = ends_open(past);
+    if (error != 0) {
+        return error;
+    }
+    error = quiet_open(&past->quiet, &past->archive, QUIET_VALUES);
+    if (error != 0) {
+        return error;
+    }
+    return quiet_open(&past->origins, &past->archive, QUIET_ORIGINS);
 }
 
 void past_close(struct past *past)
@@ -69,15 +92,39 @@ static uint64_t shelves_bytes(const struct past *past)
     return shelf_bytes(&past->replaced) + past_kept_bytes(past);
 }
 
-int past_restart(struct past *past, const struct history_place *place)
+/* Deletes all files but the journal's. Also forgets a recorded loss beyond `revision`. */
+static int shelves_clear(struct past *past, uint64_t revision)
 {
     int error = shelf_expire(&past->replaced, UINT64_MAX);
-    error = error == 0 ? quiet_expire(&past->quiet, UINT64_MAX) : error;
-    error = error == 0 ? quiet_expire(&past->origins, UINT64_MAX) : error;
-    error = error == 0 ? ends_remove(past) : error;
-    error = error == 0 && past->lacks > place->revision ? lacks_write(past, 0) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = quiet_expire(&past->quiet, UINT64_MAX);
+    if (error != 0) {
+        return error;
+    }
+    error = quiet_expire(&past->origins, UINT64_MAX);
+    if (error != 0) {
+        return error;
+    }
+    error = ends_remove(past);
+    if (error != 0) {
+        return error;
+    }
+    if (past->lacks > revision) {
+        return lacks_write(past, 0);
+    }
+    return 0;
+}
+
+int past_restart(struct past *past, const struct history_place *place)
+{
+    const int error = shelves_clear(past, place->revision);
     past->lacking = past->aged = past->aging = 0;
-    return error == 0 ? archive_restart(&past->archive, place) : error;
+    if (error != 0) {
+        return error;
+    }
+    return archive_restart(&past->archive, place);
 }
 
 struct archive *past_part(struct past *past, enum history_part part)
@@ -152,7 +199,10 @@ uint64_t past_oldest_ms(const struct past *past)
 
 int past_lack(struct past *past, uint64_t revision)
 {
-    return revision > past_complete(past) ? lacks_write(past, revision) : 0;
+    if (revision > past_complete(past)) {
+        return lacks_write(past, revision);
+    }
+    return 0;
 }
 
 void past_lose(struct past *past, uint64_t revision, uint64_t n)
@@ -223,23 +273,37 @@ int past_keep_replaced(struct past *past, const struct archive_change *version)
             return 0;
         }
         error = past_lack(past, stamp);
-        error = error == 0 ? shelf_expire(&past->replaced, stamp) : error;
+        if (error == 0) {
+            error = shelf_expire(&past->replaced, stamp);
+        }
     }
     replaced_count(&past->archive, version);
-    return error == 0 ? shelf_add(&past->replaced, version, version->until, 0) : error;
+    if (error != 0) {
+        return error;
+    }
+    return shelf_add(&past->replaced, version, version->until, 0);
 }
 
 int past_settle(struct past *past)
 {
     const int error = shelf_settle(&past->replaced);
-    return error == 0 ? shelf_settle(past->quiet.kept) : error;
+    if (error != 0) {
+        return error;
+    }
+    return shelf_settle(past->quiet.kept);
 }
 
 int past_sync(struct past *past)
 {
     int error = past_lack(past, past->lacking);
-    error = error == 0 ? shelf_sync(&past->replaced, false) : error;
-    return error == 0 ? shelf_sync(past->quiet.kept, false) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = shelf_sync(&past->replaced, false);
+    if (error != 0) {
+        return error;
+    }
+    return shelf_sync(past->quiet.kept, false);
 }
 
 /* ---- Removing ---- */
@@ -263,7 +327,10 @@ static int sift(struct past *past, uint64_t now_ms, bool hurries)
     past->origins.find = past->quiet.find;
     past->origins.context = past->quiet.context;
     const int error = quiet_sift(&past->quiet, now_ms, hurries);
-    return error == 0 ? quiet_sift(&past->origins, now_ms, false) : error;
+    if (error != 0) {
+        return error;
+    }
+    return quiet_sift(&past->origins, now_ms, false);
 }
 
 /* Saves the needed versions of the n oldest volumes, syncs them, and then deletes the volumes. The
@@ -281,31 +348,62 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
         past->archive.volumes[i].replaced_bytes = 0;
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        if ((error = sift(past, now_ms, true)) == 0) {
-            error = past_retire(past, i, begin, oldest_ms);
-            is_damaged |= error == -EBADMSG;
-            error = error == -EBADMSG ? 0 : error;
+        error = sift(past, now_ms, true);
+        if (error != 0) {
+            break;
+        }
+        error = past_retire(past, i, begin, oldest_ms);
+        if (error == -EBADMSG) {
+            is_damaged = true;
+            error = 0;
         }
     }
     past->archive.has_lost |= is_damaged;
-    error = error == 0 && is_damaged ? past_lack(past, past_end(past)) : error;
-    error = error == 0 ? shelf_sync(&past->replaced, true) : error;
-    error = error == 0 ? shelf_sync(past->origins.kept, false) : error;
-    error = error == 0 ? past_sync(past) : error;
-    if (error == 0) {
-        rest.replaced_bytes = last->replaced_bytes;
-        error = cuts ? archive_cut(&past->archive, n - 1, &rest)
-                     : archive_remove_oldest(&past->archive, n);
+    if (error != 0) {
+        return error;
     }
-    return error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
+    if (is_damaged) {
+        error = past_lack(past, past_end(past));
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = shelf_sync(&past->replaced, true);
+    if (error != 0) {
+        return error;
+    }
+    error = shelf_sync(past->origins.kept, false);
+    if (error != 0) {
+        return error;
+    }
+    error = past_sync(past);
+    if (error != 0) {
+        return error;
+    }
+    rest.replaced_bytes = last->replaced_bytes;
+    if (cuts) {
+        error = archive_cut(&past->archive, n - 1, &rest);
+    } else {
+        error = archive_remove_oldest(&past->archive, n);
+    }
+    if (error != 0) {
+        return error;
+    }
+    return shelf_expire(&past->replaced, archive_begin(&past->archive));
 }
 
 /* Deletes the oldest volume. The loss is recorded last, because that write needs disk space. */
 int past_give_up_oldest(struct past *past)
 {
     int error = archive_remove_oldest(&past->archive, 1);
-    error = error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
-    return error == 0 ? past_lack(past, past_end(past)) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = shelf_expire(&past->replaced, archive_begin(&past->archive));
+    if (error != 0) {
+        return error;
+    }
+    return past_lack(past, past_end(past));
 }
 
 /* Frees disk space without copying anything. Drops only one kind of store or one volume, because
@@ -360,12 +458,20 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     }
     int error = quiet_expire(&past->quiet, oldest_ms);
     const struct archive_room room = archive_room(archive);
-    if (error == 0 && room.is_short && past_bytes(past) > past->least_bytes) {
+    if (error != 0) {
+        return error;
+    }
+    if (room.is_short && past_bytes(past) > past->least_bytes) {
         return space_make(past);
     }
-    error = error == 0 && room.is_short && room.bytes == 0 ? -ENOSPC : error;
-    error = error == 0 ? sift(past, now_ms, false) : error;
-    if (error == 0 && archive_is_aged(archive, now_ms)) {
+    if (room.is_short && room.bytes == 0) {
+        return -ENOSPC;
+    }
+    error = sift(past, now_ms, false);
+    if (error != 0) {
+        return error;
+    }
+    if (archive_is_aged(archive, now_ms)) {
         error = archive_finish(archive);
     }
     for (size_t n; error == 0 && (n = surplus(past, oldest_ms)) > 0;) {
@@ -374,7 +480,10 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
             break;
         }
         error = oldest_retire(past, batch(past, oldest_ms, horizon), now_ms, oldest_ms);
-        error = error == 0 ? sift(past, now_ms, false) : error;
+        if (error != 0) {
+            return error;
+        }
+        error = sift(past, now_ms, false);
     }
     return error;
 }

@@ -42,19 +42,39 @@ static int group_add(struct patches *patches, uint8_t type, const void *payload,
     return 0;
 }
 
+/* Appends an entry and its outcome to the volume in memory, and loads them into the reader. */
+static int entry_store(struct patches *patches, struct archive *archive, struct bytes_reader *in,
+                       uint64_t outcome_bytes, uint64_t bytes)
+{
+    const uint64_t position = patches->volume.entries_end;
+    const void *outcome = bytes_take(in, outcome_bytes), *entry = bytes_take(in, bytes);
+    int error;
+    if (in->failed) {
+        return -EBADMSG;
+    }
+    if (position >= BYTES_MAX) {
+        return -ENOSPC;
+    }
+    if (outcome_bytes > 0) {
+        error = group_add(patches, VOLUME_OUTCOME, outcome, outcome_bytes);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = group_add(patches, archive->options.command_type, entry, bytes);
+    if (error != 0) {
+        return error;
+    }
+    return entry_load(&archive->reader, &patches->volume, position);
+}
+
 /* Stores and verifies one entry that follows *revision, and advances *revision past it. */
 static int entry_take(struct patches *patches, struct archive *archive, struct bytes_reader *in,
                       uint64_t outcome_bytes, uint64_t bytes, uint64_t *revision)
 {
     struct entry_reader *reader = &archive->reader;
     struct patch patch = {.before = *revision, .position = patches->volume.entries_end};
-    const void *outcome = bytes_take(in, outcome_bytes), *entry = bytes_take(in, bytes);
-    int error = in->failed ? -EBADMSG : patch.position >= BYTES_MAX ? -ENOSPC : 0;
-    error = error == 0 && outcome_bytes > 0
-                ? group_add(patches, VOLUME_OUTCOME, outcome, outcome_bytes)
-                : error;
-    error = error == 0 ? group_add(patches, archive->options.command_type, entry, bytes) : error;
-    error = error == 0 ? entry_load(reader, &patches->volume, patch.position) : error;
+    const int error = entry_store(patches, archive, in, outcome_bytes, bytes);
     reader->volume = 0;
     if (error != 0) {
         return error;
@@ -83,9 +103,10 @@ int patches_take(struct patches *patches, struct archive *archive, const void *b
         const uint64_t first = bytes_get_varint(&in), second = bytes_get_varint(&in);
         if (kind == COPY_RUN && !in.failed) {
             revision = first;
+        } else if (kind == COPY_ENTRY) {
+            error = entry_take(patches, archive, &in, first, second, &revision);
         } else {
-            error = kind == COPY_ENTRY ? entry_take(patches, archive, &in, first, second, &revision)
-                                       : -EBADMSG;
+            error = -EBADMSG;
         }
     }
     return error;

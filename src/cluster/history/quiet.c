@@ -89,7 +89,10 @@ int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_ki
     quiet->next = &quiet->shelves[1];
     quiet->kept->is_dense = quiet->next->is_dense = true;
     int error = shelf_open(quiet->kept, &options, kinds[kind].folders[0]);
-    error = error == 0 ? shelf_open(quiet->next, &options, kinds[kind].folders[1]) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = shelf_open(quiet->next, &options, kinds[kind].folders[1]);
     if (error != 0) {
         return error;
     }
@@ -120,7 +123,9 @@ uint64_t quiet_bytes(const struct quiet *quiet)
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms)
 {
     int error = shelf_expire(quiet->next, ended_ms);
-    error = error == 0 ? shelf_expire(quiet->kept, ended_ms) : error;
+    if (error == 0) {
+        error = shelf_expire(quiet->kept, ended_ms);
+    }
     if (quiet_bytes(quiet) == 0) {
         quiet->tally = (struct quiet_tally){0};
         quiet->phase = QUIET_RESTS;
@@ -232,9 +237,11 @@ static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
     unsigned rank = item->rank < RANK_BUSIEST ? item->rank : RANK_BUSIEST;
     if (quiet->find != NULL && quiet->find(quiet->context, version->key, version->key_len, &key) &&
         key.create_revision == put->created && key.version > put->version) {
-        rank = key.version - put->version >= QUIET_VERSIONS
-                   ? RANK_OUTDATED
-                   : rank_of(quiet, &quiet->seen, &key, item->bytes);
+        if (key.version - put->version >= QUIET_VERSIONS) {
+            rank = RANK_OUTDATED;
+        } else {
+            rank = rank_of(quiet, &quiet->seen, &key, item->bytes);
+        }
     } else if (rank < PREFIX_LEVELS) {
         rank = RANK_BUSIEST; /* The key's own rank is unknown, and it may have been a lock */
     }
@@ -289,9 +296,12 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
      * their version count. */
     const bool is_short_lived =
         sequel->is_deleted && present_of(quiet) - put->created < 2 * span_of(quiet);
-    const unsigned rank = put->version == 0 || is_short_lived
-                              ? RANK_BUSIEST
-                              : rank_of(quiet, &quiet->tally, &key, bytes);
+    unsigned rank;
+    if (put->version == 0 || is_short_lived) {
+        rank = RANK_BUSIEST;
+    } else {
+        rank = rank_of(quiet, &quiet->tally, &key, bytes);
+    }
     const unsigned level =
         prefixes_add(&quiet->prefixes, version->key, version->key_len, bytes, ended_ms,
                      quiet->archive->options.age_ms_max / 2, limit_of(quiet) / PREFIX_SHARE);
@@ -332,7 +342,10 @@ static int item_move(struct quiet *quiet, const struct shelf_item *item, unsigne
         quiet->volume_ms = item->stamp;
         error = shelf_sync(quiet->next, true);
     }
-    return error == 0 ? shelf_add(quiet->next, &item->version, item->stamp, rank) : error;
+    if (error != 0) {
+        return error;
+    }
+    return shelf_add(quiet->next, &item->version, item->stamp, rank);
 }
 
 /* Ranks one version again, and counts, moves or drops it. Returns 1 when the step has reached its
@@ -341,8 +354,12 @@ static int item_visit(void *context, const struct shelf_item *item)
 {
     struct step *step = context;
     struct quiet *quiet = step->quiet;
-    const unsigned rank =
-        quiet->kind == QUIET_ORIGINS ? origin_rank_renewed(quiet, item) : rank_renewed(quiet, item);
+    unsigned rank;
+    if (quiet->kind == QUIET_ORIGINS) {
+        rank = origin_rank_renewed(quiet, item);
+    } else {
+        rank = rank_renewed(quiet, item);
+    }
     int error = 0;
     if (quiet->phase == QUIET_COUNTS) {
         tally_add(&quiet->seen, rank, item->bytes);
@@ -356,7 +373,10 @@ static int item_visit(void *context, const struct shelf_item *item)
     }
     step->n++;
     step->bytes += item->version.entry.op.value_len;
-    return error != 0 ? error : is_spent(step);
+    if (error != 0) {
+        return error;
+    }
+    return is_spent(step);
 }
 
 static bool is_overfull(const struct quiet *quiet)
@@ -431,11 +451,22 @@ int quiet_sift(struct quiet *quiet, uint64_t now_ms, bool hurries)
     }
     while (error == 0 && quiet->phase != QUIET_RESTS && !is_spent(&step)) {
         error = shelf_walk(kept, &quiet->place, item_visit, &step);
-        if (error == 0 && quiet->phase == QUIET_MOVES) {
-            error = shelf_sync(quiet->next, false);
-            error = error == 0 ? shelf_remove_upto(kept, quiet->place) : error;
+        if (error != 0) {
+            return error;
         }
-        error = error == 0 && !is_spent(&step) ? pass_end(quiet, now_ms) : error;
+        if (quiet->phase == QUIET_MOVES) {
+            error = shelf_sync(quiet->next, false);
+            if (error != 0) {
+                return error;
+            }
+            error = shelf_remove_upto(kept, quiet->place);
+        }
+        if (error != 0) {
+            return error;
+        }
+        if (!is_spent(&step)) {
+            error = pass_end(quiet, now_ms);
+        }
     }
     return error;
 }

@@ -225,7 +225,10 @@ struct archive_change replaced_change(const struct tiers_kept *version,
 int replaced_keep_quiet(struct past *past, const struct archive_change *version, uint64_t now_ms)
 {
     const struct quiet_sequel sequel = {.last = version->until, .n = 1};
-    return version->is_lost ? 0 : quiet_keep(&past->quiet, version, &sequel, now_ms);
+    if (version->is_lost) {
+        return 0;
+    }
+    return quiet_keep(&past->quiet, version, &sequel, now_ms);
 }
 
 struct saving {
@@ -246,9 +249,10 @@ static void version_save(void *context, size_t i, int status, const struct tiers
         return;
     }
     const struct archive_change version = replaced_change(&saving->version, record);
-    const int error = past_keep_replaced(saving->past, &version);
-    saving->error =
-        error == 0 ? replaced_keep_quiet(saving->past, &version, saving->now_ms) : error;
+    saving->error = past_keep_replaced(saving->past, &version);
+    if (saving->error == 0) {
+        saving->error = replaced_keep_quiet(saving->past, &version, saving->now_ms);
+    }
 }
 
 int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms,
@@ -256,8 +260,10 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
 {
     const struct archive *archive = &past->archive;
     /* Use at most half of the free disk space, so that a delete still frees room. */
-    const uint64_t bytes_max =
-        list->first != NULL ? shelf_bytes(&past->replaced) + archive_room(archive).bytes / 2 : 0;
+    uint64_t bytes_max = 0;
+    if (list->first != NULL) {
+        bytes_max = shelf_bytes(&past->replaced) + archive_room(archive).bytes / 2;
+    }
     struct saving saving = {.past = past, .now_ms = now_ms};
     struct cursor cursor = {.chunk = list->first}, ahead = cursor, far = cursor;
     size_t n = 0;
@@ -292,5 +298,8 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
         list->lost.until_max > archive->writer.place.revision) {
         past_lose(past, list->lost.until_max, list->lost.n);
     }
-    return saving.error == 0 ? past_sync(past) : saving.error;
+    if (saving.error != 0) {
+        return saving.error;
+    }
+    return past_sync(past);
 }

@@ -14,9 +14,14 @@ static int present_make(const struct history_restore *restore,
 {
     struct archive archive;
     int error = archive_open(&archive, options);
-    error = error == 0 ? archive_restart(&archive, &restore->place) : error;
+    if (error == 0) {
+        error = archive_restart(&archive, &restore->place);
+    }
     archive_close(&archive);
-    return error == 0 ? note_write(restore->directory, NOTE_ERASED, restore->erased) : error;
+    if (error != 0) {
+        return error;
+    }
+    return note_write(restore->directory, NOTE_ERASED, restore->erased);
 }
 
 static int era_join(const struct history_restore *restore, uint64_t number)
@@ -36,13 +41,18 @@ int history_restore(const struct history_restore *restore, uint8_t command_type)
     int error = present_make(restore, &options), more;
     while (error == 0 && (more = restore->next(restore->context, &bytes, &n)) != 0) {
         uint64_t era = 0;
-        error = more < 0 ? more
-                         : history_import_take(&import, &options, &restore->place, bytes, n, &era);
+        if (more < 0) {
+            error = more;
+        } else {
+            error = history_import_take(&import, &options, &restore->place, bytes, n, &era);
+        }
         if (error == 0 && era != 0 && import.end == restore->revision) {
             error = era_join(restore, era);
         }
     }
-    error = error == 0 && import.is_open ? -EBADMSG : error;
+    if (error == 0 && import.is_open) {
+        error = -EBADMSG;
+    }
     const int dropped = history_import_drop(&import, restore->directory);
     return error != 0 ? error : dropped;
 }

@@ -98,9 +98,13 @@ static int volume_survey(struct past *past, struct retiring *retiring)
     for (uint64_t at = VOLUME_FIRST; !volume->is_plain && at < volume->entries_end && error == 0;
          at = reader->end) {
         error = entry_load(reader, volume, at);
-        error = error == 0 && !reader->is_puts ? entry_survey(retiring, &deletes) : error;
+        if (error == 0 && !reader->is_puts) {
+            error = entry_survey(retiring, &deletes);
+        }
     }
-    error = error == 0 ? ends_add(past, volume, &deletes) : error;
+    if (error == 0) {
+        error = ends_add(past, volume, &deletes);
+    }
     rows_free(&deletes);
     return error == -EBADMSG ? 0 : error;
 }
@@ -126,7 +130,10 @@ static int tree_open(struct archive *archive, size_t i, const struct tree_row *f
     cursor->tree = &archive->volumes[i].tree;
     cursor->fd = archive->volumes[i].fd;
     cursor->volume = archive->volumes[i].number;
-    return error == 0 ? tree_seek(cursor, from->key, from->key_len, UINT64_MAX) : error;
+    if (error != 0) {
+        return error;
+    }
+    return tree_seek(cursor, from->key, from->key_len, UINT64_MAX);
 }
 
 static int rows_load(struct retiring *retiring)
@@ -182,7 +189,9 @@ static int volume_follow(struct retiring *retiring, size_t volume)
             successor_note(&retiring->fates[i], &cursor.row);
         }
         i += order < 0;
-        error = order >= 0 ? tree_next(&cursor) : 0;
+        if (order >= 0) {
+            error = tree_next(&cursor);
+        }
     }
     archive_volume_leave(retiring->archive, volume);
     return error == -ENOENT ? 0 : error;
@@ -331,10 +340,19 @@ static int version_keep(struct past *past, const struct retiring *retiring,
         .revision = row->revision,
         .until = fate->until != 0 ? fate->until : archive->writer.place.revision + 1};
     int error = entry_change(&archive->reader, volume, row, &version.entry);
-    error = error == 0 && is_replaced ? past_keep_replaced(past, &version) : error;
-    return error == 0 && ended_ms > retiring->oldest_ms
-               ? quiet_keep(&past->quiet, &version, &fate->sequel, ended_ms)
-               : error;
+    if (error != 0) {
+        return error;
+    }
+    if (is_replaced) {
+        error = past_keep_replaced(past, &version);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (ended_ms > retiring->oldest_ms) {
+        return quiet_keep(&past->quiet, &version, &fate->sequel, ended_ms);
+    }
+    return 0;
 }
 
 static int origin_keep(struct past *past, const struct retiring *retiring,
@@ -345,9 +363,53 @@ static int origin_keep(struct past *past, const struct retiring *retiring,
         .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
     const int error =
         entry_change(&archive->reader, &archive->volumes[retiring->volume], row, &version.entry);
-    return error == 0 && (fate->is_rare || version.entry.author_len + version.entry.note_len > 0)
-               ? quiet_keep_origin(&past->origins, &version)
-               : error;
+    if (error != 0) {
+        return error;
+    }
+    if (fate->is_rare || version.entry.author_len + version.entry.note_len > 0) {
+        return quiet_keep_origin(&past->origins, &version);
+    }
+    return 0;
+}
+
+/* Copies the first n of `fates`. Goes on after a damaged entry, and reports it at the end. */
+static int versions_keep(struct past *past, const struct retiring *retiring, size_t n)
+{
+    int result = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct fate *fate = &retiring->fates[i];
+        struct tree_row row;
+        int error;
+        if (i + 2 < n) {
+            rows_prefetch(&retiring->rows, fate[1].row, fate[2].row);
+        }
+        rows_get(&retiring->rows, fate->row, &row);
+        if (fate->until == 0 && !is_delete(&row)) {
+            error = origin_keep(past, retiring, &row, fate);
+        } else {
+            error = version_keep(past, retiring, &row, fate);
+        }
+        if (error == -EBADMSG) {
+            result = error;
+        } else if (error != 0) {
+            return error;
+        }
+    }
+    return result;
+}
+
+static int successors_find(struct retiring *retiring)
+{
+    if (retiring->rows.n == 0) {
+        return 0;
+    }
+    for (size_t i = retiring->volume + 1; i < retiring->archive->n_volumes; i++) {
+        const int error = volume_follow(retiring, i);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return writer_follow(retiring);
 }
 
 int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldest_ms)
@@ -355,32 +417,23 @@ int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldes
     struct retiring retiring = {
         .archive = &past->archive, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
     int error = volume_survey(past, &retiring);
-    error = error == 0 ? rows_load(&retiring) : error;
-    for (size_t i = volume + 1; i < past->archive.n_volumes && retiring.rows.n > 0 && error == 0;
-         i++) {
-        error = volume_follow(&retiring, i);
+    if (error != 0) {
+        goto done;
     }
-    error = error == 0 && retiring.rows.n > 0 ? writer_follow(&retiring) : error;
-    if (error == 0) {
-        rare_mark(&retiring);
+    error = rows_load(&retiring);
+    if (error != 0) {
+        goto done;
     }
-    const size_t n = error == 0 ? fates_complete(&retiring) : 0;
-    bool is_damaged = false;
-    for (size_t i = 0; i < n && error == 0; i++) {
-        struct tree_row row;
-        if (i + 2 < n) {
-            rows_prefetch(&retiring.rows, retiring.fates[i + 1].row, retiring.fates[i + 2].row);
-        }
-        rows_get(&retiring.rows, retiring.fates[i].row, &row);
-        error = retiring.fates[i].until == 0 && !is_delete(&row)
-                    ? origin_keep(past, &retiring, &row, &retiring.fates[i])
-                    : version_keep(past, &retiring, &row, &retiring.fates[i]);
-        is_damaged |= error == -EBADMSG;
-        error = error == -EBADMSG ? 0 : error;
+    error = successors_find(&retiring);
+    if (error != 0) {
+        goto done;
     }
+    rare_mark(&retiring);
+    error = versions_keep(past, &retiring, fates_complete(&retiring));
+done:
     archive_volume_leave(&past->archive, volume);
     rows_free(&retiring.rows);
     free(retiring.fates);
     free(retiring.named);
-    return error == 0 && is_damaged ? -EBADMSG : error;
+    return error;
 }

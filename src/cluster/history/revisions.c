@@ -106,9 +106,10 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
         change.entry.op.value_len = 0;
     }
     walk->bytes += sizeof(*changes->changes) + row->key_len + change.entry.op.value_len;
-    error = array_reserve(&changes->changes, &walk->changes_capacity, changes->n + 1)
-                ? history_change_copy(&change, &changes->changes[changes->n])
-                : -ENOMEM;
+    if (!array_reserve(&changes->changes, &walk->changes_capacity, changes->n + 1)) {
+        return -ENOMEM;
+    }
+    error = history_change_copy(&change, &changes->changes[changes->n]);
     changes->n += error == 0;
     return error;
 }
@@ -172,9 +173,16 @@ static int volume_walk(struct walk *walk, size_t i)
         walk->back->next = walk->before;
         return 0;
     }
-    int error = is_finished ? finished_collect(walk, i, &found) : newest_collect(walk, &found);
+    int error;
+    if (is_finished) {
+        error = finished_collect(walk, i, &found);
+    } else {
+        error = newest_collect(walk, &found);
+    }
     found_sort(&found);
-    error = error == 0 ? rows_take(walk, volume, &found) : error;
+    if (error == 0) {
+        error = rows_take(walk, volume, &found);
+    }
     walk->before = volume->tree.revision + 1;
     if (is_finished) {
         walk->work += walk->back->n_spans * WORK_SEEK + found.n * WORK_ROW;

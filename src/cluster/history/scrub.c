@@ -54,10 +54,16 @@ static int piece_read(struct piece *piece, int folder)
     }
     snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)volume->number);
     const int fd = file_open_direct(folder, name, O_RDONLY, BLOCK_BYTES);
-    const ssize_t got = fd >= 0 ? file_read(fd, piece->bytes, saved, piece->offset) : -1;
-    const int error = got >= 0          ? ((size_t)got == saved ? 0 : -EBADMSG)
-                      : errno == ENOENT ? -EBADMSG
-                                        : -errno;
+    ssize_t got = -1;
+    if (fd >= 0) {
+        got = file_read(fd, piece->bytes, saved, piece->offset);
+    }
+    int error = 0;
+    if (got < 0) {
+        error = errno == ENOENT ? -EBADMSG : -errno;
+    } else if ((size_t)got != saved) {
+        error = -EBADMSG;
+    }
     if (fd >= 0) {
         close(fd);
     }
@@ -106,7 +112,9 @@ static uint64_t volume_scrub(const struct past_volume *at)
                               .offset = from / BLOCK_BYTES * BLOCK_BYTES,
                               .end = number_least(log_round_up(from + needed, BLOCK_BYTES), end)};
         error = piece_read(&piece, at->archive->folder);
-        error = error == 0 ? piece_check(&piece, &offset, &needed) : error;
+        if (error == 0) {
+            error = piece_check(&piece, &offset, &needed);
+        }
         bytes += piece.end - piece.offset;
         free(piece.bytes);
     }
@@ -122,10 +130,16 @@ static uint64_t volume_scrub(const struct past_volume *at)
 
 uint64_t scrub_due_ms(const struct scrub *scrub, bool has_doubt)
 {
-    return has_doubt                 ? scrub->doubt_at_ms
-           : scrub->pass_bytes != 0  ? scrub->step_at_ms
-           : scrub->interval_ms != 0 ? scrub->pass_at_ms
-                                     : UINT64_MAX;
+    if (has_doubt) {
+        return scrub->doubt_at_ms;
+    }
+    if (scrub->pass_bytes != 0) {
+        return scrub->step_at_ms;
+    }
+    if (scrub->interval_ms != 0) {
+        return scrub->pass_at_ms;
+    }
+    return UINT64_MAX;
 }
 
 bool scrub_step(struct scrub *scrub, struct past *present, uint64_t now_ms)

@@ -19,7 +19,10 @@ static int row_visit(struct archive *archive, struct volume *volume, const struc
     struct archive_change change = {
         .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
     int error = entry_change(&archive->reader, volume, row, &change.entry);
-    return error == 0 ? visit(context, &change) : volume_doubt(volume, error);
+    if (error != 0) {
+        return volume_doubt(volume, error);
+    }
+    return visit(context, &change);
 }
 
 /* ---- One key ---- */
@@ -37,8 +40,10 @@ static int lookup_visit(struct archive *archive, struct volume *volume, const st
                         struct lookup *lookup)
 {
     lookup->revision = row->revision;
-    return lookup->visit != NULL ? row_visit(archive, volume, row, lookup->visit, lookup->context)
-                                 : 1;
+    if (lookup->visit == NULL) {
+        return 1;
+    }
+    return row_visit(archive, volume, row, lookup->visit, lookup->context);
 }
 
 /* Asks the volume's Bloom filter. Returns 1 if it may have the key, 0 if not, or a negative errno
@@ -48,17 +53,27 @@ static int volume_may_have(const struct volume *volume, uint64_t hash)
     unsigned char block[BLOCK_BYTES];
     uint64_t number = volume->filter + filter_block(volume->filter_blocks, hash);
     int error = block_read(volume->fd, volume->number, number, block);
-    return error == 0 ? filter_has(block, hash) : error;
+    if (error != 0) {
+        return error;
+    }
+    return filter_has(block, hash);
 }
 
-static int volume_versions(struct archive *archive, struct volume *volume, struct lookup *lookup)
+static int volume_versions(struct archive *archive, struct volume *volume, uint64_t hash,
+                           struct lookup *lookup)
 {
+    const int may_have = volume_may_have(volume, hash);
+    if (may_have <= 0) {
+        return may_have;
+    }
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
     int error = tree_seek(&cursor, lookup->key, lookup->key_len, lookup->before - 1);
     while (error == 0 && cursor.row.key_len == lookup->key_len &&
            memcmp(cursor.row.key, lookup->key, lookup->key_len) == 0) {
         error = lookup_visit(archive, volume, &cursor.row, lookup);
-        error = error == 0 ? tree_next(&cursor) : error;
+        if (error == 0) {
+            error = tree_next(&cursor);
+        }
     }
     return error == -ENOENT ? 0 : error;
 }
@@ -78,7 +93,9 @@ static int lookup_run(struct archive *archive, struct lookup *lookup)
         struct tree_row row;
         rows_get(rows, found, &row);
         error = lookup_visit(archive, &writer->volume, &row, lookup);
-        found = error == 0 ? rows_find(rows, key, key_len, rows_before(rows, row.revision)) : found;
+        if (error == 0) {
+            found = rows_find(rows, key, key_len, rows_before(rows, row.revision));
+        }
     }
     for (size_t i = archive->n_volumes; i > 0 && error == 0; i--) {
         struct volume *volume = &archive->volumes[i - 1];
@@ -88,8 +105,10 @@ static int lookup_run(struct archive *archive, struct lookup *lookup)
         /* Leave an open file open: this may be a callback of another search that uses it. */
         const bool is_in_use = volume->fd >= 0;
         error = archive_volume_use(archive, i - 1);
-        int has = error == 0 ? volume_may_have(volume, hash) : error;
-        error = volume_doubt(volume, has > 0 ? volume_versions(archive, volume, lookup) : has);
+        if (error == 0) {
+            error = volume_versions(archive, volume, hash, lookup);
+        }
+        error = volume_doubt(volume, error);
         if (!is_in_use) {
             archive_volume_leave(archive, i - 1);
         }
@@ -160,9 +179,16 @@ static int rows_visit(struct walk *walk, const struct rows *rows)
             /* Go backwards, so that a key's last change in the revision wins. */
             struct tree_row row;
             rows_get(rows, i - 1, &row);
-            error = span_has(&walk->span, &row) ? found_add(&walk->found, &row) : 0;
+            if (span_has(&walk->span, &row)) {
+                error = found_add(&walk->found, &row);
+            }
         }
-        error = error == 0 && walk->found.n > 0 ? found_visit(walk) : error;
+        if (error != 0) {
+            return error;
+        }
+        if (walk->found.n > 0) {
+            error = found_visit(walk);
+        }
     }
     return error;
 }
@@ -175,8 +201,9 @@ static int tree_visit(struct walk *walk, size_t rows_max)
                                         UINT64_MAX, rows_max);
     if (error != 0) {
         found_clear(&walk->found);
+        return volume_doubt(walk->volume, error);
     }
-    return error == 0 ? found_visit(walk) : volume_doubt(walk->volume, error);
+    return found_visit(walk);
 }
 
 /* Fills volume->starts from the tree. Returns false if the tree cannot be read. */
@@ -242,8 +269,16 @@ static int finished_visit(struct walk *walk)
     if (error != -E2BIG) {
         return error;
     }
-    error = volume->has_starts || starts_find(volume) ? entries_visit(walk) : 0;
-    return error == 0 && walk->after < volume->last_revision ? tree_visit(walk, SIZE_MAX) : error;
+    if (volume->has_starts || starts_find(volume)) {
+        error = entries_visit(walk);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (walk->after < volume->last_revision) {
+        return tree_visit(walk, SIZE_MAX);
+    }
+    return 0;
 }
 
 int archive_changes(struct archive *archive, const void *from, size_t from_len, const void *to,
@@ -264,7 +299,9 @@ int archive_changes(struct archive *archive, const void *from, size_t from_len, 
             error = rows_visit(&walk, &archive->writer.rows);
         } else {
             error = volume_doubt(walk.volume, archive_volume_use(archive, i));
-            error = error == 0 ? finished_visit(&walk) : error;
+            if (error == 0) {
+                error = finished_visit(&walk);
+            }
             archive_volume_leave(archive, i);
         }
     }

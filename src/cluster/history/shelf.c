@@ -56,7 +56,10 @@ int shelf_open(struct shelf *shelf, const struct archive_options *options, const
     shelf->options = *options;
     shelf->options.is_shelf = true;
     shelf->options.directory = shelf->directory;
-    return access(shelf->directory, F_OK) == 0 ? archive_make(shelf) : errno == ENOENT ? 0 : -errno;
+    if (access(shelf->directory, F_OK) == 0) {
+        return archive_make(shelf);
+    }
+    return errno == ENOENT ? 0 : -errno;
 }
 
 void shelf_close(struct shelf *shelf)
@@ -75,8 +78,13 @@ int shelf_follow(struct shelf *shelf, const struct shelf *other)
 {
     const struct history_place place = {.revision =
                                             other->archive.writer.place.revision + UINT32_MAX};
-    const int error = shelf->is_open ? 0 : archive_make(shelf);
-    return error == 0 ? archive_restart(&shelf->archive, &place) : error;
+    if (!shelf->is_open) {
+        const int error = archive_make(shelf);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return archive_restart(&shelf->archive, &place);
 }
 
 bool shelf_follows(const struct shelf *shelf, const struct shelf *other)
@@ -129,22 +137,26 @@ static int entry_end(struct shelf *shelf)
     }
     command_entry_end(&shelf->writer);
     shelf->writer.next = NULL;
-    shelf->compressor = shelf->compressor != NULL ? shelf->compressor : command_compressor_new();
+    if (shelf->compressor == NULL) {
+        shelf->compressor = command_compressor_new();
+    }
     if (shelf->compressor != NULL && shelf->is_dense) {
         command_compressor_resume(shelf->compressor);
     }
-    const size_t bytes =
-        shelf->compressor != NULL && shelf->random_bytes < entry.bytes / 8 * 5
-            ? command_entry_compress(shelf->compressor, entry.payload, entry.bytes, &compressed)
-            : 0;
+    size_t bytes = 0;
+    if (shelf->compressor != NULL && shelf->random_bytes < entry.bytes / 8 * 5) {
+        bytes = command_entry_compress(shelf->compressor, entry.payload, entry.bytes, &compressed);
+    }
     shelf->random_bytes = 0;
     if (bytes > 0) {
         entry.payload = compressed;
         entry.bytes = bytes;
     }
-    const int error = shelf->is_open ? 0 : archive_make(shelf);
-    if (error != 0) {
-        return error;
+    if (!shelf->is_open) {
+        const int error = archive_make(shelf);
+        if (error != 0) {
+            return error;
+        }
     }
     struct writer *writer = &shelf->archive.writer;
     const struct command_entry_view view = {.count = shelf->writer.count,
@@ -177,15 +189,22 @@ int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_
     }
     const size_t bytes = command_size(COMMAND_WRITE, ops, 2);
     const size_t item_bytes = command_entry_item_size(bytes);
-    int error = entry_bytes(shelf) + item_bytes > ENTRY_BYTES ? entry_end(shelf) : 0;
-    if (error == 0 && entry_bytes(shelf) == 0) {
+    if (entry_bytes(shelf) + item_bytes > ENTRY_BYTES) {
+        const int error = entry_end(shelf);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (entry_bytes(shelf) == 0) {
         const size_t room =
             command_entry_begin_size() + (item_bytes > ENTRY_BYTES ? item_bytes : ENTRY_BYTES);
-        error = array_reserve(&shelf->entry, &shelf->capacity, room) ? 0 : -ENOMEM;
+        if (!array_reserve(&shelf->entry, &shelf->capacity, room)) {
+            return -ENOMEM;
+        }
     }
-    void *command = error == 0 ? malloc(bytes) : NULL;
+    void *command = malloc(bytes);
     if (command == NULL) {
-        return error != 0 ? error : -ENOMEM;
+        return -ENOMEM;
     }
     if (entry_bytes(shelf) == 0) {
         command_entry_begin(&shelf->writer, shelf->entry);
@@ -223,9 +242,13 @@ int shelf_sync(struct shelf *shelf, bool finish)
     if (error != 0 || !has_begun(shelf)) {
         return error;
     }
-    return finish                                 ? archive_finish(&shelf->archive)
-           : writer->synced < writer->place.index ? archive_sync(&shelf->archive)
-                                                  : 0;
+    if (finish) {
+        return archive_finish(&shelf->archive);
+    }
+    if (writer->synced < writer->place.index) {
+        return archive_sync(&shelf->archive);
+    }
+    return 0;
 }
 
 /* ---- Removing ---- */
@@ -285,7 +308,10 @@ static const void *text_get(struct bytes_reader *in, size_t most, size_t *ret_n)
 {
     *ret_n = (size_t)bytes_get_varint_lax(in);
     in->failed = in->failed || *ret_n > most;
-    return *ret_n > 0 ? bytes_take(in, *ret_n) : NULL;
+    if (*ret_n == 0) {
+        return NULL;
+    }
+    return bytes_take(in, *ret_n);
 }
 
 static bool facts_read(const struct command_op *facts, struct archive_change *version)
@@ -352,10 +378,10 @@ int shelf_find(struct shelf *shelf, const void *key, size_t key_len, uint64_t be
                uint64_t *place, archive_visit visit, void *context)
 {
     struct search search = {.before = before, .visit = visit, .context = context};
-    const int error =
-        shelf->is_open && *place > 0
-            ? archive_versions(&shelf->archive, key, key_len, *place, command_visit, &search)
-            : 0;
+    int error = 0;
+    if (shelf->is_open && *place > 0) {
+        error = archive_versions(&shelf->archive, key, key_len, *place, command_visit, &search);
+    }
     *place = search.place;
     return error;
 }

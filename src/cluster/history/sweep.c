@@ -95,10 +95,21 @@ static int command_sweep(struct entry *entry, struct command_view command, struc
         const uint64_t erased = command_op_puts(&op) && op.expires_ms != COMMAND_ERASED
                                     ? erasures_revision(erasures, op.key, op.key_len)
                                     : 0;
-        const int is_erased = erased == 0       ? 0
-                              : entry->is_shelf ? shelf_is_erased(&facts, erased)
-                                                : put_is_erased(entry, row, &op, erased);
-        error = is_erased > 0 ? put_erase(entry, at) : is_erased;
+        if (erased == 0) {
+            continue;
+        }
+        int is_erased;
+        if (entry->is_shelf) {
+            is_erased = shelf_is_erased(&facts, erased);
+        } else {
+            is_erased = put_is_erased(entry, row, &op, erased);
+        }
+        if (is_erased < 0) {
+            return is_erased;
+        }
+        if (is_erased > 0) {
+            error = put_erase(entry, at);
+        }
     }
     return error;
 }
@@ -137,8 +148,10 @@ int sweep_entry(struct past *present, struct entry_reader *reader, const struct 
                 bool is_shelf, uint64_t revision, unsigned char **ret_copy)
 {
     struct entry entry = {reader, present, volume, is_shelf, NULL};
-    const int error =
-        erasures_wait(present->archive.options.erasures) ? entry_sweep(&entry, revision) : 0;
+    int error = 0;
+    if (erasures_wait(present->archive.options.erasures)) {
+        error = entry_sweep(&entry, revision);
+    }
     if (error != 0) {
         free(entry.copy);
     }
@@ -167,9 +180,10 @@ static int draft_begin(struct sweep *sweep, const struct past *present,
     sweep->compressor = command_compressor_new();
     const int error = writer_open(&sweep->draft, folder, archive->options.command_type, UINT64_MAX);
     sweep->draft.draft = VOLUME_SWEPT;
-    return error != 0 || sweep->compressor == NULL
-               ? -ENOMEM
-               : writer_restart(&sweep->draft, volume->number, &place);
+    if (error != 0 || sweep->compressor == NULL) {
+        return -ENOMEM;
+    }
+    return writer_restart(&sweep->draft, volume->number, &place);
 }
 
 static int draft_add(struct sweep *sweep, uint64_t index, const unsigned char *copy)
@@ -215,14 +229,17 @@ static int entry_take(const struct step *step, const struct volume *volume, uint
 {
     struct sweep *sweep = step->sweep;
     unsigned char *copy = NULL;
-    int error = sweep->is_spoiled
-                    ? 0
-                    : sweep_entry(step->present, &sweep->reader, volume,
-                                  step->at.part != PART_ARCHIVE, sweep->revision, &copy);
+    int error = 0;
+    if (!sweep->is_spoiled) {
+        error = sweep_entry(step->present, &sweep->reader, volume, step->at.part != PART_ARCHIVE,
+                            sweep->revision, &copy);
+    }
     if (copy != NULL && !sweep->has_draft) {
         error = draft_begin(sweep, step->present, step->at.archive, volume);
     } else if (error == 0) {
-        error = sweep->has_draft && !sweep->is_spoiled ? draft_add(sweep, index, copy) : 0;
+        if (sweep->has_draft && !sweep->is_spoiled) {
+            error = draft_add(sweep, index, copy);
+        }
         sweep->position = volume == step->at.volume ? sweep->reader.end : sweep->position;
         sweep->revision = entry_revision(&sweep->reader, sweep->revision);
     }
@@ -240,16 +257,19 @@ static int hole_keep(const struct step *step, uint64_t upto)
         patches_want(step->patches, sweep->revision, upto);
         sweep->is_spoiled = true;
     }
-    int error = sweep->is_spoiled
-                    ? 0
-                    : found_collect(&found, step->at.volume, &(struct history_span){.from = ""},
-                                    sweep->revision, upto + 1);
+    int error = 0;
+    if (!sweep->is_spoiled) {
+        error = found_collect(&found, step->at.volume, &(struct history_span){.from = ""},
+                              sweep->revision, upto + 1);
+    }
     found_sort(&found);
     sweep->is_spoiled |= volume_is_damage(error);
     sweep->reader.has_read_error |= error == -EIO;
-    error = error == 0 && !sweep->is_spoiled ? writer_add_lost(&sweep->draft, &found, upto)
-            : volume_is_damage(error)        ? 0
-                                             : error;
+    if (volume_is_damage(error)) {
+        error = 0;
+    } else if (error == 0 && !sweep->is_spoiled) {
+        error = writer_add_lost(&sweep->draft, &found, upto);
+    }
     found_free(&found);
     sweep->revision = sweep->lost = upto;
     return error;
@@ -288,9 +308,15 @@ static int next_sweep(const struct step *step)
     const struct volume *volume = step->at.volume;
     const int error = entry_load(&sweep->reader, volume, sweep->position);
     if (volume_is_damage(error)) {
-        return sweep->mends ? hole_pass(step) : 1;
+        if (!sweep->mends) {
+            return 1;
+        }
+        return hole_pass(step);
     }
-    return error == 0 ? entry_take(step, volume, sweep->reader.index) : error;
+    if (error != 0) {
+        return error;
+    }
+    return entry_take(step, volume, sweep->reader.index);
 }
 
 static int volume_begin(const struct step *step)
@@ -305,9 +331,13 @@ static int volume_begin(const struct step *step)
     if (sweep->mends && !volume->is_patched) {
         patches_clear(step->patches);
     }
-    return sweep->reader.decompressor == NULL ? -ENOMEM
-           : sweep->mends ? draft_begin(sweep, step->present, step->at.archive, volume)
-                          : 0;
+    if (sweep->reader.decompressor == NULL) {
+        return -ENOMEM;
+    }
+    if (sweep->mends) {
+        return draft_begin(sweep, step->present, step->at.archive, volume);
+    }
+    return 0;
 }
 
 /* Whether the disk can read at all. Tries the draft's first block, bypassing the page cache. */
@@ -353,14 +383,16 @@ static int mending_end(const struct step *step, bool erases)
     int error = sweep->is_spoiled && erases ? -EBADMSG : 0;
     if (publishes && step->at.part != PART_ARCHIVE && sweep->revision < former.last_revision) {
         step->at.archive->has_lost = true;
-        error =
-            step->at.part == PART_REPLACED ? past_lack(step->at.past, past_end(step->at.past)) : 0;
+        if (step->at.part == PART_REPLACED) {
+            error = past_lack(step->at.past, past_end(step->at.past));
+        }
     }
     if (sweep->lost != 0) { /* Keep the volume's age, although its last entries may be lost */
         sweep->draft.volume.last_ms = former.last_ms;
     }
-    error = error == 0 && publishes ? archive_replace(step->at.archive, step->at.i, &sweep->draft)
-                                    : error;
+    if (error == 0 && publishes) {
+        error = archive_replace(step->at.archive, step->at.i, &sweep->draft);
+    }
     patches_clear(step->patches);
     volume->is_patched = false;
     if (error == 0) {
@@ -379,8 +411,13 @@ int sweep_step(struct sweep *sweep, struct past *present, struct past_volume at,
 {
     const struct step step = {sweep, present, at, patches};
     struct volume *volume = at.volume;
-    int error = volume->sweep != VOLUME_SWEEPING ? volume_begin(&step) : 0;
-    error = error == 0 ? archive_volume_use(at.archive, at.i) : error;
+    int error = 0;
+    if (volume->sweep != VOLUME_SWEEPING) {
+        error = volume_begin(&step);
+    }
+    if (error == 0) {
+        error = archive_volume_use(at.archive, at.i);
+    }
     for (bool is_first = true; error == 0 && sweep->position < volume->entries_end &&
                                (is_first || clock_now_ms() < until_ms);
          is_first = false) {
@@ -397,7 +434,9 @@ int sweep_step(struct sweep *sweep, struct past *present, struct past_volume at,
     } else if (error == 0 && sweep->mends) {
         error = mending_end(&step, erases);
     } else if (error == 0) {
-        error = sweep->has_draft ? archive_replace(at.archive, at.i, &sweep->draft) : 0;
+        if (sweep->has_draft) {
+            error = archive_replace(at.archive, at.i, &sweep->draft);
+        }
         volume->sweep = error == 0 ? VOLUME_CLEAN : VOLUME_SUSPECT;
     }
     sweep_close(sweep);

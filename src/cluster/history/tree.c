@@ -129,7 +129,10 @@ static int level_write(const struct rows *rows, uint64_t revision, struct block_
             }
         }
         error = level_add(ret_level, first, writer->next);
-        error = error == 0 ? page_put(&page, writer) : error;
+        if (error != 0) {
+            return error;
+        }
+        error = page_put(&page, writer);
     } while (i < rows->n && error == 0);
     return error;
 }
@@ -211,7 +214,29 @@ int tree_next(struct tree_cursor *cursor)
     int error = row_next(cursor);
     while (error == -ENOENT && cursor->number + 1 < cursor->tree->leaves_end) {
         error = block_load(cursor, cursor->number + 1);
-        error = error == 0 ? row_next(cursor) : error;
+        if (error == 0) {
+            error = row_next(cursor);
+        }
+    }
+    return error;
+}
+
+/* Replaces *number, an inner block, by its last child that begins at or before the target, or else
+ * by its first child. */
+static int child_find(struct tree_cursor *cursor, const void *key, size_t key_len,
+                      uint64_t revision, uint64_t *number)
+{
+    int error = block_load(cursor, *number);
+    if (error != 0) {
+        return error;
+    }
+    error = row_next(cursor);
+    while (error == 0) {
+        *number = cursor->row.position;
+        error = row_next(cursor);
+        if (error == 0 && tree_compare(&cursor->row, key, key_len, revision) > 0) {
+            break;
+        }
     }
     return error;
 }
@@ -219,22 +244,18 @@ int tree_next(struct tree_cursor *cursor)
 int tree_seek(struct tree_cursor *cursor, const void *key, size_t key_len, uint64_t revision)
 {
     uint64_t number = cursor->tree->root;
-    int error = 0;
-    for (uint64_t level = cursor->tree->height; level > 0 && error == 0; level--) {
-        error = block_load(cursor, number);
-        error = error == 0 ? row_next(cursor) : error;
-        while (error == 0) {
-            /* Choose the last child that begins at or before the target, or else the first. */
-            number = cursor->row.position;
-            error = row_next(cursor);
-            if (error == 0 && tree_compare(&cursor->row, key, key_len, revision) > 0) {
-                break;
-            }
+    int error;
+    for (uint64_t level = cursor->tree->height; level > 0; level--) {
+        error = child_find(cursor, key, key_len, revision, &number);
+        if (error != 0 && error != -ENOENT) {
+            return error;
         }
-        error = error == -ENOENT ? 0 : error;
     }
-    error = error == 0 ? block_load(cursor, number) : error;
-    error = error == 0 ? tree_next(cursor) : error;
+    error = block_load(cursor, number);
+    if (error != 0) {
+        return error;
+    }
+    error = tree_next(cursor);
     while (error == 0 && tree_compare(&cursor->row, key, key_len, revision) < 0) {
         error = tree_next(cursor);
     }
@@ -247,5 +268,8 @@ int tree_advance(struct tree_cursor *cursor, const void *key, size_t key_len, ui
     while (error == 0 && tree_compare(&cursor->row, key, key_len, revision) < 0) {
         error = row_next(cursor);
     }
-    return error == -ENOENT ? tree_seek(cursor, key, key_len, revision) : error;
+    if (error == -ENOENT) {
+        return tree_seek(cursor, key, key_len, revision);
+    }
+    return error;
 }

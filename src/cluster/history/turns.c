@@ -104,8 +104,11 @@ void history_run(void *context)
     thread_unlock(&history->thread);
     if (history->trouble == 0) {
         /* Sync, so that the next start need not read these entries from the log again. */
-        const int error = archive_sync(&history->past.archive);
-        history_settle(history, error == 0 ? history_kept_note(history, true) : error);
+        int error = archive_sync(&history->past.archive);
+        if (error == 0) {
+            error = history_kept_note(history, true);
+        }
+        history_settle(history, error);
     }
     if (history->trouble == 0) {
         history_files_close(history);

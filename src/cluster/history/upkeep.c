@@ -100,7 +100,10 @@ static void holes_tell(struct history *history)
     if (are_wanted != (atomic_load(&history->holes_number) != 0)) {
         thread_lock(&history->thread);
         history->holes = patches->holes;
-        atomic_store(&history->holes_number, are_wanted ? ++history->n_holes_told : 0);
+        if (are_wanted) {
+            history->n_holes_told++;
+        }
+        atomic_store(&history->holes_number, are_wanted ? history->n_holes_told : 0);
         thread_unlock(&history->thread);
     }
 }
@@ -136,14 +139,29 @@ static int engine_follow(struct history *history)
     return past_lack(past, kept.lost_until);
 }
 
+/* Records the damage, the engine's losses and the list of files, after a step that has succeeded. */
+static int accounts_update(struct history *history)
+{
+    int error = damage_survey(history);
+    if (error != 0) {
+        return error;
+    }
+    error = engine_follow(history);
+    if (error != 0) {
+        return error;
+    }
+    if (!atomic_load(&history->has_inventory)) {
+        return 0;
+    }
+    return inventory_store(&history->inventory, &history->past);
+}
+
 /* Ends a job's step with its result. On success, publishes the history's status. On failure, closes
  * the files until a retry, which goes on from the stored entries if the log still has the rest. */
 void history_settle(struct history *history, int error)
 {
-    error = error == 0 ? damage_survey(history) : error;
-    error = error == 0 ? engine_follow(history) : error;
-    if (error == 0 && atomic_load(&history->has_inventory)) {
-        error = inventory_store(&history->inventory, &history->past);
+    if (error == 0) {
+        error = accounts_update(history);
     }
     if (error == 0) {
         atomic_store(&history->durable, history->past.archive.writer.synced);
@@ -192,14 +210,18 @@ void history_settle(struct history *history, int error)
 int history_all_forget(struct history *history, const struct history_place *place)
 {
     const int error = eras_restart(&history->past, place);
-    return error == 0 ? erasing_restart(&history->erasing, &history->past) : error;
+    if (error != 0) {
+        return error;
+    }
+    return erasing_restart(&history->erasing, &history->past);
 }
 
 int history_wanted_note(struct history *history, uint64_t revision)
 {
-    return atomic_exchange(&history->wanted, revision) != revision
-               ? note_write(history->options.directory, NOTE_WANTED, revision)
-               : 0;
+    if (atomic_exchange(&history->wanted, revision) != revision) {
+        return note_write(history->options.directory, NOTE_WANTED, revision);
+    }
+    return 0;
 }
 
 /* The time by which versions age. A wall clock may be far ahead, so the cluster's time limits it. The state learns
@@ -273,9 +295,20 @@ int history_kept_note(struct history *history, bool stops)
     uint64_t noted = 0;
     tiers_kept_count(history->options.tiers, &kept);
     int error = note_read(directory, NOTE_KEPT, past_end(&history->past), &noted);
-    error = error == 0 && kept.n == 0 ? past_lack(&history->past, noted) : error;
+    if (error != 0) {
+        return error;
+    }
+    if (kept.n == 0) {
+        error = past_lack(&history->past, noted);
+    }
+    if (error != 0) {
+        return error;
+    }
     const uint64_t until = stops && kept.n > 0 ? kept.until_max : 0;
-    return error == 0 && until != noted ? note_write(directory, NOTE_KEPT, until) : error;
+    if (until != noted) {
+        return note_write(directory, NOTE_KEPT, until);
+    }
+    return 0;
 }
 
 /* Warns when a shortage of disk space begins, and sets how far the history may shrink. */
@@ -320,13 +353,18 @@ int history_trim(struct history *history)
                      number_least(history->options.bytes_max, room.bytes / 2));
     /* Sync now if the disk is full, because the unsynced outcomes might not outlast the coming
      * failure. */
-    int error =
-        history->unsynced != 0 && room.bytes == 0 ? archive_sync(&history->past.archive) : 0;
-    error =
-        error == 0 ? eras_trim(&history->past, aging_ms(history), history->agreed, &wanted) : error;
+    int error = 0;
+    if (history->unsynced != 0 && room.bytes == 0) {
+        error = archive_sync(&history->past.archive);
+    }
+    if (error == 0) {
+        error = eras_trim(&history->past, aging_ms(history), history->agreed, &wanted);
+    }
     history->bytes_trimmed = past_bytes(&history->past);
     const int followed = history_horizon_follow(history);
-    error = error == 0 ? followed : error;
+    if (error == 0) {
+        error = followed;
+    }
     history_horizon_raise(history, wanted);
     if (wanted != 0 && history->raised == 0) {
         history->raised = wanted;
@@ -351,6 +389,54 @@ bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint
            end->cluster_id != id_before;
 }
 
+/* Opens the periods, deletes a partly received copy, and reads the stored numbers. */
+static int stored_state_load(struct history *history, const struct archive_options *options,
+                             uint64_t *ret_wanted)
+{
+    int error = healing_open(&history->healing, &history->past, options);
+    history->past.tiers = history->options.tiers;
+    if (error != 0) {
+        return error;
+    }
+    error = history_kept_note(history, false);
+    if (error != 0) {
+        return error;
+    }
+    error = history_import_drop(&history->import, options->directory);
+    if (error != 0) {
+        return error;
+    }
+    error = erasing_open(&history->erasing, &history->past);
+    if (error != 0) {
+        return error;
+    }
+    return note_read(options->directory, NOTE_WANTED, 0, ret_wanted);
+}
+
+/* Opens the log, deletes another cluster's history, sets the first report limit, and trims. */
+static int intake_prepare(struct history *history)
+{
+    const struct history_options *options = &history->options;
+    int error = log_reader_open(options->log_directory, &history->reader);
+    if (error != 0) {
+        return error;
+    }
+    if (history_is_foreign(history, options->cluster_id, options->cluster_id_before)) {
+        /* Start at index 0. The log's owner will say where to begin. */
+        error = history_all_forget(history, &(struct history_place){0});
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (atomic_load(&history->horizon) == UINT64_MAX) {
+        const uint64_t begin = archive_begin(&history->past.archive);
+        history->raised = 0;
+        history->agreed = number_least(history->agreed, begin);
+        atomic_store(&history->horizon, begin);
+    }
+    return history_trim(history);
+}
+
 /* Opens all files, deletes another cluster's history, and trims. Schedules a retry on failure. */
 void history_files_open(struct history *history)
 {
@@ -367,12 +453,7 @@ void history_files_open(struct history *history)
     uint64_t wanted = 0;
     /* Drop entries that were offered while the files were closed. */
     history->news = (struct news){0};
-    int error = healing_open(&history->healing, &history->past, &archive_options);
-    history->past.tiers = options->tiers;
-    error = error == 0 ? history_kept_note(history, false) : error;
-    error = error == 0 ? history_import_drop(&history->import, options->directory) : error;
-    error = error == 0 ? erasing_open(&history->erasing, &history->past) : error;
-    error = error == 0 ? note_read(options->directory, NOTE_WANTED, 0, &wanted) : error;
+    int error = stored_state_load(history, &archive_options, &wanted);
     atomic_store(&history->wanted, wanted);
     history->source = clock_wall_ms() ^ clock_now_ns() << 20;
     history->lacks_told = history->past.lacks;
@@ -382,20 +463,8 @@ void history_files_open(struct history *history)
         history->past.archive.options.log_free_bytes_min = 0;
     }
     if (error == 0) {
-        error = log_reader_open(options->log_directory, &history->reader);
+        error = intake_prepare(history);
     }
-    if (error == 0 &&
-        history_is_foreign(history, options->cluster_id, options->cluster_id_before)) {
-        /* The log's owner will say where to begin */
-        error = history_all_forget(history, &(struct history_place){0});
-    }
-    if (error == 0 && atomic_load(&history->horizon) == UINT64_MAX) {
-        const uint64_t begin = archive_begin(&history->past.archive);
-        history->raised = 0;
-        history->agreed = number_least(history->agreed, begin);
-        atomic_store(&history->horizon, begin);
-    }
-    error = error == 0 ? history_trim(history) : error;
     if (error == 0 && history->trouble != 0) {
         log_info("history written again", LOG_TEXT("directory", options->directory));
     }

@@ -52,7 +52,10 @@ static int version_add(void *context, const struct archive_change *change)
     if (found->n == 0) {
         found->may_lack_newest = change->until < query->before;
     }
-    void *value = with_value ? malloc(op->value_len + 1) : NULL;
+    void *value = NULL;
+    if (with_value) {
+        value = malloc(op->value_len + 1);
+    }
     if ((with_value && value == NULL) || !array_resize(&found->versions, found->n + 1)) {
         free(value);
         return -ENOMEM;
@@ -96,7 +99,10 @@ int history_versions_find(struct past *past, struct history_query *query)
         query->versions.oldest = past_erased(past) + 1;
         query->versions.oldest_ms = 0;
     }
-    return query->gaps ? history_origins_add(past, query) : 0;
+    if (query->gaps) {
+        return history_origins_add(past, query);
+    }
+    return 0;
 }
 
 void history_versions_free(struct history_versions *versions)

@@ -56,28 +56,46 @@ int volume_seal(const struct volume *volume, struct block_writer *writer)
         contents[2 + i] = htole64(*fields[i]);
     }
     int error = block_put(writer, contents);
-    error = error == 0 ? block_flush(writer) : error;
-    return error != 0 || file_sync_data(writer->fd) == 0 ? error : -errno;
+    if (error != 0) {
+        return error;
+    }
+    error = block_flush(writer);
+    if (error != 0) {
+        return error;
+    }
+    return file_sync_data(writer->fd) == 0 ? 0 : -errno;
+}
+
+static int trailer_read(int fd, uint64_t number, uint64_t *ret_contents)
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0) {
+        return -errno;
+    }
+    const uint64_t blocks = (uint64_t)status.st_size / BLOCK_BYTES;
+    if (blocks == 0) {
+        return -EBADMSG;
+    }
+    const int error = block_read(fd, number, blocks - 1, ret_contents);
+    if (error != 0) {
+        return error;
+    }
+    if (ret_contents[0] != htole64(MAGIC) || ret_contents[1] != htole64(VERSION)) {
+        return -EBADMSG;
+    }
+    return 0;
 }
 
 int volume_open(int folder, uint64_t number, struct volume *ret_volume)
 {
     char name[32];
-    struct stat status;
     uint64_t contents[BLOCK_BYTES / sizeof(uint64_t)];
     snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
     int fd = file_open(folder, name, O_RDONLY, 0);
     if (fd < 0) {
         return -errno;
     }
-    int error = fstat(fd, &status) == 0 ? 0 : -errno;
-    uint64_t blocks = error == 0 ? (uint64_t)status.st_size / BLOCK_BYTES : 0;
-    if (error == 0) {
-        error = blocks > 0 ? block_read(fd, number, blocks - 1, contents) : -EBADMSG;
-    }
-    if (error == 0 && (contents[0] != htole64(MAGIC) || contents[1] != htole64(VERSION))) {
-        error = -EBADMSG;
-    }
+    const int error = trailer_read(fd, number, contents);
     if (error != 0) {
         close(fd);
         return error;
@@ -120,28 +138,32 @@ static int directory_find(int fd, uint64_t number, uint64_t blocks)
     return result;
 }
 
-int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
-                        struct volume *ret_volume)
+/* Describes a volume whose trailer is damaged, from its own header and from the next volume. */
+static int damaged_describe(int fd, uint64_t number, const struct volume *next,
+                            struct volume *ret_volume)
 {
-    char name[32];
     unsigned char first[VOLUME_FIRST];
     struct log_origin origin;
-    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
-    const int fd = file_open(folder, name, O_RDONLY, 0);
-    if (fd < 0) {
+    const off_t bytes = lseek(fd, 0, SEEK_END);
+    if (bytes < 0) {
         return -errno;
     }
-    const off_t bytes = lseek(fd, 0, SEEK_END);
-    const ssize_t n = bytes >= 0 ? file_read(fd, first, sizeof(first), 0) : -1;
-    const int error = n >= 0 ? directory_find(fd, number, (uint64_t)bytes / BLOCK_BYTES) : -errno;
+    const ssize_t n = file_read(fd, first, sizeof(first), 0);
+    if (n < 0) {
+        return -errno;
+    }
+    const int error = directory_find(fd, number, (uint64_t)bytes / BLOCK_BYTES);
     if (error != 0) {
-        close(fd);
         return error;
     }
-    if (number + 1 != next->number || n != sizeof(first) ||
-        log_origin_decode(number, first, sizeof(first), &origin) != 0 ||
-        origin.bytes < sizeof(uint64_t) || origin.index > next->index) {
-        close(fd);
+    if (number + 1 != next->number) {
+        return -EBADMSG;
+    }
+    if (n != sizeof(first) || log_origin_decode(number, first, sizeof(first), &origin) != 0 ||
+        origin.bytes < sizeof(uint64_t)) {
+        return -EBADMSG;
+    }
+    if (origin.index > next->index) {
         return -EBADMSG;
     }
     /* The tree and the filter point at the header, which is no valid block. So every search reports
@@ -160,6 +182,22 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
                                   .sweep = VOLUME_SUSPECT,
                                   .health = VOLUME_DAMAGED};
     return 0;
+}
+
+int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
+                        struct volume *ret_volume)
+{
+    char name[32];
+    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
+    const int fd = file_open(folder, name, O_RDONLY, 0);
+    if (fd < 0) {
+        return -errno;
+    }
+    const int error = damaged_describe(fd, number, next, ret_volume);
+    if (error != 0) {
+        close(fd);
+    }
+    return error;
 }
 
 /* ---- Entries ---- */
@@ -242,9 +280,15 @@ static int entry_read(struct entry_reader *reader, const struct volume *volume, 
     }
     for (size_t wanted = n + ENTRY_BYTES;;) {
         size_t more;
-        int error = position < volume->entries_end ? memory_reserve(reader, wanted) : -EBADMSG;
-        if (error != 0 || (error = volume_read(volume, position + n, reader->memory + n, wanted - n,
-                                               &more)) != 0) {
+        if (position >= volume->entries_end) {
+            return -EBADMSG;
+        }
+        int error = memory_reserve(reader, wanted);
+        if (error != 0) {
+            return error;
+        }
+        error = volume_read(volume, position + n, reader->memory + n, wanted - n, &more);
+        if (error != 0) {
             return error;
         }
         n += more;
@@ -277,7 +321,9 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
     size_t bytes;
     error = command_entry_decompress(reader->decompressor, stored.payload, stored.bytes, &entry,
                                      &bytes);
-    error = error == 0 ? command_entry_decode(entry, bytes, &reader->entry) : error;
+    if (error == 0) {
+        error = command_entry_decode(entry, bytes, &reader->entry);
+    }
     reader->outcome = (struct outcome_reader){0};
     reader->is_puts = true;
     reader->n_marks = 0;
@@ -307,9 +353,10 @@ static uint64_t revision_before(const struct entry_reader *reader)
 {
     struct outcome_reader outcome = reader->outcome;
     struct outcome_change first;
-    return reader->is_puts                       ? outcome.revision - reader->entry.count
-           : outcome_next(&outcome, &first) == 0 ? first.revision - 1
-                                                 : reader->outcome.revision;
+    if (reader->is_puts) {
+        return outcome.revision - reader->entry.count;
+    }
+    return outcome_next(&outcome, &first) == 0 ? first.revision - 1 : reader->outcome.revision;
 }
 
 /* Tries each multiple of 8 as the start of an entry. In the journal, accepts only an entry with an
@@ -328,12 +375,16 @@ int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bo
                 continue;
             }
             const int error = entry_load(reader, volume, at + i);
-            if (error == 0 ? is_shelf || reader->stored_outcome.bytes > 0
-                           : !volume_is_damage(error)) {
-                *position = at + i;
-                *ret_revision = is_shelf || error != 0 ? 0 : revision_before(reader);
-                return error;
+            if (volume_is_damage(error) ||
+                (error == 0 && !is_shelf && reader->stored_outcome.bytes == 0)) {
+                continue;
             }
+            *position = at + i;
+            *ret_revision = 0;
+            if (error == 0 && !is_shelf) {
+                *ret_revision = revision_before(reader);
+            }
+            return error;
         }
     }
     *position = volume->entries_end;

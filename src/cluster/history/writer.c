@@ -168,13 +168,17 @@ static int error_of(int error)
 int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows)
 {
     if (outcome_is_needed(reader->entry)) {
-        return reader->is_puts ? -EBADMSG
-                               : error_of(outcome_follow(rows, reader->outcome, reader->position));
+        if (reader->is_puts) {
+            return -EBADMSG;
+        }
+        return error_of(outcome_follow(rows, reader->outcome, reader->position));
     }
     struct outline_buffer buffer = {0};
     const struct outline *outline = outline_make(&buffer, reader->entry);
-    const int error =
-        outline != NULL ? puts_follow(rows, outline, before, reader->position) : -ENOMEM;
+    int error = -ENOMEM;
+    if (outline != NULL) {
+        error = puts_follow(rows, outline, before, reader->position);
+    }
     free(buffer.bytes);
     return error;
 }
@@ -202,9 +206,15 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
 {
     struct volume *volume = &writer->volume;
     struct rows *rows = &writer->rows;
-    int error = outline != NULL ? 0 : entry_outline(writer, entry, &outline);
-    if (error != 0 || (outline->needs_outcome && outcome == NULL)) {
-        return error != 0 ? error_of(error) : -ENODATA;
+    int error;
+    if (outline == NULL) {
+        error = entry_outline(writer, entry, &outline);
+        if (error != 0) {
+            return error_of(error);
+        }
+    }
+    if (outline->needs_outcome && outcome == NULL) {
+        return -ENODATA;
     }
     volume->first_ms = volume->first_ms != 0 ? volume->first_ms : outline->first_ms;
     volume->last_ms = number_most(volume->last_ms, outline->last_ms);
@@ -237,11 +247,14 @@ static int bytes_add(struct writer *writer, const void *bytes, size_t n)
     for (size_t at = 0; at < n && error == 0;) {
         const size_t piece = n - at < BUFFER_BYTES ? n - at : BUFFER_BYTES;
         error = buffer_reserve(writer, piece);
-        if (error == 0) {
-            memcpy(writer->buffer + writer->used, (const unsigned char *)bytes + at, piece);
-            writer->used += piece;
-            at += piece;
-            error = writer->used >= BUFFER_BYTES ? save(writer, false) : 0;
+        if (error != 0) {
+            return error;
+        }
+        memcpy(writer->buffer + writer->used, (const unsigned char *)bytes + at, piece);
+        writer->used += piece;
+        at += piece;
+        if (writer->used >= BUFFER_BYTES) {
+            error = save(writer, false);
         }
     }
     return error;
@@ -256,8 +269,14 @@ static int group_add(struct writer *writer, uint64_t index, const struct log_ent
     log_group_header_encode(writer->volume.number, &group, header);
     writer->volume.entries_end += bytes;
     int error = bytes_add(writer, header, sizeof(header));
-    error = error == 0 ? bytes_add(writer, entry->payload, entry->bytes) : error;
-    return error == 0 ? bytes_add(writer, &zeros, bytes - sizeof(header) - entry->bytes) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = bytes_add(writer, entry->payload, entry->bytes);
+    if (error != 0) {
+        return error;
+    }
+    return bytes_add(writer, &zeros, bytes - sizeof(header) - entry->bytes);
 }
 
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
@@ -270,8 +289,16 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
             .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
         int error =
             entry_follow(writer, entry, outline, outcome, outcome_bytes, volume->entries_end);
-        error = error == 0 && outcome != NULL ? group_add(writer, index, &before) : error;
-        error = error == 0 ? group_add(writer, index, entry) : error;
+        if (error != 0) {
+            return error;
+        }
+        if (outcome != NULL) {
+            error = group_add(writer, index, &before);
+            if (error != 0) {
+                return error;
+            }
+        }
+        error = group_add(writer, index, entry);
         if (error != 0) {
             return error;
         }
@@ -294,7 +321,10 @@ int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t re
     writer->volume.is_plain = false;
     writer->volume.entries_end += sizeof(zeros);
     writer->place.revision = writer->volume.last_revision = revision;
-    return error == 0 ? bytes_add(writer, zeros, sizeof(zeros)) : error;
+    if (error != 0) {
+        return error;
+    }
+    return bytes_add(writer, zeros, sizeof(zeros));
 }
 
 bool writer_is_full(const struct writer *writer)
@@ -343,7 +373,9 @@ int writer_begin(struct writer *writer, uint64_t number)
                                           htole64(place->cluster_id_before)};
     struct log_origin origin = {.index = place->index, .contents = words, .bytes = sizeof(words)};
     int error = volume_attach(writer, number, O_CREAT | O_TRUNC);
-    error = error == 0 ? buffer_reserve(writer, log_origin_bytes(origin.bytes)) : error;
+    if (error == 0) {
+        error = buffer_reserve(writer, log_origin_bytes(origin.bytes));
+    }
     if (error == 0) {
         log_origin_encode(number, &origin, writer->buffer);
         writer->used = log_origin_bytes(origin.bytes);
@@ -353,7 +385,10 @@ int writer_begin(struct writer *writer, uint64_t number)
     volume->entries_end = writer->used;
     volume->index = volume->last_index = place->index;
     volume->tree.revision = volume->last_revision = place->revision;
-    return error == 0 ? writer_sync(writer) : error;
+    if (error != 0) {
+        return error;
+    }
+    return writer_sync(writer);
 }
 
 int writer_restart(struct writer *writer, uint64_t number, const struct history_place *place)
@@ -450,9 +485,13 @@ static bool ends_at_damage(const struct writer *writer, const unsigned char *byt
 static int volume_load(const struct writer *writer, unsigned char **ret_bytes, size_t *ret_n)
 {
     off_t end = lseek(writer->volume.fd, 0, SEEK_END);
-    *ret_bytes = end > 0 ? malloc((size_t)end) : NULL;
+    *ret_bytes = NULL;
+    if (end <= 0) {
+        return -EBADMSG;
+    }
+    *ret_bytes = malloc((size_t)end);
     if (*ret_bytes == NULL) {
-        return end > 0 ? -ENOMEM : -EBADMSG;
+        return -ENOMEM;
     }
     const ssize_t n = file_read(writer->volume.fd, *ret_bytes, (size_t)end, 0);
     *ret_n = n > 0 ? (size_t)n : 0;
@@ -463,24 +502,39 @@ int writer_read(struct writer *writer, uint64_t number)
 {
     struct volume *volume = &writer->volume;
     unsigned char *bytes = NULL;
-    size_t n = 0;
+    size_t n = 0, at = 0;
     struct log_origin origin;
+    writer->has_cut = false;
     int error = volume_attach(writer, number, 0);
-    error = error == 0 ? volume_load(writer, &bytes, &n) : error;
-    if (error == 0 && log_origin_decode(number, bytes, n, &origin) != 0) {
+    if (error != 0) {
+        goto done;
+    }
+    error = volume_load(writer, &bytes, &n);
+    if (error != 0) {
+        goto done;
+    }
+    if (log_origin_decode(number, bytes, n, &origin) != 0) {
         error = -EBADMSG;
+        goto done;
     }
-    error = error == 0 ? origin_follow(writer, &origin) : error;
-    size_t at = error == 0 ? log_origin_bytes(origin.bytes) : 0;
-    error = error == 0 ? entries_resume(writer, bytes, n, &at) : error;
-    writer->has_cut = error == 0 && ends_at_damage(writer, bytes, n, at);
-    size_t tail = at % BLOCK_BYTES;
-    error = error == 0 ? buffer_reserve(writer, BLOCK_BYTES) : error;
-    if (error == 0) {
-        memcpy(writer->buffer, bytes + at - tail, tail);
-        writer->used = tail;
-        volume->unsaved_offset = at - tail;
+    error = origin_follow(writer, &origin);
+    if (error != 0) {
+        goto done;
     }
+    at = log_origin_bytes(origin.bytes);
+    error = entries_resume(writer, bytes, n, &at);
+    if (error != 0) {
+        goto done;
+    }
+    writer->has_cut = ends_at_damage(writer, bytes, n, at);
+    error = buffer_reserve(writer, BLOCK_BYTES);
+    if (error != 0) {
+        goto done;
+    }
+    writer->used = at % BLOCK_BYTES;
+    volume->unsaved_offset = at - writer->used;
+    memcpy(writer->buffer, bytes + volume->unsaved_offset, writer->used);
+done:
     free(bytes);
     volume->last_index = writer->place.index;
     volume->last_revision = writer->place.revision;
@@ -491,12 +545,49 @@ int writer_read(struct writer *writer, uint64_t number)
 int writer_resume(struct writer *writer, uint64_t number)
 {
     int error = writer_read(writer, number);
+    if (error != 0) {
+        return error;
+    }
     /* Cut off a torn entry or an incomplete index. Then sync, because the entries just read may not
      * be durable yet. */
-    if (error == 0 && file_truncate(writer->volume.fd, writer->volume.entries_end) != 0) {
-        error = -errno;
+    if (file_truncate(writer->volume.fd, writer->volume.entries_end) != 0) {
+        return -errno;
     }
-    return error == 0 ? writer_sync(writer) : error;
+    return writer_sync(writer);
+}
+
+/* Begins a volume with `bytes`, the last entries of `volume`, and checks that all of them are valid. */
+static int entries_copy(struct writer *writer, const struct volume *volume,
+                        const unsigned char *bytes, size_t n, struct history_place place)
+{
+    struct log_group first;
+    size_t at = 0, needed;
+    if (!log_group_decode(volume->number, bytes, n, &first, &needed)) {
+        return -EBADMSG;
+    }
+    place.index = first.index - 1;
+    int error = writer_restart(writer, volume->number, &place);
+    if (error != 0) {
+        return error;
+    }
+    error = entries_resume(writer, bytes, n, &at);
+    if (error != 0) {
+        return error;
+    }
+    error = bytes_add(writer, bytes, n);
+    if (error != 0) {
+        return error;
+    }
+    writer->volume.entries_end += n;
+    writer->volume.last_index = volume->last_index;
+    writer->volume.last_revision = volume->last_revision;
+    if (at != n) {
+        return -EBADMSG;
+    }
+    if (writer->place.revision != volume->last_revision) {
+        return -EBADMSG;
+    }
+    return 0;
 }
 
 int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,
@@ -504,23 +595,14 @@ int writer_copy(struct writer *writer, const struct volume *volume, uint64_t pos
 {
     const size_t n = (size_t)(volume->entries_end - position);
     unsigned char *bytes = malloc(n);
-    struct log_group first;
-    size_t at = 0, needed;
-    if (bytes == NULL || file_read(volume->fd, bytes, n, position) != (ssize_t)n ||
-        !log_group_decode(volume->number, bytes, n, &first, &needed)) {
-        free(bytes);
-        return -EBADMSG;
+    int error;
+    if (bytes == NULL || file_read(volume->fd, bytes, n, position) != (ssize_t)n) {
+        error = -EBADMSG;
+    } else {
+        error = entries_copy(writer, volume, bytes, n, place);
     }
-    place.index = first.index - 1;
-    int error = writer_restart(writer, volume->number, &place);
-    error = error == 0 ? entries_resume(writer, bytes, n, &at) : error;
-    error = error == 0 ? bytes_add(writer, bytes, n) : error;
     free(bytes);
-    writer->volume.entries_end += n;
-    writer->volume.last_index = volume->last_index;
-    writer->volume.last_revision = volume->last_revision;
-    return error == 0 && (at != n || writer->place.revision != volume->last_revision) ? -EBADMSG
-                                                                                      : error;
+    return error;
 }
 
 /* ---- The index ---- */
@@ -565,11 +647,15 @@ static int directory_put(struct writer *writer, struct block_writer *blocks)
     struct order order = {.rows = &writer->rows};
     uint32_t *numbers = rows_order(&writer->rows, &order.n, &n_keys);
     order.numbers = numbers;
-    int error =
-        numbers != NULL ? tree_write(&volume->tree, blocks, row_of, &order, order.n) : -ENOMEM;
+    int error = -ENOMEM;
+    if (numbers != NULL) {
+        error = tree_write(&volume->tree, blocks, row_of, &order, order.n);
+    }
     free(numbers);
     volume->filter = blocks->next;
-    error = error == 0 ? filter_put(&writer->rows, n_keys, blocks) : error;
+    if (error == 0) {
+        error = filter_put(&writer->rows, n_keys, blocks);
+    }
     volume->filter_blocks = blocks->next - volume->filter;
     return error;
 }
@@ -583,8 +669,13 @@ int writer_finish(struct writer *writer, struct volume *ret_volume)
                                   .next =
                                       log_round_up(volume->entries_end, BLOCK_BYTES) / BLOCK_BYTES};
     int error = save(writer, true);
-    error = error == 0 ? directory_put(writer, &blocks) : error;
-    error = error == 0 ? volume_seal(volume, &blocks) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = directory_put(writer, &blocks);
+    if (error == 0) {
+        error = volume_seal(volume, &blocks);
+    }
     free(blocks.buffer);
     if (error != 0) {
         return error;
