@@ -32,33 +32,6 @@ struct search {
     bool is_over, is_erased; /* is_erased: a change at revision `last` is erased */
 };
 
-int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
-{
-    const struct command_op *op = &found->entry.op;
-    unsigned char *memory = malloc(found->key_len + op->value_len);
-    if (memory == NULL) {
-        return -ENOMEM;
-    }
-    memcpy(memory, found->key, found->key_len);
-    if (op->value_len > 0) {
-        memcpy(memory + found->key_len, op->value, op->value_len);
-    }
-    *ret_change = (struct history_change){.key = memory,
-                                          .key_len = found->key_len,
-                                          .value = memory + found->key_len,
-                                          .value_len = op->value_len,
-                                          .deleted = op->type == COMMAND_OP_DELETE,
-                                          .existed = !found->entry.is_new,
-                                          .revision = found->revision,
-                                          .number = found->entry.number,
-                                          .created = found->entry.put.created,
-                                          .version = found->entry.put.version,
-                                          .flags = op->flags,
-                                          .expires_ms = op->expires_ms,
-                                          .claims = found->entry.put.claims};
-    return 0;
-}
-
 static size_t bytes_of(const struct history_change *change)
 {
     return sizeof(*change) + change->key_len + change->value_len;
@@ -140,25 +113,6 @@ static int previous_take(void *context, const struct archive_change *found)
     }
     *ret_previous = previous;
     return 1;
-}
-
-void history_previous_drop(struct history_change *change)
-{
-    if (change->previous != NULL) {
-        free((void *)(uintptr_t)change->previous->key);
-        free(change->previous);
-        change->previous = NULL;
-    }
-}
-
-void history_changes_cut(struct history_changes *changes, size_t n)
-{
-    assert(n <= changes->n);
-    while (changes->n > n) {
-        struct history_change *change = &changes->changes[--changes->n];
-        free((void *)(uintptr_t)change->key);
-        history_previous_drop(change);
-    }
 }
 
 static bool has_surely_replaced(const struct history_change *change)
@@ -369,16 +323,4 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
         history_changes_free(changes);
     }
     return error;
-}
-
-void history_changes_free(struct history_changes *changes)
-{
-    history_changes_cut(changes, 0);
-    free(changes->changes);
-    changes->changes = NULL;
-    if (changes->back != NULL) {
-        free(changes->back->revisions);
-        free(changes->back);
-        changes->back = NULL;
-    }
 }

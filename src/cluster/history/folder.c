@@ -194,6 +194,20 @@ bool history_folder_is_torn(const char *directory)
 
 /* ---- Removing ---- */
 
+int inventory_withdraw(struct inventory *inventory)
+{
+    char path[PATH_MAX];
+    if (inventory == NULL) {
+        return 0;
+    }
+    inventory->checksum = 0;
+    snprintf(path, sizeof(path), "%s/" HISTORY_INVENTORY_NAME, inventory->directory);
+    if (access(path, F_OK) != 0) {
+        return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+    }
+    return file_unlink(AT_FDCWD, path) == 0 && file_parent_sync(path) == 0 ? 0 : -errno;
+}
+
 /* Deletes the files of one period. The journal goes last, because it tells which cluster the files
  * belong to. */
 static int past_remove(const char *directory)

@@ -91,19 +91,6 @@ int inventory_open(struct inventory *inventory, const char *directory,
     return error;
 }
 
-int inventory_withdraw(struct inventory *inventory)
-{
-    char path[PATH_MAX];
-    if (inventory == NULL) {
-        return 0;
-    }
-    inventory->checksum = 0;
-    if (access(path_of(inventory, path), F_OK) != 0) {
-        return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
-    }
-    return file_unlink(AT_FDCWD, path) == 0 && file_parent_sync(path) == 0 ? 0 : -errno;
-}
-
 static void row_put(struct bytes_writer *out, const char *past, const char *name, uint64_t first,
                     uint64_t last)
 {

@@ -48,7 +48,7 @@ struct inventory_missing {
  * and deletes files. Borrows `directory`. */
 int inventory_open(struct inventory *inventory, const char *directory,
                    struct inventory_missing *missing);
-/* Durably removes the list. `inventory` may be NULL. */
+/* Durably deletes the list (folder.c). `inventory` may be NULL. */
 int inventory_withdraw(struct inventory *inventory);
 /* Stores the list if it has changed. On a full disk that is left to a later call. */
 int inventory_store(struct inventory *inventory, struct past *present);

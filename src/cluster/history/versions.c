@@ -11,28 +11,6 @@
 /* An answer without values ends after this many bytes of values, because they are read anyway. */
 #define SKIPPED_BYTES_MAX (64u << 20)
 
-static size_t text_copy(char *to, const void *text, size_t n)
-{
-    if (n > 0) {
-        memcpy(to, text, n);
-    }
-    return n;
-}
-
-void history_origin_copy(const struct entry_change *change, struct history_origin *origin)
-{
-    _Static_assert(sizeof(origin->author) == COMMAND_AUTHOR_BYTES_MAX &&
-                       sizeof(origin->note) == COMMAND_NOTE_BYTES_MAX &&
-                       sizeof(origin->user) == COMMAND_USER_BYTES_MAX,
-                   "every text fits");
-    origin->author_len = text_copy(origin->author, change->author, change->author_len);
-    origin->note_len = text_copy(origin->note, change->note, change->note_len);
-    origin->user_len = text_copy(origin->user, change->signature.user, change->signature.user_len);
-    if (change->signature.address != NULL) {
-        memcpy(origin->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
-    }
-}
-
 /* Appends a version to the answer. Returns 1 if the answer is full. */
 static int version_add(void *context, const struct archive_change *change)
 {

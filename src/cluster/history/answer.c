@@ -1,0 +1,89 @@
+/* Copies stored changes into the answer to a query (changes.h), and frees such answers. */
+#include "cluster/history/archive.h"
+#include "cluster/history/history.h"
+#include "cluster/history/page.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+static size_t text_copy(char *to, const void *text, size_t n)
+{
+    if (n > 0) {
+        memcpy(to, text, n);
+    }
+    return n;
+}
+
+void history_origin_copy(const struct entry_change *change, struct history_origin *origin)
+{
+    _Static_assert(sizeof(origin->author) == COMMAND_AUTHOR_BYTES_MAX &&
+                       sizeof(origin->note) == COMMAND_NOTE_BYTES_MAX &&
+                       sizeof(origin->user) == COMMAND_USER_BYTES_MAX,
+                   "every text fits");
+    origin->author_len = text_copy(origin->author, change->author, change->author_len);
+    origin->note_len = text_copy(origin->note, change->note, change->note_len);
+    origin->user_len = text_copy(origin->user, change->signature.user, change->signature.user_len);
+    if (change->signature.address != NULL) {
+        memcpy(origin->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
+    }
+}
+
+int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
+{
+    const struct command_op *op = &found->entry.op;
+    unsigned char *memory = malloc(found->key_len + op->value_len);
+    if (memory == NULL) {
+        return -ENOMEM;
+    }
+    memcpy(memory, found->key, found->key_len);
+    if (op->value_len > 0) {
+        memcpy(memory + found->key_len, op->value, op->value_len);
+    }
+    *ret_change = (struct history_change){.key = memory,
+                                          .key_len = found->key_len,
+                                          .value = memory + found->key_len,
+                                          .value_len = op->value_len,
+                                          .deleted = op->type == COMMAND_OP_DELETE,
+                                          .existed = !found->entry.is_new,
+                                          .revision = found->revision,
+                                          .number = found->entry.number,
+                                          .created = found->entry.put.created,
+                                          .version = found->entry.put.version,
+                                          .flags = op->flags,
+                                          .expires_ms = op->expires_ms,
+                                          .claims = found->entry.put.claims};
+    return 0;
+}
+
+void history_previous_drop(struct history_change *change)
+{
+    if (change->previous != NULL) {
+        free((void *)(uintptr_t)change->previous->key);
+        free(change->previous);
+        change->previous = NULL;
+    }
+}
+
+void history_changes_cut(struct history_changes *changes, size_t n)
+{
+    assert(n <= changes->n);
+    while (changes->n > n) {
+        struct history_change *change = &changes->changes[--changes->n];
+        free((void *)(uintptr_t)change->key);
+        history_previous_drop(change);
+    }
+}
+
+void history_changes_free(struct history_changes *changes)
+{
+    history_changes_cut(changes, 0);
+    free(changes->changes);
+    changes->changes = NULL;
+    if (changes->back != NULL) {
+        free(changes->back->revisions);
+        free(changes->back);
+        changes->back = NULL;
+    }
+}
