@@ -170,6 +170,7 @@ static bool volume_reaches(const struct archive *archive, const struct volume *v
 static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t n)
 {
     struct volume *volumes = calloc(n + 1, sizeof(*volumes));
+    struct damage_site site = {""};
     size_t first = n;
     int error = 0;
     if (volumes == NULL) {
@@ -179,8 +180,11 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
         struct volume *volume = &volumes[first - 1];
         error = volume_open(archive->folder, numbers[first - 1], volume);
         if (volume_is_damage(error)) {
+            site = volume_damage_site(error);
             const int second =
                 volume_open_damaged(archive->folder, numbers[first - 1], volume + 1, volume);
+            volume->damage_site = site;
+            damage_site_clear();
             /* A failed read must not make the volume look beyond repair, which would delete it. */
             error = second == -EBADMSG ? error : second;
         }
@@ -193,7 +197,10 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
         }
     }
     if (error == -EBADMSG) { /* The volume is damaged, or a crash has interrupted archive_restart */
-        archive->has_lost |= first < n || archive->writer.rows.n > 0;
+        if (first < n || archive->writer.rows.n > 0) {
+            archive->has_lost = true;
+            archive->loss_site = site;
+        }
         error = 0;
     }
     for (size_t i = 0; i < first && error == 0; i++) {
@@ -249,7 +256,11 @@ static int newest_open(struct archive *archive, const uint64_t *numbers, size_t 
         if (error != -EBADMSG) {
             return error;
         }
-        archive->has_lost |= lseek(writer->volume.fd, 0, SEEK_END) > VOLUME_FIRST;
+        const struct damage_site site = damage_site_take();
+        if (lseek(writer->volume.fd, 0, SEEK_END) > VOLUME_FIRST) {
+            archive->has_lost = true;
+            archive->loss_site = site;
+        }
         file_remove(archive, numbers[*n - 1]);
     }
     writer->place = (struct history_place){0};

@@ -48,6 +48,7 @@ struct archive {
     /* Free space inside other files of the disk, which writes can reuse. The owner sets it. */
     uint64_t reusable_bytes;
     bool has_lost; /* Damage has cost a volume or a part of one. The owner resets this flag */
+    struct damage_site loss_site; /* With has_lost: the check that has found that damage */
 };
 
 /* Returns where the series in `directory` ends, and changes no file. Returns zeros if there is no

@@ -1,6 +1,7 @@
 /* Writes and reads blocks with checksums (block.h). */
 #include "cluster/history/block.h"
 
+#include "base/damage_site.h"
 #include "base/file.h"
 
 #include <assert.h>
@@ -64,5 +65,11 @@ int block_read(int fd, uint64_t volume, uint64_t number, void *ret_block)
     if (n < 0) {
         return -errno;
     }
-    return n == BLOCK_BYTES && block_is_sound(ret_block, volume, number) ? 0 : -EBADMSG;
+    if (n != BLOCK_BYTES) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (!block_is_sound(ret_block, volume, number)) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    return 0;
 }

@@ -8,6 +8,7 @@
  * an error only if no change precedes it.
  */
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "cluster/history/ends.h"
 #include "cluster/history/history.h"
@@ -296,7 +297,7 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
     struct page_stretch stretches[PAST_ERAS_MAX + 1];
     const size_t n = stretches_list(past, first, changes->after, stretches);
     if (n == 0) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     changes->upto = revision;
     if (changes->keys_max > 0) {

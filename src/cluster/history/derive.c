@@ -7,6 +7,7 @@
 #include "cluster/history/derive.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "state/command/compression.h"
 
 #include <errno.h>
@@ -87,7 +88,7 @@ int outcome_derive(struct archive *archive, const struct log_entry *entry,
         error = command_entry_decode(plain, bytes, &view);
     }
     if (error != 0) {
-        return error == TIERS_NO_MEMORY ? -ENOMEM : -EBADMSG;
+        return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
     }
     if (outcome_is_needed(view)) {
         return -ENODATA;

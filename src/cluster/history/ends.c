@@ -12,6 +12,7 @@
 #include "cluster/history/ends.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "base/key.h"
 #include "base/number.h"
@@ -254,7 +255,7 @@ int ends_check(const struct past *past)
     size_t n;
     int error = ends_export(past, &file, &n);
     if (error == 0 && past->ends_bytes > 0 && !is_sound(file, n)) {
-        error = -EBADMSG;
+        error = DAMAGE_FOUND(-EBADMSG);
     }
     free(file);
     return error;

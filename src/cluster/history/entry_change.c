@@ -11,6 +11,7 @@
 #include "cluster/history/volume.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "cluster/history/filter.h"
 
@@ -100,7 +101,7 @@ static int marks_extend(struct entry_reader *reader, size_t number)
             }
         }
         if (error == TIERS_CORRUPT) {
-            return -EBADMSG;
+            return DAMAGE_FOUND(-EBADMSG);
         }
         reader->n_steps++;
         reader->marks[reader->n_marks++] = (struct entry_mark){next, cursor.outcome.rest.at};
@@ -215,7 +216,7 @@ static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64
             change_note(key, &change.put);
         }
     }
-    return error == TIERS_CORRUPT ? -EBADMSG : 0;
+    return error == TIERS_CORRUPT ? DAMAGE_FOUND(-EBADMSG) : 0;
 }
 
 /* ---- The hash table ---- */
@@ -345,7 +346,7 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
         return error;
     }
     if (row->command / 2 >= reader->entry.count) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (reader->n_marks == 0) { /* The reader has loaded another entry */
         table_drop(reader);
@@ -359,7 +360,7 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
         return error;
     }
     if (!deleted && key.put_op == NULL) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     *ret_change = (struct entry_change){
         .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},

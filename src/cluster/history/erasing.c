@@ -8,6 +8,7 @@
 #include "runtime/log.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 /* With this many pending erasures, a pass no longer waits for a copy of the history to arrive. */
 #define HELD_MAX (ERASURES_MAX / 4)
@@ -139,8 +140,12 @@ static int damage_remove(struct past_volume suspect)
     struct archive *archive = suspect.archive;
     const struct history_place place = archive->writer.place;
     const size_t n = suspect.i + 1;
-    log_warning("the history gives up old versions to carry out an erasure: a file is damaged",
-                LOG_TEXT("directory", archive->options.directory));
+    char event[160];
+    archive->loss_site = damage_site_take();
+    snprintf(event, sizeof(event),
+             "the history gives up old versions to carry out an erasure: a file is damaged%s",
+             archive->loss_site.text);
+    log_warning(event, LOG_TEXT("directory", archive->options.directory));
     archive->has_lost = true;
     int error;
     if (n > archive->n_volumes) {

@@ -11,6 +11,7 @@
 #include "cluster/history/healing.h"
 
 #include "base/clock.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "cluster/history/away.h"
 #include "cluster/history/ends.h"
@@ -25,18 +26,21 @@
 #define PAUSE_MS_MIN 2000
 #define PAUSE_MS_MAX 600000
 
-static void damage_tell(struct healing *healing, const char *directory, const char *name)
+static void damage_tell(struct healing *healing, const char *directory, const char *name,
+                        struct damage_site site)
 {
-    log_error("a file of the history is damaged", LOG_TEXT("directory", directory),
-              LOG_TEXT("file", name));
+    char event[160];
+    snprintf(event, sizeof(event), "a file of the history is damaged%s", site.text);
+    log_error(event, LOG_TEXT("directory", directory), LOG_TEXT("file", name));
     healing->damages_total++;
 }
 
-static void volume_tell(struct healing *healing, const struct past_volume *at)
+static void volume_tell(struct healing *healing, const struct past_volume *at,
+                        struct damage_site site)
 {
     char name[32];
     snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)at->volume->number);
-    damage_tell(healing, at->archive->options.directory, name);
+    damage_tell(healing, at->archive->options.directory, name, site);
 }
 
 void healing_loss_note(struct healing *healing, const struct past *present)
@@ -45,10 +49,14 @@ void healing_loss_note(struct healing *healing, const struct past *present)
     healing->loss_revision = past_end(present);
 }
 
-static void copy_want(struct healing *healing, const struct past *present, const char *directory)
+static void copy_want(struct healing *healing, const struct past *present, const char *directory,
+                      struct damage_site site)
 {
-    log_warning("damage has cost the history versions: it is copied again if a member has them",
-                LOG_TEXT("directory", directory));
+    char event[160];
+    snprintf(event, sizeof(event),
+             "damage has cost the history versions: it is copied again if a member has them%s",
+             site.text);
+    log_warning(event, LOG_TEXT("directory", directory));
     healing_loss_note(healing, present);
     healing->wants_copy = true;
 }
@@ -98,7 +106,7 @@ static int gap_tell(struct healing *healing, struct past *present, const struct 
         /* Only the journal's end is missing, so the remaining volumes are complete. */
         return 0;
     }
-    copy_want(healing, present, directory);
+    copy_want(healing, present, directory, (struct damage_site){""});
     if (past == NULL) {
         return 0;
     }
@@ -125,7 +133,7 @@ int healing_open(struct healing *healing, struct past *present,
         return error;
     }
     if (missing.is_damaged) {
-        damage_tell(healing, options->directory, HISTORY_INVENTORY_NAME);
+        damage_tell(healing, options->directory, HISTORY_INVENTORY_NAME, missing.damage_site);
     }
     for (size_t i = 0; i < missing.n && error == 0; i++) {
         error = gap_tell(healing, present, &missing.gaps[i]);
@@ -148,14 +156,19 @@ static int folder_survey(struct healing *healing, const struct past *present,
 {
     struct archive *archive = at->archive;
     if (archive->writer.has_cut) {
-        volume_tell(healing, at);
-        *(archive == &present->archive ? &healing->has_cut : &archive->has_lost) = true;
+        volume_tell(healing, at, archive->writer.cut_site);
+        if (archive == &present->archive) {
+            healing->has_cut = true;
+        } else {
+            archive->has_lost = true;
+            archive->loss_site = archive->writer.cut_site;
+        }
         archive->writer.has_cut = false;
     }
     if (!archive->has_lost) {
         return 0;
     }
-    copy_want(healing, present, archive->options.directory);
+    copy_want(healing, present, archive->options.directory, archive->loss_site);
     archive->has_lost = false;
     /* A loss from a volume known as damaged is counted already. */
     healing->damages_total += healing->n_volumes == 0;
@@ -174,7 +187,7 @@ int healing_survey(struct healing *healing, struct past *present, uint64_t now_m
     for (struct past_volume at = {0}; error == 0 && past_volume_next(present, &at);) {
         struct volume *volume = at.volume;
         if (volume->health >= VOLUME_DAMAGED && !volume->is_told) {
-            volume_tell(healing, &at);
+            volume_tell(healing, &at, volume->damage_site);
             volume->is_told = true;
         }
         if (retries && volume->health == VOLUME_LOST && volume->sweep == VOLUME_CLEAN) {
@@ -211,11 +224,14 @@ int healing_note_check(struct healing *healing, const char *directory, const cha
                        uint64_t number)
 {
     uint64_t stored = number;
-    const int error = note_read(directory, name, ~number, &stored);
-    if (!volume_is_damage(error) && (error != 0 || stored == number)) {
+    int error = note_read(directory, name, ~number, &stored);
+    if (error == 0 && stored != number) {
+        error = DAMAGE_FOUND(-EBADMSG);
+    }
+    if (!volume_is_damage(error)) {
         return 0;
     }
-    damage_tell(healing, directory, name);
+    damage_tell(healing, directory, name, volume_damage_site(error));
     return note_write(directory, name, number);
 }
 
@@ -236,7 +252,7 @@ int healing_files_check(struct healing *healing, struct past *present)
         const char *directory = past->archive.options.directory;
         const int found = ends_check(past);
         if (found == -EBADMSG || (found == -EIO && has_bad_sector)) {
-            damage_tell(healing, directory, HISTORY_ENDS_NAME);
+            damage_tell(healing, directory, HISTORY_ENDS_NAME, volume_damage_site(found));
             healing_loss_note(healing, present);
             healing->wants_copy = true;
             error = ends_remove(past);

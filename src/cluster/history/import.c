@@ -7,6 +7,7 @@
  * A malformed record, a failed write or a nearly full disk deletes the draft folder.
  */
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "cluster/history/copy_format.h"
 #include "cluster/history/ends.h"
@@ -91,7 +92,7 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
     const struct log_entry entry = {
         .type = archive->options.command_type, .payload = bytes_take(in, bytes), .bytes = bytes};
     if (in->failed) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     int error;
     if (outcome_bytes > 0) {
@@ -101,13 +102,13 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
         error = archive_add_puts(archive, &entry);
     }
     if (error == -ENODATA) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (error != 0) {
         return error;
     }
     if (archive->writer.place.revision <= before) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     return 0;
 }
@@ -121,7 +122,7 @@ static int ends_take(const struct taking *taking, struct bytes_reader *in, uint6
     const uint64_t end =
         import->part == PART_ARCHIVE ? import->archive.writer.place.revision : import->end;
     if (in->failed) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     return ends_import(taking->folder, bytes, (size_t)n, end);
 }
@@ -153,8 +154,11 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
     const uint64_t kind = bytes_get(in, 1);
     const uint64_t first = bytes_get_varint(in), second = bytes_get_varint(in);
     int error;
-    if (in->failed || (kind != COPY_RUN && !import->is_open)) {
-        return -EBADMSG;
+    if (in->failed) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (kind != COPY_RUN && !import->is_open) {
+        return DAMAGE_FOUND(-EBADMSG);
     }
     switch (kind) {
     case COPY_RUN:
@@ -169,7 +173,7 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
         return volume_end(import);
     case COPY_PART:
         if (first < import->part || first >= HISTORY_PARTS) {
-            return -EBADMSG;
+            return DAMAGE_FOUND(-EBADMSG);
         }
         if (first == import->part) {
             return 0;
@@ -183,11 +187,11 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
         return ends_take(taking, in, first);
     case COPY_END:
         if (bytes_left(in) != 0) {
-            return -EBADMSG;
+            return DAMAGE_FOUND(-EBADMSG);
         }
         return run_end(taking, first, second, ret_era);
     default:
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
 }
 
@@ -199,7 +203,7 @@ int history_import_take(struct history_import *import, const struct archive_opti
     struct bytes_reader in = bytes_reader_of(bytes, n);
     int error = 0;
     if (n > 0 && bytes_get(&in, 8) != COPY_MAGIC) {
-        error = -EBADMSG;
+        error = DAMAGE_FOUND(-EBADMSG);
     } else if (n > 0 && bytes_get(&in, 1) != COPY_VERSION) {
         error = -EPROTO;
     }

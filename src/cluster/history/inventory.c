@@ -2,6 +2,7 @@
 #include "cluster/history/inventory.h"
 
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "cluster/history/away.h"
 #include "cluster/history/notes.h"
@@ -66,6 +67,21 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
     return 0;
 }
 
+static int contents_check(const unsigned char *file, size_t n)
+{
+    const size_t bytes = n - CHECKSUM_BYTES;
+    if (n < CHECKSUM_BYTES || bytes % sizeof(struct inventory_row) != MAGIC_BYTES) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (memcmp(file, MAGIC, MAGIC_BYTES) != 0) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (little_endian_get(file + bytes, CHECKSUM_BYTES) != XXH3_64bits(file, bytes)) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    return 0;
+}
+
 int inventory_open(struct inventory *inventory, const char *directory,
                    struct inventory_missing *missing)
 {
@@ -78,10 +94,9 @@ int inventory_open(struct inventory *inventory, const char *directory,
         return errno == ENOENT ? 0 : -errno;
     }
     const size_t bytes = (size_t)n - CHECKSUM_BYTES;
-    missing->is_damaged =
-        n < CHECKSUM_BYTES || bytes % sizeof(struct inventory_row) != MAGIC_BYTES ||
-        memcmp(file, MAGIC, MAGIC_BYTES) != 0 ||
-        little_endian_get(file + bytes, CHECKSUM_BYTES) != XXH3_64bits(file, bytes);
+    damage_site_clear();
+    missing->is_damaged = n < 0 || contents_check(file, (size_t)n) != 0;
+    missing->damage_site = damage_site_take();
     int error = 0;
     for (size_t at = MAGIC_BYTES; !missing->is_damaged && error == 0 && at < bytes;
          at += sizeof(struct inventory_row)) {

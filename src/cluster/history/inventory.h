@@ -12,6 +12,8 @@
 #ifndef TIERKV_CLUSTER_HISTORY_INVENTORY_H
 #define TIERKV_CLUSTER_HISTORY_INVENTORY_H
 
+#include "base/damage_site.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -41,7 +43,8 @@ struct inventory_missing {
         bool is_marked; /* An earlier start has marked all these files as missing */
     } gaps[INVENTORY_ROWS_MAX];
     size_t n;
-    bool is_damaged; /* The inventory file itself is damaged */
+    bool is_damaged;                /* The inventory file itself is damaged */
+    struct damage_site damage_site; /* With is_damaged: the check that has found that */
 };
 
 /* Reads the list, and finds the missing files. Call it before opening the history, which creates

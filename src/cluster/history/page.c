@@ -16,6 +16,7 @@
 #include "cluster/history/page.h"
 
 #include "base/clock.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "base/number.h"
 #include "cluster/history/history.h"
@@ -393,7 +394,7 @@ static int shelved_take(void *page, size_t i, const struct archive_change *found
 {
     struct shelf_item item;
     if (!shelf_item_read(found, &item)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     return version_take(page, i, &item.version);
 }

@@ -3,6 +3,7 @@
 #include "cluster/history/patches.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "cluster/history/copy_format.h"
 #include "cluster/log/format.h"
 
@@ -50,7 +51,7 @@ static int entry_store(struct patches *patches, struct archive *archive, struct 
     const void *outcome = bytes_take(in, outcome_bytes), *entry = bytes_take(in, bytes);
     int error;
     if (in->failed) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (position >= BYTES_MAX) {
         return -ENOSPC;
@@ -80,9 +81,11 @@ static int entry_take(struct patches *patches, struct archive *archive, struct b
         return error;
     }
     patch.after = *revision = entry_revision(reader, patch.before);
-    if (patch.after <= patch.before ||
-        (outcome_bytes > 0 && reader->outcome.revision != patch.after)) {
-        return -EBADMSG;
+    if (patch.after <= patch.before) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (outcome_bytes > 0 && reader->outcome.revision != patch.after) {
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (!array_reserve(&patches->items, &patches->capacity, patches->n + 1)) {
         return -ENOMEM;
@@ -95,9 +98,13 @@ int patches_take(struct patches *patches, struct archive *archive, const void *b
 {
     struct bytes_reader in = bytes_reader_of(bytes, n);
     uint64_t revision = UINT64_MAX;
-    int error = n == 0 || (bytes_get(&in, 8) == COPY_MAGIC && bytes_get(&in, 1) == COPY_VERSION)
-                    ? 0
-                    : -EBADMSG;
+    if (n > 0 && bytes_get(&in, 8) != COPY_MAGIC) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (n > 0 && bytes_get(&in, 1) != COPY_VERSION) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    int error = 0;
     while (error == 0 && bytes_left(&in) > 0) {
         const uint64_t kind = bytes_get(&in, 1);
         const uint64_t first = bytes_get_varint(&in), second = bytes_get_varint(&in);
@@ -106,7 +113,7 @@ int patches_take(struct patches *patches, struct archive *archive, const void *b
         } else if (kind == COPY_ENTRY) {
             error = entry_take(patches, archive, &in, first, second, &revision);
         } else {
-            error = -EBADMSG;
+            error = DAMAGE_FOUND(-EBADMSG);
         }
     }
     return error;

@@ -3,6 +3,7 @@
  * period counts as damaged. */
 #include "cluster/history/restore.h"
 
+#include "base/damage_site.h"
 #include "cluster/history/copy_format.h"
 #include "cluster/history/notes.h"
 
@@ -51,7 +52,7 @@ int history_restore(const struct history_restore *restore, uint8_t command_type)
         }
     }
     if (error == 0 && import.is_open) {
-        error = -EBADMSG;
+        error = DAMAGE_FOUND(-EBADMSG);
     }
     const int dropped = history_import_drop(&import, restore->directory);
     return error != 0 ? error : dropped;

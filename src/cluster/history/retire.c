@@ -14,6 +14,7 @@
 #include "cluster/history/past.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "cluster/history/ends.h"
 
@@ -84,7 +85,7 @@ static int entry_survey(struct retiring *retiring, struct rows *deletes)
             return -ENOMEM;
         }
     }
-    return status == TIERS_NOT_FOUND ? 0 : -EBADMSG;
+    return status == TIERS_NOT_FOUND ? 0 : DAMAGE_FOUND(-EBADMSG);
 }
 
 /* Runs step 1 of this file's head. Damage is no error here: the deletes stay unknown, but versions

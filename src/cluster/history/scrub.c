@@ -10,6 +10,7 @@
  */
 #include "cluster/history/scrub.h"
 
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
 #include "cluster/history/eras.h"
@@ -60,9 +61,9 @@ static int piece_read(struct piece *piece, int folder)
     }
     int error = 0;
     if (got < 0) {
-        error = errno == ENOENT ? -EBADMSG : -errno;
+        error = errno == ENOENT ? DAMAGE_FOUND(-EBADMSG) : -errno;
     } else if ((size_t)got != saved) {
-        error = -EBADMSG;
+        error = DAMAGE_FOUND(-EBADMSG);
     }
     if (fd >= 0) {
         close(fd);
@@ -79,7 +80,7 @@ static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_
     struct log_group group;
     if (*offset == 0 &&
         log_origin_decode(volume->number, piece->bytes, VOLUME_FIRST, &origin) != 0) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     *offset = *offset == 0 ? VOLUME_FIRST : *offset;
     for (; *offset < volume->entries_end; *offset += log_group_bytes(group.entry.bytes)) {
@@ -87,14 +88,20 @@ static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_
         if (!log_group_decode(volume->number, piece->bytes + (*offset - piece->offset), left,
                               &group, ret_needed)) {
             *ret_needed = left < LOG_HEADER_BYTES ? LOG_HEADER_BYTES : *ret_needed;
-            return *ret_needed != 0 && *ret_needed <= volume->entries_end - *offset ? 0 : -EBADMSG;
+            if (*ret_needed == 0) {
+                return DAMAGE_FOUND(-EBADMSG);
+            }
+            if (*ret_needed > volume->entries_end - *offset) {
+                return DAMAGE_FOUND(-EBADMSG);
+            }
+            return 0;
         }
     }
     for (*offset = log_round_up(*offset, BLOCK_BYTES); *offset < piece->end;
          *offset += BLOCK_BYTES) {
         if (!block_is_sound(piece->bytes + (*offset - piece->offset), volume->number,
                             *offset / BLOCK_BYTES)) {
-            return -EBADMSG;
+            return DAMAGE_FOUND(-EBADMSG);
         }
     }
     return 0;
@@ -120,6 +127,7 @@ static uint64_t volume_scrub(const struct past_volume *at)
     }
     volume->scrub_offset = error == 0 && offset < end ? offset + 1 : 0;
     if (volume_is_damage(error)) {
+        volume->damage_site = volume_damage_site(error);
         volume->health = VOLUME_DAMAGED;
         volume->sweep = VOLUME_SUSPECT;
     } else if (volume->scrub_offset == 0) {

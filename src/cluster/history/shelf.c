@@ -12,6 +12,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/entropy.h"
 #include "state/command/compression.h"
 
@@ -364,7 +365,7 @@ static int command_visit(void *context, const struct archive_change *found)
     struct search *search = context;
     struct shelf_item item;
     if (!shelf_item_read(found, &item)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (item.version.revision >= search->before) {
         return 0;
@@ -398,7 +399,7 @@ static int walk_visit(void *context, const struct archive_change *found)
     struct walk *walk = context;
     struct shelf_item item;
     if (!shelf_item_read(found, &item)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     item.bytes = SHELF_ITEM_BYTES + found->key_len +
                  item.bytes * walk->reader->stored_bytes / walk->reader->entry_bytes;

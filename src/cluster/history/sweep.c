@@ -16,6 +16,7 @@
 #include "cluster/history/sweep.h"
 
 #include "base/clock.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "state/command/compression.h"
 
@@ -309,6 +310,7 @@ static int next_sweep(const struct step *step)
     const int error = entry_load(&sweep->reader, volume, sweep->position);
     if (volume_is_damage(error)) {
         if (!sweep->mends) {
+            step->at.volume->damage_site = volume_damage_site(error);
             return 1;
         }
         return hole_pass(step);
@@ -380,9 +382,10 @@ static int mending_end(const struct step *step, bool erases)
         return -EAGAIN;
     }
     const bool publishes = !sweep->is_spoiled && (sweep->lost == 0 || sweep->has_patched || erases);
-    int error = sweep->is_spoiled && erases ? -EBADMSG : 0;
+    int error = sweep->is_spoiled && erases ? DAMAGE_FOUND(-EBADMSG) : 0;
     if (publishes && step->at.part != PART_ARCHIVE && sweep->revision < former.last_revision) {
         step->at.archive->has_lost = true;
+        step->at.archive->loss_site = former.damage_site;
         if (step->at.part == PART_REPLACED) {
             error = past_lack(step->at.past, past_end(step->at.past));
         }
@@ -402,6 +405,7 @@ static int mending_end(const struct step *step, bool erases)
         volume->sweep = volume->health == VOLUME_DAMAGED ? VOLUME_SUSPECT : VOLUME_CLEAN;
         volume->is_told = former.is_told && sweep->lost != 0;
         volume->lost = sweep->lost;
+        volume->damage_site = former.damage_site;
     }
     return error;
 }

@@ -10,6 +10,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "base/number.h"
 
@@ -168,8 +169,9 @@ static int block_load(struct tree_cursor *cursor, uint64_t number)
     cursor->at = HEAD_BYTES;
     cursor->used = little_endian_get(cursor->block, HEAD_BYTES);
     cursor->row.key_len = 0;
-    return error == 0 && (cursor->used < HEAD_BYTES || cursor->used > BLOCK_ROOM) ? -EBADMSG
-                                                                                  : error;
+    return error == 0 && (cursor->used < HEAD_BYTES || cursor->used > BLOCK_ROOM)
+               ? DAMAGE_FOUND(-EBADMSG)
+               : error;
 }
 
 /* Decodes a varint of up to four bytes without a loop, whose branches would mispredict on the
@@ -196,8 +198,11 @@ static int row_next(struct tree_cursor *cursor)
     uint64_t shared = bytes_get_varint_lax(&in);
     uint64_t own = bytes_get_varint_lax(&in);
     const void *rest = bytes_take(&in, own);
-    if (rest == NULL || shared > cursor->row.key_len || own > TREE_KEY_BYTES_MAX - shared) {
-        return -EBADMSG;
+    if (rest == NULL) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (shared > cursor->row.key_len || own > TREE_KEY_BYTES_MAX - shared) {
+        return DAMAGE_FOUND(-EBADMSG);
     }
     memcpy(cursor->key + shared, rest, own);
     cursor->row.key = cursor->key;

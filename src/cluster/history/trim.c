@@ -68,6 +68,7 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
         error = past_retire(past, i, begin, oldest_ms);
         if (error == -EBADMSG) {
             is_damaged = true;
+            past->archive.loss_site = damage_site_take();
             error = 0;
         }
     }

@@ -48,6 +48,7 @@ static uint64_t turn(struct history *history)
     thread_unlock(&history->thread);
     for (size_t i = 0; i < HISTORY_JOBS; i++) {
         if (due_ms[i] <= now_ms && may_run(history, &history_jobs[i])) {
+            damage_site_clear();
             history_jobs[i].step(history);
         }
     }

@@ -21,6 +21,7 @@
 #include "tiers/stats.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -156,6 +157,21 @@ static int accounts_update(struct history *history)
     return inventory_store(&history->inventory, &history->past);
 }
 
+static void failure_log(const struct history *history, int error)
+{
+    char damaged[160];
+    const char *cause = strerror(-error);
+    if (error == -EBADMSG) {
+        snprintf(damaged, sizeof(damaged), "damaged, or so late that the log has dropped entries%s",
+                 damage_site_take().text);
+        cause = damaged;
+    } else if (error == -ENOSPC) {
+        cause = "its disk is short of space: free some, or delete keys";
+    }
+    log_warning("history not written: it tries again",
+                LOG_TEXT("directory", history->options.directory), LOG_TEXT("cause", cause));
+}
+
 /* Ends a job's step with its result. On success, publishes the history's status. On failure, closes
  * the files until a retry, which goes on from the stored entries if the log still has the rest. */
 void history_settle(struct history *history, int error)
@@ -179,13 +195,7 @@ void history_settle(struct history *history, int error)
         return;
     }
     if (history->trouble != error) {
-        log_warning("history not written: it tries again",
-                    LOG_TEXT("directory", history->options.directory),
-                    LOG_TEXT("cause", error == -EBADMSG
-                                          ? "damaged, or so late that the log has dropped entries"
-                                      : error == -ENOSPC
-                                          ? "its disk is short of space: free some, or delete keys"
-                                          : strerror(-error)));
+        failure_log(history, error);
     }
     const uint64_t now = clock_now_ms();
     history->trouble_ms = history->trouble == 0 ? now : history->trouble_ms;
@@ -417,6 +427,7 @@ static int stored_state_load(struct history *history, const struct archive_optio
 static int intake_prepare(struct history *history)
 {
     const struct history_options *options = &history->options;
+    damage_site_clear(); /* The opening has dealt with any damage that it found */
     int error = log_reader_open(options->log_directory, &history->reader);
     if (error != 0) {
         return error;

@@ -7,6 +7,7 @@
 #include "cluster/history/volume.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
 #include "cluster/log/format.h"
@@ -74,14 +75,14 @@ static int trailer_read(int fd, uint64_t number, uint64_t *ret_contents)
     }
     const uint64_t blocks = (uint64_t)status.st_size / BLOCK_BYTES;
     if (blocks == 0) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     const int error = block_read(fd, number, blocks - 1, ret_contents);
     if (error != 0) {
         return error;
     }
     if (ret_contents[0] != htole64(MAGIC) || ret_contents[1] != htole64(VERSION)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     return 0;
 }
@@ -119,7 +120,7 @@ int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *
         return -errno;
     }
     if (log_origin_decode(number, first, (size_t)n, &origin) != 0) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     *ret_index = origin.index;
     return 0;
@@ -157,14 +158,14 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
         return error;
     }
     if (number + 1 != next->number) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (n != sizeof(first) || log_origin_decode(number, first, sizeof(first), &origin) != 0 ||
         origin.bytes < sizeof(uint64_t)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (origin.index > next->index) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     /* The tree and the filter point at the header, which is no valid block. So every search reports
      * damage. */
@@ -281,7 +282,7 @@ static int entry_read(struct entry_reader *reader, const struct volume *volume, 
     for (size_t wanted = n + ENTRY_BYTES;;) {
         size_t more;
         if (position >= volume->entries_end) {
-            return -EBADMSG;
+            return DAMAGE_FOUND(-EBADMSG);
         }
         int error = memory_reserve(reader, wanted);
         if (error != 0) {
@@ -297,8 +298,11 @@ static int entry_read(struct entry_reader *reader, const struct volume *volume, 
             reader->memory_bytes = n;
             return 0;
         }
-        if (needed <= wanted || needed > volume->entries_end - position) {
-            return -EBADMSG;
+        if (needed <= wanted) {
+            return DAMAGE_FOUND(-EBADMSG);
+        }
+        if (needed > volume->entries_end - position) {
+            return DAMAGE_FOUND(-EBADMSG);
         }
         wanted = needed;
     }
@@ -328,12 +332,15 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
     reader->is_puts = true;
     reader->n_marks = 0;
     reader->n_loads++;
-    if (error == 0 && outcome.bytes > 0) {
+    if (error != 0) {
+        return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+    }
+    if (outcome.bytes > 0) {
         reader->is_puts = !outcome_is_needed(reader->entry);
         error = outcome_open(outcome.payload, outcome.bytes, &reader->outcome);
-    }
-    if (error != 0) {
-        return error == TIERS_NO_MEMORY ? -ENOMEM : -EBADMSG;
+        if (error != 0) {
+            return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+        }
     }
     reader->volume = volume->number;
     reader->position = position;

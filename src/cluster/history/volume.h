@@ -14,6 +14,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_VOLUME_H
 #define TIERKV_CLUSTER_HISTORY_VOLUME_H
 
+#include "base/damage_site.h"
 #include "base/read_failures.h"
 #include "cluster/history/tree.h"
 #include "cluster/log/log.h"
@@ -63,12 +64,20 @@ struct volume {
     uint64_t lost;   /* The last damaged revision that no member could supply; or 0 */
     /* 1 + the scrubber's offset; 0: the volume is not queued for scrubbing. */
     uint64_t scrub_offset;
-    struct read_failures failures; /* Failed reads during rewrites */
+    struct damage_site damage_site; /* The check that has found the damage, for the log */
+    struct read_failures failures;  /* Failed reads during rewrites */
 };
 
 static inline bool volume_is_damage(int error)
 {
     return error == -EBADMSG || error == -EIO;
+}
+
+/* Returns the check that has just caused `error`. The text is empty for any error but -EBADMSG. */
+static inline struct damage_site volume_damage_site(int error)
+{
+    const struct damage_site site = damage_site_take();
+    return error == -EBADMSG ? site : (struct damage_site){""};
 }
 
 /* Has the scrubber check the volume at once, if a read's `error` means damage. Returns `error`. */

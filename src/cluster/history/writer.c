@@ -12,6 +12,7 @@
  */
 #include "cluster/history/writer.h"
 
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
 #include "cluster/history/filter.h"
@@ -145,6 +146,11 @@ static int puts_follow(struct rows *rows, const struct outline *outline, uint64_
     return error;
 }
 
+static bool is_out_of_memory(int error)
+{
+    return error == TIERS_NO_MEMORY || error == -ENOMEM;
+}
+
 static int outcome_follow(struct rows *rows, struct outcome_reader outcome, uint64_t position)
 {
     struct outcome_change change;
@@ -157,21 +163,19 @@ static int outcome_follow(struct rows *rows, struct outcome_reader outcome, uint
                                .command = 2 * (uint64_t)change.command + change.deleted};
         error = rows_add(rows, &row);
     }
-    return error == TIERS_NOT_FOUND ? 0 : error;
-}
-
-static int error_of(int error)
-{
-    return error == 0 ? 0 : error == TIERS_NO_MEMORY || error == -ENOMEM ? -ENOMEM : -EBADMSG;
+    if (error == TIERS_NOT_FOUND) {
+        return 0;
+    }
+    return is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
 }
 
 int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows)
 {
     if (outcome_is_needed(reader->entry)) {
         if (reader->is_puts) {
-            return -EBADMSG;
+            return DAMAGE_FOUND(-EBADMSG);
         }
-        return error_of(outcome_follow(rows, reader->outcome, reader->position));
+        return outcome_follow(rows, reader->outcome, reader->position);
     }
     struct outline_buffer buffer = {0};
     const struct outline *outline = outline_make(&buffer, reader->entry);
@@ -210,7 +214,7 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
     if (outline == NULL) {
         error = entry_outline(writer, entry, &outline);
         if (error != 0) {
-            return error_of(error);
+            return is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
         }
     }
     if (outline->needs_outcome && outcome == NULL) {
@@ -228,15 +232,17 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
     }
     struct outcome_reader changes;
     const size_t first = rows->n;
-    if ((error = outcome_open(outcome, outcome_bytes, &changes)) == 0 &&
-        (error = outcome_follow(rows, changes, position)) == 0) {
+    error = outcome_open(outcome, outcome_bytes, &changes);
+    if (error != 0) {
+        error = is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+    } else if ((error = outcome_follow(rows, changes, position)) == 0) {
         writer->place.revision = changes.revision;
     }
     volume->is_plain &= !outline->has_names;
     for (size_t i = first; i < rows->n && volume->is_plain; i++) {
         volume->is_plain = rows->rows[i].command % 2 == 0;
     }
-    return error_of(error);
+    return error;
 }
 
 /* Appends bytes to the buffer, and writes it whenever it is full. So the buffer never grows to the
@@ -402,7 +408,7 @@ static int origin_follow(struct writer *writer, const struct log_origin *origin)
 {
     uint64_t words[ORIGIN_WORDS];
     if (origin->bytes != sizeof(words)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     memcpy(words, origin->contents, sizeof(words));
     writer->place = (struct history_place){.index = origin->index,
@@ -470,12 +476,12 @@ static bool ends_at_damage(const struct writer *writer, const unsigned char *byt
     if (at + LOG_HEADER_BYTES <= n &&
         !log_group_decode(number, bytes + at, LOG_HEADER_BYTES, &group, &needed) && needed > 0 &&
         needed <= n - at && !has_blank_sector(bytes, at, at + needed)) {
-        return true;
+        return DAMAGE_FOUND(true);
     }
     for (; at < n; at += 8) {
         if (log_group_decode(number, bytes + at, n - at, &group, &needed) &&
             group.write_first < group.index && group.write_first > writer->place.index) {
-            return true;
+            return DAMAGE_FOUND(true);
         }
     }
     return false;
@@ -487,7 +493,7 @@ static int volume_load(const struct writer *writer, unsigned char **ret_bytes, s
     off_t end = lseek(writer->volume.fd, 0, SEEK_END);
     *ret_bytes = NULL;
     if (end <= 0) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     *ret_bytes = malloc((size_t)end);
     if (*ret_bytes == NULL) {
@@ -514,7 +520,7 @@ int writer_read(struct writer *writer, uint64_t number)
         goto done;
     }
     if (log_origin_decode(number, bytes, n, &origin) != 0) {
-        error = -EBADMSG;
+        error = DAMAGE_FOUND(-EBADMSG);
         goto done;
     }
     error = origin_follow(writer, &origin);
@@ -527,6 +533,9 @@ int writer_read(struct writer *writer, uint64_t number)
         goto done;
     }
     writer->has_cut = ends_at_damage(writer, bytes, n, at);
+    if (writer->has_cut) {
+        writer->cut_site = damage_site_take();
+    }
     error = buffer_reserve(writer, BLOCK_BYTES);
     if (error != 0) {
         goto done;
@@ -563,7 +572,7 @@ static int entries_copy(struct writer *writer, const struct volume *volume,
     struct log_group first;
     size_t at = 0, needed;
     if (!log_group_decode(volume->number, bytes, n, &first, &needed)) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     place.index = first.index - 1;
     int error = writer_restart(writer, volume->number, &place);
@@ -582,10 +591,10 @@ static int entries_copy(struct writer *writer, const struct volume *volume,
     writer->volume.last_index = volume->last_index;
     writer->volume.last_revision = volume->last_revision;
     if (at != n) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     if (writer->place.revision != volume->last_revision) {
-        return -EBADMSG;
+        return DAMAGE_FOUND(-EBADMSG);
     }
     return 0;
 }
@@ -597,7 +606,7 @@ int writer_copy(struct writer *writer, const struct volume *volume, uint64_t pos
     unsigned char *bytes = malloc(n);
     int error;
     if (bytes == NULL || file_read(volume->fd, bytes, n, position) != (ssize_t)n) {
-        error = -EBADMSG;
+        error = DAMAGE_FOUND(-EBADMSG);
     } else {
         error = entries_copy(writer, volume, bytes, n, place);
     }

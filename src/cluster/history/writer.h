@@ -33,7 +33,8 @@ struct writer {
     size_t used, capacity;
     uint64_t synced; /* The entries up to this log index are durable */
 
-    bool has_cut; /* writer_read has stopped at damage, not at a torn write */
+    bool has_cut;                /* writer_read has stopped at damage, not at a torn write */
+    struct damage_site cut_site; /* With has_cut: the check that has found that damage */
 
     struct rows rows;
     struct command_decompressor *decompressor;

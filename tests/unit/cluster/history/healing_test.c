@@ -285,6 +285,29 @@ static void a_start_tells_damage_in_the_newest_volume(void **unused)
     assert_true(healing.has_cut && healing.damages_total == 1);
 }
 
+static void the_log_names_the_check_that_has_found_each_damage(void **unused)
+{
+    char text[4096] = "";
+    begin(64 << 20, 2 * VOLUME_ENTRIES);
+    flip(&own.past.archive, 0, own.past.archive.volumes[0].bytes - 100);
+    keeper_reopen(&own);
+    flip(&own.past.archive, 1, VOLUME_FIRST + 8);
+
+    FILE *lines = tmpfile();
+    const int real_stderr = dup(STDERR_FILENO);
+    assert_non_null(lines);
+    assert_int_equal(dup2(fileno(lines), STDERR_FILENO), STDERR_FILENO);
+    const uint64_t n_damaged = scrub_all();
+    assert_int_equal(dup2(real_stderr, STDERR_FILENO), STDERR_FILENO);
+    close(real_stderr);
+    assert_true(file_read(fileno(lines), text, sizeof(text) - 1, 0) > 0);
+    fclose(lines);
+
+    assert_int_equal(n_damaged, 2);
+    assert_non_null(strstr(text, "a file of the history is damaged (found at history/block.c:"));
+    assert_non_null(strstr(text, "a file of the history is damaged (found at history/scrub.c:"));
+}
+
 static void a_replaced_value_that_was_lost_costs_that_version_only(void **unused)
 {
     struct archive_change version = {
@@ -387,6 +410,7 @@ int main(void)
         TEST(read_errors_that_pass_cost_nothing),
         TEST(a_shelf_goes_without_a_sector_that_stays_bad),
         TEST(a_start_tells_damage_in_the_newest_volume),
+        TEST(the_log_names_the_check_that_has_found_each_damage),
         TEST(a_replaced_value_that_was_lost_costs_that_version_only)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
