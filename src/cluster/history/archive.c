@@ -70,6 +70,7 @@ int archive_volume_use(struct archive *archive, size_t i)
 
 void archive_volume_leave(struct archive *archive, size_t i)
 {
+    assert(i <= archive->n_volumes);
     if (i + OPEN_MAX < archive->n_volumes) {
         volume_close(&archive->volumes[i]);
     }
@@ -113,6 +114,7 @@ static int durably_unlink(const struct archive *archive, const char *name)
  */
 static int files_remove(const struct archive *archive, size_t n)
 {
+    assert(n > 0 && n <= archive->n_volumes);
     char name[32];
     volume_name(archive->volumes[n - 1].number, name);
     if (n == 1) {
@@ -540,6 +542,7 @@ done:
 bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes,
                          struct volume *ret_draft)
 {
+    assert(i < archive->n_volumes);
     const struct volume *volume = &archive->volumes[i];
     const uint64_t usual = archive->writer.bytes_max;
     if (volume->entries_end <= CUT_FACTOR * usual || archive_volume_use(archive, i) != 0) {
@@ -579,6 +582,8 @@ static int draft_publish(struct archive *archive, const char *draft, uint64_t nu
  * the volume, so after a crash archive_open deletes the older volumes. */
 int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
 {
+    assert(i < archive->n_volumes);
+    assert(draft->number == archive->volumes[i].number);
     const bool is_clean = archive->volumes[i].sweep == VOLUME_CLEAN;
     int error = inventory_withdraw(archive->options.inventory);
     if (error != 0) {
@@ -598,6 +603,8 @@ int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
  * without commands leave nothing in a file. */
 int archive_replace(struct archive *archive, size_t i, struct writer *draft)
 {
+    assert(i <= archive->n_volumes);
+    assert(draft != &archive->writer && draft->draft != NULL);
     struct volume *volume = archive_volume(archive, i), finished;
     const struct history_place place = archive->writer.place;
     const bool is_finished = i < archive->n_volumes;

@@ -21,6 +21,7 @@
 #include "runtime/log.h"
 #include "state/machine/erasure_rows.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -243,6 +244,7 @@ static int site_list(struct site *site)
 
 static bool has_returned(const struct site *site, size_t i)
 {
+    assert(i < site->n);
     size_t k = 0;
     while (k < site->n_marks && site->marks[k] != site->numbers[i]) {
         k++;
@@ -265,6 +267,7 @@ static int last_index_read(const struct site *site, uint64_t number, uint64_t *r
 /* Whether volume `i` begins where the one before it ends: 1, 0, or a negative errno number. */
 static int follows(const struct site *site, size_t i)
 {
+    assert(i > 0 && i < site->n);
     char name[NAME_BYTES];
     uint64_t begin = 0, end = 0;
     const uint64_t number = site->numbers[i];
@@ -352,6 +355,8 @@ static int leftovers_count(const struct site *site, size_t *ret_n)
  * incomplete, because its later changes may have replaced versions in those volumes. */
 static int older_split(const struct site *site, size_t first, size_t end)
 {
+    assert(!site->is_shelf);
+    assert(first < end && end < site->n);
     int error = note_write(site->past, NOTE_LACKS, UINT64_MAX);
     if (error == 0 && (error = history_folder_split(site->directory, site->path,
                                                     site->numbers + first, end - first)) == 0) {

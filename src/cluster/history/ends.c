@@ -19,6 +19,7 @@
 #include "cluster/history/folder.h"
 #include "cluster/history/history.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -321,6 +322,7 @@ static size_t weight_of(const struct ends *ends, size_t i)
  * one whose keys have the longest common prefix. */
 static void densest_merge(struct ends *ends)
 {
+    assert(ends->n > 1);
     struct end *all = ends->ends;
     const size_t n_min = (size_t)number_least(MERGED_MIN, ends->n / 2 + 1);
     size_t total = 0, weight = 0, best_first = 0, best_end = 0, best_shared = 0;

@@ -15,6 +15,7 @@
 #include "base/key.h"
 #include "cluster/history/filter.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -55,6 +56,7 @@ struct cursor {
 static const unsigned char *cursor_set(const struct entry_reader *reader, size_t number,
                                        struct cursor *ret_cursor)
 {
+    assert(number < reader->n_marks);
     struct command_entry_view entry = {.next = reader->marks[number].command};
     command_entry_view_next(&entry, &ret_cursor->command);
     ret_cursor->number = number;
@@ -68,6 +70,7 @@ static const unsigned char *cursor_set(const struct entry_reader *reader, size_t
 static int change_next(struct entry_reader *reader, struct cursor *cursor,
                        struct outcome_change *ret_change)
 {
+    assert(!reader->is_puts);
     struct outcome_reader outcome = cursor->outcome;
     const int error = outcome_next(&outcome, ret_change);
     reader->n_steps++;
@@ -81,6 +84,7 @@ static int change_next(struct entry_reader *reader, struct cursor *cursor,
 /* Records where each command begins, up to command `number`. */
 static int marks_extend(struct entry_reader *reader, size_t number)
 {
+    assert(number < reader->entry.count);
     if (!array_reserve(&reader->marks, &reader->marks_capacity, number + 1)) {
         return -ENOMEM;
     }

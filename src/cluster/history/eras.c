@@ -14,6 +14,7 @@
 #include "cluster/history/away.h"
 #include "cluster/history/folder.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -30,6 +31,7 @@ struct era {
 
 static int era_remove(struct past **link)
 {
+    assert(*link != NULL);
     struct era *era = (struct era *)*link;
     *link = era->past.older;
     int error = inventory_withdraw(era->past.archive.options.inventory);
@@ -222,6 +224,7 @@ uint64_t eras_bytes(const struct past *past)
  * empty. */
 static int space_make(struct past *past)
 {
+    assert(past->older != NULL);
     struct past **link = &past->older;
     while ((*link)->older != NULL) {
         link = &(*link)->older;
@@ -249,6 +252,7 @@ static bool is_covered(const struct past *past, const struct past *era)
 
 static int era_trim(const struct past *past, struct past *era, uint64_t now_ms)
 {
+    assert(era != past);
     uint64_t unused;
     int error = 0;
     if (is_covered(past, era)) {

@@ -7,6 +7,7 @@
 #include "cluster/history/notes.h"
 #include "runtime/log.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -118,6 +119,7 @@ bool erasing_is_due(struct erasing *erasing, struct past *present)
  * the cluster has erased, so the periods are marked as incomplete up to its revision. */
 static int pass_begin(struct erasing *erasing, struct past *present)
 {
+    assert(!present->is_marked);
     int error = 0;
     erasing->pass = reached(erasing, present);
     for (struct past *past = present; past != NULL && error == 0; past = past->older) {

@@ -10,6 +10,7 @@
 #include "base/key.h"
 #include "cluster/history/found.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct erasure_place {
@@ -33,6 +34,7 @@ static int places_compare(const void *a, const void *b)
 
 static void order_make(struct erasures *erasures)
 {
+    assert(erasures->sorted == NULL && erasures->n > 0);
     struct erasure_place *sorted = erasures->sorted = malloc(erasures->n * sizeof(*sorted));
     size_t n = 0;
     if (sorted == NULL) {
@@ -62,6 +64,8 @@ static void all_note(struct erasures *erasures, uint64_t serial, uint64_t revisi
  * instead. */
 static void append(struct erasures *erasures, struct erasure *erasure)
 {
+    assert(erasures->n <= ERASURES_MAX);
+    assert((erasures->first == NULL) == (erasures->n == 0));
     if (erasures->n == ERASURES_MAX) {
         all_note(erasures, erasure->serial, erasure->revision);
         free(erasure);
@@ -76,6 +80,7 @@ static void append(struct erasures *erasures, struct erasure *erasure)
 
 static struct erasure *first_take(struct erasures *erasures)
 {
+    assert(erasures->first != NULL && erasures->n > 0);
     struct erasure *erasure = erasures->first;
     order_forget(erasures);
     erasures->first = erasure->next;
@@ -113,6 +118,7 @@ void erasures_add(struct erasures *erasures, uint64_t serial, uint64_t revision,
 
 void erasures_move(struct erasures *from, struct erasures *to)
 {
+    assert(from != to);
     while (from->first != NULL) {
         append(to, first_take(from));
     }

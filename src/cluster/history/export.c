@@ -17,6 +17,7 @@
 #include "cluster/history/ends.h"
 #include "cluster/history/sweep.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -196,6 +197,7 @@ static uint64_t begin_of(const struct past *past)
 
 static int run_begin(struct piece *piece)
 {
+    assert(piece->cursor.step == 0);
     struct cursor *cursor = &piece->cursor;
     const uint64_t first = begin_of(piece->run[piece->n - 1]), upto = piece->copy->upto;
     const uint64_t begin = cursor->after > first ? cursor->after : first;
@@ -208,6 +210,7 @@ static int run_begin(struct piece *piece)
  * step once all are sent. */
 static int changes_send(struct piece *piece)
 {
+    assert(piece->cursor.step == 1);
     struct cursor *cursor = &piece->cursor;
     int error = 0;
     for (size_t i = piece->n; i > 0 && error == 0 && !is_full(piece); i--) {
@@ -307,6 +310,7 @@ static int run_end(struct piece *piece)
 
 static int run_send(struct piece *piece)
 {
+    assert(piece->n > 0 && piece->n <= PAST_ERAS_MAX + 1);
     struct cursor *cursor = &piece->cursor;
     const size_t n = piece->n;
     int error = 0;

@@ -13,6 +13,7 @@
 #include "cluster/history/ends.h"
 #include "cluster/history/notes.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -40,6 +41,8 @@ int history_import_drop(struct history_import *import, const char *directory)
 
 static int part_open(struct taking *taking, enum history_part part, uint64_t revision)
 {
+    assert(!taking->import->is_open);
+    assert(part < HISTORY_PARTS);
     struct history_import *import = taking->import;
     struct archive_options options = *taking->options;
     struct history_place place = *taking->owner;
@@ -75,6 +78,7 @@ static int volume_end(struct history_import *import)
 
 static int part_close(struct history_import *import)
 {
+    assert(import->is_open);
     const int error = volume_end(import);
     if (import->part == PART_ARCHIVE) {
         import->end = import->archive.writer.place.revision;

@@ -280,6 +280,7 @@ static void copy_end_step(struct history *history)
  * until the new period has begun. */
 static void aside_begin(struct history *history)
 {
+    assert(history->aside_at == 0 && history->healing.wants_copy);
     atomic_store(&history->horizon, UINT64_MAX);
     history->aside_at = atomic_load(&history->applying) + 1;
 }

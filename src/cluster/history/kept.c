@@ -17,6 +17,7 @@
 #include "base/number.h"
 #include "cluster/history/replaced.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -269,6 +270,7 @@ static int pasts_sync(struct past *past)
 /* Fixes the order of the reads, and sets the limits for the reading phase. */
 static int listing_end(struct kept_round *round)
 {
+    assert(round->end_ms == 0 && round->n_read == 0);
     choices_cut(round);
     if (!array_resize(&round->versions, round->n + 1)) {
         return -ENOMEM;
@@ -341,6 +343,7 @@ static bool is_in_order(struct past *past, const struct tiers_kept *version)
 static void version_take(void *context, size_t i, int status, const struct tiers_record *record)
 {
     struct kept_round *round = context;
+    assert(round->n_read + i < round->n);
     struct tiers_kept *kept = &round->versions[round->n_read + i];
     const enum fate fate = fate_of(round->past, kept);
     if (round->error != 0 || fate == FATE_LATER || (status != 0 && status != TIERS_CORRUPT)) {
@@ -393,6 +396,7 @@ static int round_end(struct kept_round *round)
  * step goes on until a few milliseconds have passed. */
 static int reading_step(struct kept_round *round, uint64_t now_ms)
 {
+    assert(round->end_ms != 0 && round->n_read <= round->n);
     struct kept_fetch *fetch = round->fetch;
     struct tiers *tiers = round->past->tiers;
     if (round->n_read == round->n || now_ms >= round->end_ms ||
@@ -430,6 +434,7 @@ static uint64_t durable_revision(struct past *past)
  * versions would be listed again. */
 static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now_ms)
 {
+    assert(fetch->round == NULL);
     const uint64_t durable = durable_revision(past);
     struct tiers_kept_status status;
     tiers_kept_count(past->tiers, &status);

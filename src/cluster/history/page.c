@@ -22,6 +22,7 @@
 #include "cluster/history/history.h"
 #include "cluster/history/kept.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -226,6 +227,7 @@ static int firsts_collect(struct page *page, const struct page_stretch *stretch)
 
 static int answer_begin(struct page *page)
 {
+    assert(page->n <= page->keys_max);
     struct history_changes *changes = page->changes;
     changes->changes = malloc((page->n + 1) * sizeof(*changes->changes));
     if (changes->changes == NULL) {
@@ -309,6 +311,7 @@ static int reading_do(struct page *page, const struct reading *reading, reading_
  * entries, unless they `are_needed`. */
 static int readings_do(struct page *page, reading_take take, bool are_needed)
 {
+    assert(page->n_readings <= page->n);
     const struct reading *end = page->readings + page->n_readings;
     int error = 0;
     qsort(page->readings, page->n_readings, sizeof(*page->readings), readings_compare);
@@ -525,6 +528,7 @@ static int answer_complete(struct page *page, const struct page_stretch *stretch
 int page_find(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
               uint64_t revision)
 {
+    assert(n > 0 && changes->keys_max > 0);
     struct past *present = stretches[n - 1].past;
     const size_t keys_max = number_least(
         changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);

@@ -6,6 +6,7 @@
 #include "cluster/history/ends.h"
 #include "cluster/history/notes.h"
 
+#include <assert.h>
 #include <errno.h>
 
 /* Replaced versions may fill the whole size limit, but the last 1/RESERVE_SHARE is closed to busy
@@ -123,6 +124,7 @@ int past_restart(struct past *past, const struct history_place *place)
 
 struct archive *past_part(struct past *past, enum history_part part)
 {
+    assert(part < HISTORY_PARTS);
     struct shelf *shelves[HISTORY_PARTS] = {NULL,
                                             &past->replaced,
                                             past->quiet.next,

@@ -7,6 +7,7 @@
 #include "cluster/history/copy_format.h"
 #include "cluster/log/format.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define BYTES_MAX (64u << 20)
@@ -23,6 +24,8 @@ void patches_clear(struct patches *patches)
 
 void patches_want(struct patches *patches, uint64_t after, uint64_t upto)
 {
+    assert(patches->state == PATCHES_IDLE);
+    assert(patches->holes.n <= HISTORY_HOLES_MAX);
     struct history_holes *holes = &patches->holes;
     if (holes->n < HISTORY_HOLES_MAX) {
         holes->holes[holes->n++].after = after;

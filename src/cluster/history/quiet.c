@@ -15,6 +15,8 @@
 
 #include "base/number.h"
 
+#include <assert.h>
+
 /* The stores may reach this many times their limit until a move frees room. */
 #define EXCESS_MAX 3
 /* A move is worthwhile only if it frees 1/WORTH of the limit. */
@@ -68,6 +70,7 @@ static uint64_t without(uint64_t a, uint64_t b)
 
 static void tally_add(struct quiet_tally *tally, unsigned rank, uint64_t bytes)
 {
+    assert(rank < QUIET_RANKS);
     tally->bytes[rank] += bytes;
     tally->all_bytes += bytes;
 }
@@ -337,6 +340,7 @@ static bool is_spent(const struct step *step)
  * volume's first, because only whole volumes expire. */
 static int item_move(struct quiet *quiet, const struct shelf_item *item, unsigned rank)
 {
+    assert(quiet->phase == QUIET_MOVES);
     int error = 0;
     if (item->stamp > quiet->volume_ms + quiet->archive->options.age_ms_max / ARCHIVE_PARTS) {
         quiet->volume_ms = item->stamp;
@@ -402,6 +406,7 @@ static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
  * versions. */
 static void move_plan(struct quiet *quiet)
 {
+    assert(quiet->phase == QUIET_COUNTS);
     const struct quiet_tally *tally = &quiet->tally;
     uint64_t room =
         (uint64_t)((double)tally->all_bytes * (double)limit_of(quiet) / (double)quiet_bytes(quiet));
@@ -418,6 +423,7 @@ static void move_plan(struct quiet *quiet)
 
 static void pass_begin(struct quiet *quiet)
 {
+    assert(quiet->phase != QUIET_MOVES);
     quiet->phase = quiet->phase == QUIET_RESTS ? QUIET_COUNTS : QUIET_MOVES;
     quiet->place = 0;
     quiet->seen = (struct quiet_tally){0};
@@ -425,6 +431,7 @@ static void pass_begin(struct quiet *quiet)
 
 static int pass_end(struct quiet *quiet, uint64_t now_ms)
 {
+    assert(quiet->phase != QUIET_RESTS);
     quiet->tally = quiet->seen;
     if (quiet->phase == QUIET_MOVES) {
         shelves_swap(quiet);

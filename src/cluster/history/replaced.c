@@ -11,6 +11,7 @@
 
 #include "base/number.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -158,6 +159,7 @@ bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t inde
 
 void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_t index_max)
 {
+    assert(from != to);
     if (from->lost.n > 0) {
         lost_add(to, from->lost.n, from->lost.revision_min, from->lost.until_max);
         from->lost.n = 0;

@@ -18,6 +18,7 @@
 #include "base/key.h"
 #include "cluster/history/ends.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -180,6 +181,7 @@ static void successor_note(struct fate *fate, const struct tree_row *row)
 /* Finds the successors in a later finished volume, by merging the two sorted indexes. */
 static int volume_follow(struct retiring *retiring, size_t volume)
 {
+    assert(volume > retiring->volume && volume < retiring->archive->n_volumes);
     struct tree_cursor cursor;
     struct tree_row first;
     rows_get(&retiring->rows, 0, &first);
@@ -415,6 +417,7 @@ static int successors_find(struct retiring *retiring)
 
 int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldest_ms)
 {
+    assert(volume < past->archive.n_volumes);
     struct retiring retiring = {
         .archive = &past->archive, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
     int error = volume_survey(past, &retiring);

@@ -13,6 +13,7 @@
 #include "cluster/history/history.h"
 #include "cluster/history/past.h"
 
+#include <assert.h>
 #include <errno.h>
 
 /* The work limit of a query, and the costs of its steps. The unit is one byte of an entry read. */
@@ -118,6 +119,7 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
 static int revision_add(struct walk *walk, const struct volume *volume,
                         const struct found_row *rows, size_t n)
 {
+    assert(n > 0);
     struct history_revisions *back = walk->back;
     struct history_revision revision = {
         .revision = rows[0].row.revision, .first = walk->changes->n, .n_left_out = n};

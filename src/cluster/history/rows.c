@@ -251,6 +251,7 @@ size_t rows_seek(const struct rows *rows, const uint32_t *order, size_t n, const
 
 const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n)
 {
+    assert(rows->n_sorted <= rows->n_seen && rows->n_seen <= rows->n);
     struct rows added = *rows;
     size_t n_added, n_keys, n_older = rows->n_sorted;
     added.rows = rows->n_seen > 0 ? rows->rows + rows->n_seen : rows->rows;

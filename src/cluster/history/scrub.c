@@ -16,6 +16,7 @@
 #include "cluster/history/eras.h"
 #include "cluster/log/format.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,6 +111,7 @@ static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_
 /* Verifies the volume's next piece, and updates its health. Returns the number of bytes read. */
 static uint64_t volume_scrub(const struct past_volume *at)
 {
+    assert(at->volume->scrub_offset != 0 && at->volume->health <= VOLUME_DOUBTED);
     struct volume *volume = at->volume;
     const uint64_t from = volume->scrub_offset - 1, end = end_of(at);
     uint64_t offset = from, bytes = 0;

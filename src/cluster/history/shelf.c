@@ -16,6 +16,7 @@
 #include "base/entropy.h"
 #include "state/command/compression.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,6 +45,7 @@
 
 static int archive_make(struct shelf *shelf)
 {
+    assert(!shelf->is_open);
     shelf->is_open = true;
     return archive_open(&shelf->archive, &shelf->options);
 }
@@ -77,6 +79,7 @@ void shelf_close(struct shelf *shelf)
 /* Restarts the store with sequence numbers so high that `other` will not reach them. */
 int shelf_follow(struct shelf *shelf, const struct shelf *other)
 {
+    assert(shelf != other);
     const struct history_place place = {.revision =
                                             other->archive.writer.place.revision + UINT32_MAX};
     if (!shelf->is_open) {

@@ -20,6 +20,7 @@
 #include "base/file.h"
 #include "state/command/compression.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -166,6 +167,7 @@ int sweep_entry(struct past *present, struct entry_reader *reader, const struct 
 static int draft_begin(struct sweep *sweep, const struct past *present,
                        const struct archive *archive, const struct volume *volume)
 {
+    assert(!sweep->has_draft);
     struct history_place place = archive->writer.place;
     if (archive_room(&present->archive).bytes < volume->entries_end) {
         return -ENOSPC; /* Leave the remaining space to clients' writes */
@@ -189,6 +191,7 @@ static int draft_begin(struct sweep *sweep, const struct past *present,
 
 static int draft_add(struct sweep *sweep, uint64_t index, const unsigned char *copy)
 {
+    assert(sweep->has_draft && !sweep->is_spoiled);
     const struct entry_reader *reader = &sweep->reader;
     struct log_entry entry = reader->stored;
     if (copy != NULL) {
@@ -368,6 +371,7 @@ static bool must_read_again(const struct step *step, bool erases)
  * or updates the volume's health after replacing it by a useful draft. */
 static int mending_end(const struct step *step, bool erases)
 {
+    assert(step->sweep->mends && step->sweep->has_draft);
     struct sweep *sweep = step->sweep;
     struct volume *volume = step->at.volume;
     const struct volume former = *volume;

@@ -14,6 +14,7 @@
 #include "base/key.h"
 #include "base/number.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,6 +72,7 @@ static void page_begin(struct page *page)
 
 static int page_put(struct page *page, struct block_writer *writer)
 {
+    assert(page->used >= HEAD_BYTES && page->used <= BLOCK_ROOM);
     little_endian_put(page->bytes, page->used, HEAD_BYTES);
     return block_put(writer, page->bytes);
 }

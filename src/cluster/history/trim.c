@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/number.h"
 
+#include <assert.h>
 #include <errno.h>
 
 /* The journal keeps at least 1/ARCHIVE_SHARE of the size limit, however large the version stores
@@ -50,6 +51,7 @@ static int sift(struct past *past, uint64_t now_ms, bool hurries)
  * last may only be cut. Damage costs versions, but does not keep a volume. */
 static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t oldest_ms)
 {
+    assert(n > 0 && n <= past->archive.n_volumes);
     const struct volume *last = &past->archive.volumes[n - 1];
     struct volume rest;
     const bool cuts = last->last_ms >= oldest_ms &&

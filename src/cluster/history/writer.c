@@ -424,6 +424,7 @@ static int origin_follow(struct writer *writer, const struct log_origin *origin)
  * the offset entries_end of the volume. */
 static int entries_resume(struct writer *writer, const unsigned char *bytes, size_t n, size_t *at)
 {
+    assert(writer->volume.fd >= 0);
     uint64_t number = writer->volume.number;
     const void *outcome = NULL;
     size_t outcome_bytes = 0, next = *at, needed;
