@@ -25,21 +25,21 @@ struct history *history_start(const struct history_options *options)
     history->options = *options;
     history->options.directory = strdup(options->directory);
     history->options.log_directory = strdup(options->log_directory);
-    history->end = &history->first;
+    history->queries.end = &history->queries.first;
     history->started_ms = clock_now_ms();
-    history->scrub =
+    history->check.scrub =
         (struct scrub){.interval_ms = options->scrub_interval_ms,
                        .bytes_per_second_max = options->scrub_bytes_per_second_max,
                        .pass_at_ms = history->started_ms +
                                      number_least(options->scrub_interval_ms, SCRUB_FIRST_MS)};
     /* Until the files are open, every replaced version must be reported. */
-    atomic_init(&history->horizon, UINT64_MAX);
-    outcome_queue_init(&history->outcomes);
-    outcome_queue_init(&history->outlines);
-    outcome_queue_init(&history->taken);
+    atomic_init(&history->upkeep.report_limit, UINT64_MAX);
+    outcome_queue_init(&history->intake.outcomes);
+    outcome_queue_init(&history->intake.outlines);
+    outcome_queue_init(&history->sync.outcomes);
     if (history->options.directory == NULL || history->options.log_directory == NULL ||
         thread_start(&history->thread, "history", history_run, history) != 0) {
-        history->stopped = true;
+        history->stop.is_done = true;
         history_free(history);
         return NULL;
     }
@@ -50,13 +50,13 @@ void history_stop(struct history *history, uint64_t wait_ms)
 {
     assert(!history->thread.stopping);
     thread_lock(&history->thread);
-    history->stop_index = atomic_load(&history->applying);
-    history->stop_ms = clock_now_ms() + wait_ms;
+    history->stop.last_index = atomic_load(&history->intake.applying_index);
+    history->stop.deadline_ms = clock_now_ms() + wait_ms;
     thread_unlock(&history->thread);
     thread_stop(&history->thread);
     thread_lock(&history->thread);
-    history->stopped = true;
-    struct history_query *query = history->first;
+    history->stop.is_done = true;
+    struct history_query *query = history->queries.first;
     thread_unlock(&history->thread);
     while (query != NULL) {
         struct history_query *next = query->next;
@@ -67,13 +67,13 @@ void history_stop(struct history *history, uint64_t wait_ms)
 
 void history_free(struct history *history)
 {
-    assert(history->stopped);
-    outcome_queue_clear(&history->outcomes);
-    outcome_queue_clear(&history->outlines);
-    outcome_queue_clear(&history->taken);
-    replaced_clear(&history->replaced);
-    erasures_drop(&history->erasures, UINT64_MAX);
-    erasures_drop(&history->erasing.waiting, UINT64_MAX);
+    assert(history->stop.is_done);
+    outcome_queue_clear(&history->intake.outcomes);
+    outcome_queue_clear(&history->intake.outlines);
+    outcome_queue_clear(&history->sync.outcomes);
+    replaced_clear(&history->intake.replaced);
+    erasures_drop(&history->erase.incoming, UINT64_MAX);
+    erasures_drop(&history->erase.state.waiting, UINT64_MAX);
     free((char *)(uintptr_t)history->options.directory);
     free((char *)(uintptr_t)history->options.log_directory);
     free(history);
@@ -81,19 +81,19 @@ void history_free(struct history *history)
 
 uint64_t history_asks(const struct history *history)
 {
-    return atomic_load_explicit(&history->asks, memory_order_acquire);
+    return atomic_load_explicit(&history->intake.requested_index, memory_order_acquire);
 }
 
 bool history_hurries(const struct history *history)
 {
-    return atomic_load_explicit(&history->hurries, memory_order_relaxed);
+    return atomic_load_explicit(&history->intake.is_urgent, memory_order_relaxed);
 }
 
 static void tell(struct history *history, const struct news *news)
 {
     thread_lock(&history->thread);
-    history->told = *news;
-    atomic_store(&history->asks, 0);
+    history->intake.next_offer = *news;
+    atomic_store(&history->intake.requested_index, 0);
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
 }
@@ -127,7 +127,7 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
 {
     history_horizon_raise(history, revision);
     thread_lock(&history->thread);
-    history->restart = (struct restart){index, revision};
+    history->intake.restart = (struct restart){index, revision};
     thread_unlock(&history->thread);
 }
 
@@ -135,24 +135,24 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
  * history's thread sees the index, or this call sees the thread's new limit. */
 uint64_t history_horizon(struct history *history, uint64_t index)
 {
-    atomic_store(&history->applying, index);
-    return atomic_load(&history->horizon);
+    atomic_store(&history->intake.applying_index, index);
+    return atomic_load(&history->upkeep.report_limit);
 }
 
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record, bool is_durable)
 {
     thread_lock(&history->thread);
-    (void)replaced_add(&history->replaced, history->options.tiers, index, by, revision, record,
-                       is_durable);
-    const bool is_crowded = history->replaced.bytes > REPLACED_BYTES_MANY;
+    (void)replaced_add(&history->intake.replaced, history->options.tiers, index, by, revision,
+                       record, is_durable);
+    const bool is_crowded = history->intake.replaced.bytes > REPLACED_BYTES_MANY;
     thread_unlock(&history->thread);
     return is_crowded;
 }
 
 uint64_t history_progress(const struct history *history)
 {
-    return atomic_load_explicit(&history->progress, memory_order_relaxed);
+    return atomic_load_explicit(&history->intake.n_engine_reads, memory_order_relaxed);
 }
 
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
@@ -163,11 +163,11 @@ void history_outcome(struct history *history, uint64_t index, const void *outcom
         told = told_outcome_new(index, outcome, bytes);
     }
     thread_lock(&history->thread);
-    if (told != NULL && outcome_queue_add(&history->outcomes, told, needed)) {
+    if (told != NULL && outcome_queue_add(&history->intake.outcomes, told, needed)) {
         told = NULL;
     } else if (needed) {
-        outcome_queue_clear(&history->outcomes);
-        history->outcomes_lost = true;
+        outcome_queue_clear(&history->intake.outcomes);
+        history->intake.has_dropped_outcomes = true;
         thread_notify(&history->thread);
     }
     thread_unlock(&history->thread);
@@ -178,8 +178,8 @@ void history_outline(struct history *history, uint64_t index, const struct outli
 {
     struct told_outcome *told = told_outcome_new(index, outline, outline->bytes);
     thread_lock(&history->thread);
-    if (told != NULL && history->outlines.bytes + told->bytes <= OUTLINES_BYTES_MAX &&
-        outcome_queue_add(&history->outlines, told, false)) {
+    if (told != NULL && history->intake.outlines.bytes + told->bytes <= OUTLINES_BYTES_MAX &&
+        outcome_queue_add(&history->intake.outlines, told, false)) {
         told = NULL;
     }
     thread_unlock(&history->thread);
@@ -190,21 +190,21 @@ uint64_t history_needs(struct history *history)
 {
     /* Do not hold up flushes for entries that the log cannot read. The next start may not get them
      * either, so only a flush saves their keys. */
-    const int log_error = atomic_load(&history->log_error);
-    if (atomic_load(&history->gives_up) || log_error == -EBADMSG ||
+    const int log_error = atomic_load(&history->intake.log_error);
+    if (atomic_load(&history->failure.releases_flushes) || log_error == -EBADMSG ||
         (log_error == -EIO && history->thread.stopping)) {
         return UINT64_MAX;
     }
-    uint64_t first = atomic_load(&history->unsynced_told);
+    uint64_t first = atomic_load(&history->sync.published_index);
     if (first != 0) {
         return first;
     }
     thread_lock(&history->thread);
     /* Drop outcomes that are stored already: after a crash the log replays such entries. */
-    free(outcome_queue_take(&history->outcomes, atomic_load(&history->durable)));
-    first = atomic_load(&history->unsynced_told);
+    free(outcome_queue_take(&history->intake.outcomes, atomic_load(&history->sync.durable_index)));
+    first = atomic_load(&history->sync.published_index);
     if (first == 0) {
-        first = outcome_queue_first_index(&history->outcomes);
+        first = outcome_queue_first_index(&history->intake.outcomes);
     }
     thread_unlock(&history->thread);
     return first;
@@ -214,18 +214,18 @@ uint64_t history_durable(struct history *history, bool soon)
 {
     if (soon) {
         thread_lock(&history->thread);
-        history->sync_soon = true;
+        history->sync.is_requested = true;
         thread_notify(&history->thread);
         thread_unlock(&history->thread);
     }
-    return atomic_load(&history->durable);
+    return atomic_load(&history->sync.durable_index);
 }
 
 void history_erase(struct history *history, const struct history_erasure *erasure)
 {
     thread_lock(&history->thread);
-    erasures_add(&history->erasures, erasure->serial, erasure->revision,
-                 atomic_load(&history->applying), &erasure->keys);
+    erasures_add(&history->erase.incoming, erasure->serial, erasure->revision,
+                 atomic_load(&history->intake.applying_index), &erasure->keys);
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
 }
@@ -233,7 +233,7 @@ void history_erase(struct history *history, const struct history_erasure *erasur
 void history_copy_end(struct history *history, uint64_t wanted)
 {
     thread_lock(&history->thread);
-    history->copy_ended = wanted;
+    history->copy.ended_revision = wanted;
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
 }
@@ -246,7 +246,7 @@ void history_inventory_begin(struct history *history)
 void history_copy_again(struct history *history)
 {
     thread_lock(&history->thread);
-    history->copies_again = true;
+    history->recopy.is_requested = true;
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
 }
@@ -254,7 +254,7 @@ void history_copy_again(struct history *history)
 void history_copy_expect(struct history *history, bool expects)
 {
     thread_lock(&history->thread);
-    history->expects_until_ms = expects ? clock_now_ms() + EXPECT_MS : 0;
+    history->erase.copy_expected_until_ms = expects ? clock_now_ms() + EXPECT_MS : 0;
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
 }
@@ -262,8 +262,8 @@ void history_copy_expect(struct history *history, bool expects)
 uint64_t history_holes_get(struct history *history, struct history_holes *ret_holes)
 {
     thread_lock(&history->thread);
-    const uint64_t number = atomic_load(&history->holes_number);
-    *ret_holes = history->holes;
+    const uint64_t number = atomic_load(&history->erase.patch_request);
+    *ret_holes = history->erase.holes;
     thread_unlock(&history->thread);
     return number;
 }
@@ -271,25 +271,25 @@ uint64_t history_holes_get(struct history *history, struct history_holes *ret_ho
 void history_holes_end(struct history *history, uint64_t number)
 {
     thread_lock(&history->thread);
-    history->holes_ended = number;
+    history->erase.ended_patch_request = number;
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
 }
 
 void history_status(const struct history *history, struct history_status *ret_status)
 {
-    *ret_status =
-        (struct history_status){.bytes = atomic_load(&history->bytes),
-                                .oldest = atomic_load(&history->oldest),
-                                .oldest_ms = atomic_load(&history->oldest_ms),
-                                .erased = atomic_load(&history->erased),
-                                .wanted = atomic_load(&history->wanted),
-                                .failing = atomic_load(&history->failing),
-                                .damaged_files = atomic_load(&history->damaged_files),
-                                .damages_total = atomic_load(&history->damages_total),
-                                .scrubbed_bytes_total = atomic_load(&history->scrubbed_bytes),
-                                .holes = atomic_load(&history->holes_number),
-                                .wants_copy = atomic_load(&history->wants_copy)};
+    *ret_status = (struct history_status){
+        .bytes = atomic_load(&history->status.bytes),
+        .oldest = atomic_load(&history->status.oldest),
+        .oldest_ms = atomic_load(&history->status.oldest_ms),
+        .erased = atomic_load(&history->status.erased),
+        .wanted = atomic_load(&history->copy.wanted_revision),
+        .failing = atomic_load(&history->status.failing),
+        .damaged_files = atomic_load(&history->status.damaged_files),
+        .damages_total = atomic_load(&history->status.damages_total),
+        .scrubbed_bytes_total = atomic_load(&history->status.scrubbed_bytes_total),
+        .holes = atomic_load(&history->erase.patch_request),
+        .wants_copy = atomic_load(&history->status.wants_copy)};
 }
 
 void history_submit(struct history *history, struct history_query *query)
@@ -298,10 +298,10 @@ void history_submit(struct history *history, struct history_query *query)
     query->next = NULL;
     query->versions = (struct history_versions){0};
     thread_lock(&history->thread);
-    bool stopped = history->stopped;
+    bool stopped = history->stop.is_done;
     if (!stopped) {
-        *history->end = query;
-        history->end = &query->next;
+        *history->queries.end = query;
+        history->queries.end = &query->next;
         thread_notify(&history->thread);
     }
     thread_unlock(&history->thread);

@@ -37,79 +37,151 @@ struct restart {
     uint64_t index, revision;
 };
 
-struct history {
-    struct history_options options;
-    _Atomic uint64_t asks; /* See history_asks */
-    _Atomic bool hurries;
-    _Atomic uint64_t durable;                                  /* See history_durable */
-    _Atomic uint64_t bytes, oldest, oldest_ms, erased, wanted; /* See history_status */
-    _Atomic uint64_t unsynced_told;                            /* `unsynced` for history_needs */
-    atomic_bool failing, gives_up;                             /* See history_needs */
-    atomic_int log_error;                                      /* Of the last read of entries */
-    _Atomic uint64_t horizon, applying;                        /* See history_horizon */
-    _Atomic uint64_t progress;
-    _Atomic uint64_t damaged_files, damages_total, scrubbed_bytes,
-        holes_number; /* See history_status */
-    atomic_bool wants_copy;
-    atomic_bool has_inventory; /* See history_inventory_begin */
+/* In the structs below, any thread may use the atomic fields. A field marked "Locked" needs the lock
+ * of history.thread. All other fields belong to the history's thread. */
 
-    struct thread thread; /* Its lock is for the following */
-    bool stopped;
-    uint64_t stop_index, stop_ms; /* A stop waits for the outcomes up to that entry, until then */
-    bool sync_soon;
-    struct news told;
-    struct restart restart;
-    struct outcome_queue outcomes;
-    struct outcome_queue outlines; /* Of some of their entries */
-    /* Outcomes in the journal that are not yet durable. Only the history's thread uses this queue.
-     */
-    struct outcome_queue taken;
-    bool outcomes_lost; /* There were too many: the history has a gap */
-    struct replaced_list replaced;
-    struct erasures erasures;
-    uint64_t copy_ended;       /* See history_copy_end */
-    bool copies_again;         /* See history_copy_again */
-    uint64_t expects_until_ms; /* See history_copy_expect */
-    struct history_holes holes;
-    uint64_t holes_ended; /* See history_holes_end */
-    struct history_query *first, **end;
-
-    /* Only for the thread */
-    struct past past;
-    struct kept_fetch fetch;
-    struct erasing erasing;
-    uint64_t erase_at_ms, erase_warn_at_ms;
-    struct scrub scrub;
-    struct healing healing;
-    struct inventory inventory;
-    uint64_t n_holes_told;
-    uint64_t
-        aside_at; /* All is set aside once the archive has the entries before this one; 0: it is not */
-    bool has_adopted; /* The present copy has brought an era */
-    struct history_import import;
-    uint64_t source; /* See history_export */
-    struct log_reader *reader;
-    struct tiers_reader *values; /* Of the engine; NULL: nothing was read lately */
-    uint64_t bytes_trimmed;      /* What the last trim has left */
-    uint64_t key_waits;          /* For the SSD, in this trim */
-    struct news news;            /* The one being read */
-    bool lost;                   /* Outcomes are missing: the history has a gap */
-    bool is_wrong;               /* It contradicts the state: nothing of it may stay */
-    uint64_t lacks_told;         /* past.lacks when the log last named lost versions */
-    uint64_t engine_lost;        /* Of tiers_kept_status.n_lost, so many are counted */
-    uint64_t unsynced,
-        unsynced_ms;         /* First entry with an outcome that is not durable here; 0: none */
-    uint64_t unsynced_bytes; /* Of the entries from there on */
-    bool shares_disk;        /* With the log and the warm tier */
-    uint64_t short_ms,
-        short_bytes; /* When its disk was last short of space; its size when that began */
-    int trouble;     /* The archive is closed; open_at_ms: until then */
-    uint64_t started_ms, trouble_ms, open_at_ms, trim_at_ms, warn_at_ms;
-    uint64_t agreed;            /* The horizon of all entries that the archive has yet to get */
-    uint64_t raised, raised_at; /* A higher one, which holds after that entry; 0: none */
+/* The job that answers queries. */
+struct history_query_job {
+    struct history_query *first; /* Locked: the waiting queries, oldest first */
+    struct history_query **end;  /* Locked: the link after the last waiting query */
 };
 
-/* upkeep.c */
+/* The job that adds the log's entries to the journal (intake.c). */
+struct history_intake_job {
+    _Atomic uint64_t requested_index; /* The result of history_asks */
+    atomic_bool is_urgent;            /* The result of history_hurries */
+    atomic_int log_error;             /* The result of the last read from the log */
+    _Atomic uint64_t applying_index;  /* The last entry that the applier has begun */
+    _Atomic uint64_t n_engine_reads;  /* The result of history_progress */
+    struct news next_offer;           /* Locked: the owner's answer, not yet taken over */
+    struct restart restart;           /* Locked: the last call of history_restart */
+    struct outcome_queue outcomes;    /* Locked: outcomes that wait for their entries */
+    struct outcome_queue outlines;    /* Locked: outlines of some of these entries */
+    bool has_dropped_outcomes;        /* Locked: a needed outcome has found no room */
+    struct replaced_list replaced;    /* Locked: versions that wait for their entries */
+    struct news offer;                /* The entries that are being added */
+    struct log_reader *log_reader;
+    bool has_gap;           /* Outcomes are missing: history_begin must follow */
+    bool contradicts_state; /* The files are wrong, and must all be deleted */
+};
+
+/* The job that makes the journal durable. */
+struct history_sync_job {
+    _Atomic uint64_t durable_index;   /* The result of history_durable */
+    _Atomic uint64_t published_index; /* A copy of unsynced_index, for history_needs */
+    bool is_requested;                /* Locked: the log's owner wants a sync */
+    struct outcome_queue outcomes;    /* Outcomes in the journal that are not yet durable */
+    uint64_t unsynced_index;          /* The first entry with an unsynced outcome; 0: none */
+    uint64_t unsynced_since_ms;       /* When the entry unsynced_index was added */
+    uint64_t unsynced_bytes;          /* The size of the entries from unsynced_index on */
+};
+
+/* The job that rewrites volumes without erased values and damage. */
+struct history_erase_job {
+    _Atomic uint64_t patch_request;  /* The id of the open request for patches; 0: none */
+    struct erasures incoming;        /* Locked: erasures not yet taken over */
+    uint64_t copy_expected_until_ms; /* Locked: new passes wait for a copy until then */
+    struct history_holes holes;      /* Locked: the revisions that need patches */
+    uint64_t ended_patch_request;    /* Locked: the id given to history_holes_end */
+    uint64_t n_patch_requests;
+    struct erasing state;
+    uint64_t due_ms;     /* The earliest time for the next step */
+    uint64_t warn_at_ms; /* The earliest time to warn of a full disk again */
+};
+
+/* Copies from and to other members, and the job that ends a received copy. */
+struct history_copy_job {
+    _Atomic uint64_t wanted_revision; /* A copy is wanted up to here; 0: none is */
+    uint64_t ended_revision;          /* Locked: the argument of history_copy_end, or 0 */
+    struct history_import import;
+    bool has_adopted;   /* The copy in progress has brought a whole period */
+    uint64_t export_id; /* Identifies these files in the cursors of exports */
+};
+
+/* The job that looks for damage. */
+struct history_check_job {
+    struct scrub scrub;
+    struct healing healing;
+};
+
+/* The job that closes the present period, so that a new copy can repair a loss. */
+struct history_recopy_job {
+    bool is_requested;  /* Locked: history_copy_again was called */
+    uint64_t due_index; /* Due once the journal has all earlier entries; 0: not due */
+};
+
+/* The job that trims the files. upkeep.c explains the report limit. */
+struct history_upkeep_job {
+    _Atomic uint64_t report_limit; /* The applier reports replaced versions up to here */
+    uint64_t confirmed_limit;      /* The report limit of all entries yet to be added */
+    uint64_t pending_limit;        /* A higher report limit, not yet confirmed; 0: none */
+    uint64_t pending_index;        /* pending_limit holds for the entries after this one */
+    uint64_t trim_at_ms;
+    uint64_t bytes_after_trim;       /* The present period's size after the last trim */
+    uint64_t n_uncached_keys;        /* Keys that this trim has not found in memory */
+    uint64_t logged_incomplete_upto; /* The period's `lacks` at the last warning */
+    uint64_t warn_at_ms;             /* The earliest time to warn of lost versions again */
+    uint64_t n_engine_losses;        /* The part of tiers_kept_status.n_lost counted so far */
+    bool shares_disk;                /* The log and the warm tier are on the history's disk */
+    uint64_t shortage_ms;            /* When the disk was last short of space */
+    uint64_t bytes_at_shortage;      /* The history's size when that shortage began */
+};
+
+/* A failure that has closed the files. The upkeep job reopens them. */
+struct history_failure {
+    atomic_bool releases_flushes; /* The engine's flushes no longer wait for the history */
+    int error;                    /* A negative errno number; 0: there is no failure */
+    uint64_t since_ms;
+    uint64_t retry_at_ms;
+};
+
+/* The progress of history_stop. */
+struct history_stopping {
+    bool is_done;         /* Locked: the thread has ended */
+    uint64_t last_index;  /* Locked: the stop waits for the outcomes up to this entry */
+    uint64_t deadline_ms; /* Locked: the stop waits until this time at most */
+};
+
+/* The published values of the fields of struct history_status with the same names. */
+struct history_published_status {
+    _Atomic uint64_t bytes;
+    _Atomic uint64_t oldest;
+    _Atomic uint64_t oldest_ms;
+    _Atomic uint64_t erased;
+    _Atomic uint64_t damaged_files;
+    _Atomic uint64_t damages_total;
+    _Atomic uint64_t scrubbed_bytes_total;
+    atomic_bool failing;
+    atomic_bool wants_copy;
+};
+
+struct history {
+    struct history_options options; /* Constant after the start */
+    struct thread thread;
+    uint64_t started_ms;
+    struct history_failure failure;
+    struct history_stopping stop;
+    struct history_published_status status;
+
+    struct past past; /* The present period, which links to the closed ones */
+    struct inventory inventory;
+    atomic_bool has_inventory;          /* history_inventory_begin was called */
+    struct tiers_reader *engine_reader; /* Opened on demand, and closed by each trim */
+
+    /* One struct for each job, in the order of the table in jobs.c. */
+    struct history_query_job queries;
+    struct history_intake_job intake;
+    struct history_sync_job sync;
+    struct history_erase_job erase;
+    struct kept_fetch fetch;
+    struct history_copy_job copy;
+    struct history_check_job check;
+    struct history_recopy_job recopy;
+    struct history_upkeep_job upkeep;
+};
+
+/* ---- Defined in upkeep.c ---- */
+
 void history_files_close(struct history *history);
 void history_settle(struct history *history, int error);
 int history_all_forget(struct history *history, const struct history_place *place);
@@ -123,11 +195,13 @@ const struct history_place *history_end_of(const struct history *history);
 bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint64_t id_before);
 void history_files_open(struct history *history);
 
-/* intake.c */
+/* ---- Defined in intake.c ---- */
+
 uint64_t history_intake_due_ms(struct history *history);
 void history_intake_step(struct history *history);
 
-/* jobs.c */
+/* ---- Defined in jobs.c ---- */
+
 #define JOB_NOW      0
 #define JOB_NEVER    UINT64_MAX
 #define HISTORY_JOBS 9
@@ -142,7 +216,8 @@ struct history_job {
 extern const struct history_job history_jobs[HISTORY_JOBS];
 void history_healing_follow(struct history *history);
 
-/* turns.c */
+/* ---- Defined in turns.c ---- */
+
 void history_run(void *context);
 
 #endif

@@ -30,17 +30,17 @@
  * another cluster's, or ahead of the state: then it stems from another log. */
 static void begin_anew(struct history *history)
 {
-    assert(history->trouble == 0 && history->news.begin);
-    struct news *news = &history->news;
+    assert(history->failure.error == 0 && history->intake.offer.begin);
+    struct news *news = &history->intake.offer;
     const struct history_place *from = &news->from, end = *history_end_of(history);
-    const bool stays = !history->is_wrong && end.index <= from->index &&
+    const bool stays = !history->intake.contradicts_state && end.index <= from->index &&
                        end.revision <= from->revision &&
                        !history_is_foreign(history, from->cluster_id, from->cluster_id_before);
-    const bool has_cut = history->healing.has_cut;
+    const bool has_cut = history->check.healing.has_cut;
     if (has_cut) {
-        history->healing.has_cut = history->has_adopted = false;
-        healing_loss_note(&history->healing, &history->past);
-        history->healing.loss_revision = from->revision;
+        history->check.healing.has_cut = history->copy.has_adopted = false;
+        healing_loss_note(&history->check.healing, &history->past);
+        history->check.healing.loss_revision = from->revision;
     }
     int error = history_wanted_note(history, from->revision);
     if (error == 0) {
@@ -50,9 +50,9 @@ static void begin_anew(struct history *history)
             error = history_all_forget(history, from);
         }
     }
-    news->begin = history->lost = false;
-    atomic_store(&history->log_error, 0);
-    history->is_wrong = history->is_wrong && error != 0;
+    news->begin = history->intake.has_gap = false;
+    atomic_store(&history->intake.log_error, 0);
+    history->intake.contradicts_state = history->intake.contradicts_state && error != 0;
     news->upto = 0;
     if (error == 0 && stays && end.index != 0) {
         log_warning(
@@ -72,17 +72,17 @@ static void begin_anew(struct history *history)
 static int entry_add(struct history *history, uint64_t index, const struct log_entry *entry)
 {
     thread_lock(&history->thread);
-    struct told_outcome *told = outcome_queue_take(&history->outcomes, index);
-    struct told_outcome *outline = outcome_queue_take(&history->outlines, index);
-    if (told != NULL && history->unsynced == 0) {
-        history->unsynced = index;
-        history->unsynced_ms = clock_now_ms();
-        history->unsynced_bytes = 0;
+    struct told_outcome *told = outcome_queue_take(&history->intake.outcomes, index);
+    struct told_outcome *outline = outcome_queue_take(&history->intake.outlines, index);
+    if (told != NULL && history->sync.unsynced_index == 0) {
+        history->sync.unsynced_index = index;
+        history->sync.unsynced_since_ms = clock_now_ms();
+        history->sync.unsynced_bytes = 0;
         /* Publish the index under the lock, so that history_needs never misses the entry. */
-        atomic_store(&history->unsynced_told, index);
+        atomic_store(&history->sync.published_index, index);
     }
     thread_unlock(&history->thread);
-    history->unsynced_bytes += entry->bytes;
+    history->sync.unsynced_bytes += entry->bytes;
     struct archive *archive = &history->past.archive;
     const void *known = outline != NULL ? outline->outcome : NULL;
     int error;
@@ -92,7 +92,7 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
         error = archive_add(archive, index, entry, NULL, 0);
     }
     free(outline);
-    if (told != NULL && !outcome_queue_add(&history->taken, told, false)) {
+    if (told != NULL && !outcome_queue_add(&history->sync.outcomes, told, false)) {
         free(told);
     }
     return error;
@@ -104,12 +104,14 @@ static int replaced_keep(struct history *history, size_t n_entries)
 {
     struct replaced_list list = {0};
     thread_lock(&history->thread);
-    replaced_move(&history->replaced, &list, history->past.archive.writer.place.index + n_entries);
+    replaced_move(&history->intake.replaced, &list,
+                  history->past.archive.writer.place.index + n_entries);
     thread_unlock(&history->thread);
-    const int error = replaced_save(&list, &history->past, clock_wall_ms(), &history->progress);
+    const int error =
+        replaced_save(&list, &history->past, clock_wall_ms(), &history->intake.n_engine_reads);
     if (error != 0) {
         thread_lock(&history->thread);
-        replaced_move_back(&history->replaced, &list);
+        replaced_move_back(&history->intake.replaced, &list);
         thread_unlock(&history->thread);
     }
     replaced_clear(&list);
@@ -119,7 +121,7 @@ static int replaced_keep(struct history *history, size_t n_entries)
 /* Runs steps 2 to 4 of this file's head for one batch. */
 static int entries_add(struct history *history, const struct log_entry *entries, size_t n)
 {
-    const struct news *news = &history->news;
+    const struct news *news = &history->intake.offer;
     const struct history_place *place = &history->past.archive.writer.place;
     int error = replaced_keep(history, n);
     for (size_t i = 0; i < n && error == 0; i++) {
@@ -138,12 +140,12 @@ static int entries_add(struct history *history, const struct log_entry *entries,
         log_error("the history has another revision than the store: it begins anew",
                   LOG_U64("history", place->revision), LOG_U64("store", news->revision));
     }
-    history->healing.has_cut &= error != 0 || place->index != news->applied;
+    history->check.healing.has_cut &= error != 0 || place->index != news->applied;
     if (differs || error == -ENODATA) {
         /* The effect of these entries is unknown, so ask to go on after a gap. */
-        history->lost = true;
-        history->is_wrong = is_wrong;
-        history->news.upto = 0;
+        history->intake.has_gap = true;
+        history->intake.contradicts_state = is_wrong;
+        history->intake.offer.upto = 0;
         return 0;
     }
     return error;
@@ -168,11 +170,11 @@ static int restart_follow(struct history *history, struct restart restart)
  * pending history_restart. */
 static void piece_read(struct history *history)
 {
-    struct news *news = &history->news;
+    struct news *news = &history->intake.offer;
     uint64_t next = history->past.archive.writer.place.index + 1;
-    assert(history->trouble == 0 && next <= news->upto);
+    assert(history->failure.error == 0 && next <= news->upto);
     thread_lock(&history->thread);
-    const struct restart restart = history->restart;
+    const struct restart restart = history->intake.restart;
     thread_unlock(&history->thread);
     const bool restarts = restart.index >= next && restart.index < news->upto;
     uint64_t left = (restarts ? restart.index : news->upto) - next + 1;
@@ -183,32 +185,35 @@ static void piece_read(struct history *history)
     if (news->upto - next < news->n_entries) {
         entries = news->entries + (news->n_entries - 1 - (news->upto - next));
     } else {
-        error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
+        error = log_reader_read(history->intake.log_reader, &news->place, next, PIECE_BYTES,
                                 n < PIECE_ENTRIES ? n : PIECE_ENTRIES, read, &n);
     }
-    atomic_store(&history->log_error, error);
+    atomic_store(&history->intake.log_error, error);
     if (error == 0) {
         error = entries_add(history, entries, n);
     }
     if (error == 0) {
         error = restart_follow(history, restart);
     }
-    const bool has_grown = past_bytes(&history->past) > history->bytes_trimmed + TRIM_BYTES;
+    const bool has_grown =
+        past_bytes(&history->past) > history->upkeep.bytes_after_trim + TRIM_BYTES;
     uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
-    history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;
+    history->upkeep.trim_at_ms =
+        history->upkeep.trim_at_ms < soon ? history->upkeep.trim_at_ms : soon;
     history_settle(history, error);
 }
 
 uint64_t history_intake_due_ms(struct history *history)
 {
-    return history->news.begin || history->news.upto > history->past.archive.writer.place.index
+    return history->intake.offer.begin ||
+                   history->intake.offer.upto > history->past.archive.writer.place.index
                ? JOB_NOW
                : JOB_NEVER;
 }
 
 void history_intake_step(struct history *history)
 {
-    if (history->news.begin) {
+    if (history->intake.offer.begin) {
         begin_anew(history);
     } else {
         piece_read(history);

@@ -23,7 +23,7 @@
  * values that no coming pass would remove. */
 static int piece_import(struct history *history, const struct history_copy *copy)
 {
-    struct erasing *erasing = &history->erasing;
+    struct erasing *erasing = &history->erase.state;
     struct past *past = &history->past;
     uint64_t era = 0;
     if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
@@ -37,17 +37,17 @@ static int piece_import(struct history *history, const struct history_copy *copy
         past->archive.writer.place.index == 0) {
         return -EAGAIN;
     }
-    const int error = history_import_take(&history->import, &past->archive.options,
+    const int error = history_import_take(&history->copy.import, &past->archive.options,
                                           &past->archive.writer.place, copy->bytes, copy->n, &era);
     if (error == 0 && era != 0) {
         int adopt_error = eras_adopt(past, era);
-        history->has_adopted = true;
+        history->copy.has_adopted = true;
         if (adopt_error == 0) {
             adopt_error = history_trim(history);
         }
         history_settle(history, adopt_error);
     }
-    return error != 0 ? error : history->trouble;
+    return error != 0 ? error : history->failure.error;
 }
 
 /* Encodes a piece for a member or a backup. Returns -EAGAIN during an erasure of all keys, which
@@ -56,12 +56,12 @@ static int piece_import(struct history *history, const struct history_copy *copy
 static int piece_export(struct history *history, struct history_copy *copy)
 {
     const uint64_t upto = number_least(copy->upto, past_end(&history->past));
-    if (history->erasing.waiting.all_serial != 0 ||
+    if (history->erase.state.waiting.all_serial != 0 ||
         (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
          !kept_fetch_hurry(&history->fetch, &history->past, upto))) {
         return -EAGAIN;
     }
-    return history_export(&history->past, history->source, copy);
+    return history_export(&history->past, history->copy.export_id, copy);
 }
 
 /* Returns the revision of the key's present version in the engine, or 0 if it is absent or
@@ -69,18 +69,19 @@ static int piece_export(struct history *history, struct history_copy *copy)
 static uint64_t present_find(struct history *history, const struct history_query *query)
 {
     struct tiers_meta meta;
-    const bool is_found = (history->values != NULL ||
-                           tiers_reader_open(history->options.tiers, &history->values) == 0) &&
-                          tiers_reader_peek_meta(history->values, TIERS_SPACE_USER, query->key,
-                                                 query->key_len, &meta) == 0;
+    const bool is_found =
+        (history->engine_reader != NULL ||
+         tiers_reader_open(history->options.tiers, &history->engine_reader) == 0) &&
+        tiers_reader_peek_meta(history->engine_reader, TIERS_SPACE_USER, query->key, query->key_len,
+                               &meta) == 0;
     return is_found ? meta.mod_revision : 0;
 }
 
 static int query_run(struct history *history, struct history_query *query)
 {
     struct past *past = &history->past;
-    if (history->trouble != 0) {
-        return history->trouble;
+    if (history->failure.error != 0) {
+        return history->failure.error;
     }
     assert(query->index <= past->archive.writer.place.index); /* query_find has checked this */
     if (query->copy != NULL && query->copy->is_import) {
@@ -109,7 +110,7 @@ static void answer(struct history *history, struct history_query *query)
         history_versions_free(&query->versions);
     }
     query->done(query, error);
-    if (history->trouble == 0) { /* Report any damage that the query has met */
+    if (history->failure.error == 0) { /* Report any damage that the query has met */
         history_settle(history, 0);
     }
 }
@@ -118,8 +119,8 @@ static void answer(struct history *history, struct history_query *query)
  * the history is failing. */
 static struct history_query **query_find(struct history *history)
 {
-    struct history_query **at = &history->first;
-    while (*at != NULL && history->trouble == 0 &&
+    struct history_query **at = &history->queries.first;
+    while (*at != NULL && history->failure.error == 0 &&
            (*at)->index > history->past.archive.writer.place.index) {
         at = &(*at)->next;
     }
@@ -137,7 +138,7 @@ static void query_step(struct history *history)
     struct history_query **at = query_find(history), *query = *at;
     assert(query != NULL);
     *at = query->next;
-    history->end = history->end == &query->next ? at : history->end;
+    history->queries.end = history->queries.end == &query->next ? at : history->queries.end;
     thread_unlock(&history->thread);
     answer(history, query);
 }
@@ -153,18 +154,18 @@ static uint64_t sync_due_ms(struct history *history)
     if (writer->synced >= writer->place.index && history_intake_due_ms(history) == JOB_NEVER) {
         return JOB_NEVER;
     }
-    if (history->sync_soon || history_raise_is_agreed(history)) {
+    if (history->sync.is_requested || history_raise_is_agreed(history)) {
         return JOB_NOW;
     }
-    return history->unsynced == 0                  ? JOB_NEVER
-           : history->unsynced_bytes >= SYNC_BYTES ? JOB_NOW
-                                                   : history->unsynced_ms + SYNC_MS;
+    return history->sync.unsynced_index == 0            ? JOB_NEVER
+           : history->sync.unsynced_bytes >= SYNC_BYTES ? JOB_NOW
+                                                        : history->sync.unsynced_since_ms + SYNC_MS;
 }
 
 static void sync_step(struct history *history)
 {
     thread_lock(&history->thread);
-    history->sync_soon = false;
+    history->sync.is_requested = false;
     thread_unlock(&history->thread);
     history_settle(history, archive_sync(&history->past.archive));
 }
@@ -181,16 +182,16 @@ static void fetch_step(struct history *history)
 
 static uint64_t upkeep_due_ms(struct history *history)
 {
-    return history->trouble != 0              ? history->open_at_ms
+    return history->failure.error != 0        ? history->failure.retry_at_ms
            : history_raise_is_agreed(history) ? JOB_NOW
-                                              : history->trim_at_ms;
+                                              : history->upkeep.trim_at_ms;
 }
 
 static void upkeep_step(struct history *history)
 {
-    if (history->trouble == 0) {
+    if (history->failure.error == 0) {
         history_settle(history, history_trim(history));
-    } else if (clock_now_ms() >= history->open_at_ms) {
+    } else if (clock_now_ms() >= history->failure.retry_at_ms) {
         /* An earlier job of this turn may only just have failed. */
         history_files_open(history);
     }
@@ -202,9 +203,9 @@ static void upkeep_step(struct history *history)
  * hold only to wake the thread: history_healing_follow lifts the hold before the next call. */
 static uint64_t erase_due_ms(struct history *history)
 {
-    return erasing_is_due(&history->erasing, &history->past) ? history->erase_at_ms
-           : history->erasing.is_held                        ? history->expects_until_ms
-                                                             : JOB_NEVER;
+    return erasing_is_due(&history->erase.state, &history->past) ? history->erase.due_ms
+           : history->erase.state.is_held ? history->erase.copy_expected_until_ms
+                                          : JOB_NEVER;
 }
 
 /* Rewrites volumes for one step, and schedules the next. A new pass drops a partly received copy,
@@ -212,33 +213,34 @@ static uint64_t erase_due_ms(struct history *history)
 static void erase_step(struct history *history)
 {
     const uint64_t began_ms = clock_now_ms();
-    const struct erasures *waiting = &history->erasing.waiting;
-    const bool begins = erasing_begins(&history->erasing, &history->past);
-    history->healing.wants_copy |= begins && waiting->all_serial != 0 &&
-                                   (atomic_load(&history->wanted) == 0 ||
-                                    waiting->all_revision > archive_begin(&history->past.archive));
+    const struct erasures *waiting = &history->erase.state.waiting;
+    const bool begins = erasing_begins(&history->erase.state, &history->past);
+    history->check.healing.wants_copy |=
+        begins && waiting->all_serial != 0 &&
+        (atomic_load(&history->copy.wanted_revision) == 0 ||
+         waiting->all_revision > archive_begin(&history->past.archive));
     int error = 0;
-    if (begins && history->import.is_open) {
-        error = history_import_drop(&history->import, history->options.directory);
+    if (begins && history->copy.import.is_open) {
+        error = history_import_drop(&history->copy.import, history->options.directory);
     }
     if (error == 0) {
-        error = erasing_step(&history->erasing, &history->past, began_ms + ERASE_STEP_MS);
+        error = erasing_step(&history->erase.state, &history->past, began_ms + ERASE_STEP_MS);
     }
-    history->erase_at_ms = 2 * clock_now_ms() - began_ms;
+    history->erase.due_ms = 2 * clock_now_ms() - began_ms;
     if (error == ERASING_UNREAD) {
         log_warning("a file of the history cannot be read now: it is kept, and read again",
                     LOG_TEXT("directory", history->options.directory));
-        history->erase_at_ms += history->erasing.pause_ms;
+        history->erase.due_ms += history->erase.state.pause_ms;
         error = 0;
     }
     if (error == ERASING_NO_ROOM) {
-        if (began_ms >= history->erase_warn_at_ms) {
+        if (began_ms >= history->erase.warn_at_ms) {
             log_warning(
                 "erased versions or damage stay in the history's files until its disk has room",
                 LOG_TEXT("directory", history->options.directory));
-            history->erase_warn_at_ms = began_ms + TRIM_MS;
+            history->erase.warn_at_ms = began_ms + TRIM_MS;
         }
-        history->erase_at_ms += RETRY_SOON_MS;
+        history->erase.due_ms += RETRY_SOON_MS;
         return;
     }
     if (error == 0) {
@@ -251,21 +253,21 @@ static void erase_step(struct history *history)
 
 static uint64_t copy_end_due_ms(struct history *history)
 {
-    return history->copy_ended != 0 ? JOB_NOW : JOB_NEVER;
+    return history->copy.ended_revision != 0 ? JOB_NOW : JOB_NEVER;
 }
 
 static void copy_end_step(struct history *history)
 {
     thread_lock(&history->thread);
-    const uint64_t wanted = history->copy_ended;
-    history->copy_ended = 0;
+    const uint64_t wanted = history->copy.ended_revision;
+    history->copy.ended_revision = 0;
     thread_unlock(&history->thread);
     int error = 0;
-    if (wanted == atomic_load(&history->wanted)) {
-        if (history->has_adopted && !history->healing.wants_copy) {
-            history->healing.n_losses = 0;
+    if (wanted == atomic_load(&history->copy.wanted_revision)) {
+        if (history->copy.has_adopted && !history->check.healing.wants_copy) {
+            history->check.healing.n_losses = 0;
         }
-        error = history_import_drop(&history->import, history->options.directory);
+        error = history_import_drop(&history->copy.import, history->options.directory);
         if (error == 0) {
             error = history_wanted_note(history, 0);
         }
@@ -280,9 +282,9 @@ static void copy_end_step(struct history *history)
  * until the new period has begun. */
 static void aside_begin(struct history *history)
 {
-    assert(history->aside_at == 0 && history->healing.wants_copy);
-    atomic_store(&history->horizon, UINT64_MAX);
-    history->aside_at = atomic_load(&history->applying) + 1;
+    assert(history->recopy.due_index == 0 && history->check.healing.wants_copy);
+    atomic_store(&history->upkeep.report_limit, UINT64_MAX);
+    history->recopy.due_index = atomic_load(&history->intake.applying_index) + 1;
 }
 
 static int present_set_aside(struct history *history, const struct history_place *place)
@@ -302,12 +304,12 @@ static int present_set_aside(struct history *history, const struct history_place
 static void aside_step(struct history *history)
 {
     const struct history_place place = history->past.archive.writer.place;
-    history->healing.wants_copy = history->has_adopted = false;
-    history->aside_at = history->raised = 0;
-    history->agreed = place.revision;
-    erasing_close(&history->erasing);
+    history->check.healing.wants_copy = history->copy.has_adopted = false;
+    history->recopy.due_index = history->upkeep.pending_limit = 0;
+    history->upkeep.confirmed_limit = place.revision;
+    erasing_close(&history->erase.state);
     int error = present_set_aside(history, &place);
-    atomic_store(&history->horizon, place.revision);
+    atomic_store(&history->upkeep.report_limit, place.revision);
     if (error == 0) {
         error = history_trim(history);
     }
@@ -316,32 +318,33 @@ static void aside_step(struct history *history)
 
 static uint64_t aside_due_ms(struct history *history)
 {
-    return history->aside_at != 0 &&
-                   history->past.archive.writer.place.index + 1 >= history->aside_at
+    return history->recopy.due_index != 0 &&
+                   history->past.archive.writer.place.index + 1 >= history->recopy.due_index
                ? JOB_NOW
                : JOB_NEVER;
 }
 
 static int small_files_check(struct history *history)
 {
-    struct healing *healing = &history->healing;
+    struct healing *healing = &history->check.healing;
     const char *directory = history->options.directory;
     int error = healing_files_check(healing, &history->past);
     if (error != 0) {
         return error;
     }
-    error = healing_note_check(healing, directory, NOTE_WANTED, atomic_load(&history->wanted));
+    error = healing_note_check(healing, directory, NOTE_WANTED,
+                               atomic_load(&history->copy.wanted_revision));
     if (error != 0) {
         return error;
     }
-    return healing_note_check(healing, directory, NOTE_ERASED, history->erasing.done);
+    return healing_note_check(healing, directory, NOTE_ERASED, history->erase.state.done);
 }
 
 static void check_step(struct history *history)
 {
     int error = 0;
-    if (clock_now_ms() >= scrub_due_ms(&history->scrub, history->healing.has_doubt) &&
-        scrub_step(&history->scrub, &history->past, clock_now_ms())) {
+    if (clock_now_ms() >= scrub_due_ms(&history->check.scrub, history->check.healing.has_doubt) &&
+        scrub_step(&history->check.scrub, &history->past, clock_now_ms())) {
         error = small_files_check(history);
     }
     history_settle(history, error);
@@ -349,23 +352,25 @@ static void check_step(struct history *history)
 
 static uint64_t check_due_ms(struct history *history)
 {
-    const struct healing *healing = &history->healing;
-    return number_least(scrub_due_ms(&history->scrub, healing->has_doubt),
+    const struct healing *healing = &history->check.healing;
+    return number_least(scrub_due_ms(&history->check.scrub, healing->has_doubt),
                         healing->retry_at_ms != 0 ? healing->retry_at_ms : JOB_NEVER);
 }
 
 /* Takes over other threads' requests about copies and patches. The caller holds the lock. */
 void history_healing_follow(struct history *history)
 {
-    history->erasing.is_held = clock_now_ms() < history->expects_until_ms;
-    if (history->holes_ended != 0 && history->holes_ended == atomic_load(&history->holes_number)) {
-        patches_end(&history->erasing.patches);
-        atomic_store(&history->holes_number, 0);
+    history->erase.state.is_held = clock_now_ms() < history->erase.copy_expected_until_ms;
+    if (history->erase.ended_patch_request != 0 &&
+        history->erase.ended_patch_request == atomic_load(&history->erase.patch_request)) {
+        patches_end(&history->erase.state.patches);
+        atomic_store(&history->erase.patch_request, 0);
     }
-    if (history->copies_again && history->healing.wants_copy && history->aside_at == 0) {
+    if (history->recopy.is_requested && history->check.healing.wants_copy &&
+        history->recopy.due_index == 0) {
         aside_begin(history);
     }
-    history->copies_again = false;
+    history->recopy.is_requested = false;
 }
 
 /* The jobs, in the order in which each turn runs them. */

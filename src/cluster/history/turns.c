@@ -12,22 +12,22 @@
 /* Takes over the entries, erasures and requests from other threads. The caller holds the lock. */
 static void news_take(struct history *history)
 {
-    if (history->told.is_new &&
-        (history->trouble != 0 || history_intake_due_ms(history) == JOB_NEVER)) {
-        history->news = history->told;
-        history->told = (struct news){0};
+    if (history->intake.next_offer.is_new &&
+        (history->failure.error != 0 || history_intake_due_ms(history) == JOB_NEVER)) {
+        history->intake.offer = history->intake.next_offer;
+        history->intake.next_offer = (struct news){0};
     }
-    history->lost = history->lost || history->outcomes_lost;
-    history->outcomes_lost = false;
-    erasures_move(&history->erasures, &history->erasing.waiting);
-    if (history->trouble == 0) {
+    history->intake.has_gap = history->intake.has_gap || history->intake.has_dropped_outcomes;
+    history->intake.has_dropped_outcomes = false;
+    erasures_move(&history->erase.incoming, &history->erase.state.waiting);
+    if (history->failure.error == 0) {
         history_healing_follow(history);
     }
 }
 
 static bool may_run(const struct history *history, const struct history_job *job)
 {
-    return history->trouble == 0 || job->runs_in_trouble;
+    return history->failure.error == 0 || job->runs_in_trouble;
 }
 
 /* Runs one step of each job that is due, and releases the caller's lock meanwhile. Returns JOB_NOW
@@ -60,11 +60,12 @@ static uint64_t turn(struct history *history)
 static void ask(struct history *history)
 {
     uint64_t index = history->past.archive.writer.place.index;
-    bool hurries =
-        history->first != NULL || history->thread.stopping || history->news.applied > index;
-    history->news.n_entries = 0; /* Asking ends the loan of the previous entries */
-    bool hurried = atomic_exchange(&history->hurries, hurries);
-    bool asked = atomic_exchange(&history->asks, history->lost ? HISTORY_LOST : index + 1) != 0;
+    bool hurries = history->queries.first != NULL || history->thread.stopping ||
+                   history->intake.offer.applied > index;
+    history->intake.offer.n_entries = 0; /* Asking ends the loan of the previous entries */
+    bool hurried = atomic_exchange(&history->intake.is_urgent, hurries);
+    bool asked = atomic_exchange(&history->intake.requested_index,
+                                 history->intake.has_gap ? HISTORY_LOST : index + 1) != 0;
     if (hurries && (!hurried || !asked)) {
         /* Wake the owner only for a new urgent request; otherwise its next turn is soon enough. */
         history->options.ask(history->options.context);
@@ -74,10 +75,10 @@ static void ask(struct history *history)
 static void rest(struct history *history, uint64_t wake_ms)
 {
     const uint64_t now_ms = clock_now_ms();
-    if (history->trouble == 0) {
+    if (history->failure.error == 0) {
         ask(history);
     }
-    wake_ms = history->thread.stopping ? number_least(wake_ms, history->stop_ms) : wake_ms;
+    wake_ms = history->thread.stopping ? number_least(wake_ms, history->stop.deadline_ms) : wake_ms;
     struct timespec until = clock_deadline(wake_ms > now_ms ? wake_ms - now_ms : 0);
     thread_wait(&history->thread, &until);
 }
@@ -87,8 +88,8 @@ static void rest(struct history *history, uint64_t wake_ms)
 static bool goes_on(const struct history *history)
 {
     return !history->thread.stopping ||
-           (history->trouble == 0 && clock_now_ms() < history->stop_ms &&
-            outcome_queue_first_index(&history->outcomes) <= history->stop_index);
+           (history->failure.error == 0 && clock_now_ms() < history->stop.deadline_ms &&
+            outcome_queue_first_index(&history->intake.outcomes) <= history->stop.last_index);
 }
 
 void history_run(void *context)
@@ -103,7 +104,7 @@ void history_run(void *context)
         }
     }
     thread_unlock(&history->thread);
-    if (history->trouble == 0) {
+    if (history->failure.error == 0) {
         /* Sync, so that the next start need not read these entries from the log again. */
         int error = archive_sync(&history->past.archive);
         if (error == 0) {
@@ -111,7 +112,7 @@ void history_run(void *context)
         }
         history_settle(history, error);
     }
-    if (history->trouble == 0) {
+    if (history->failure.error == 0) {
         history_files_close(history);
     }
 }

@@ -40,9 +40,9 @@
 
 static void values_close(struct history *history)
 {
-    if (history->values != NULL) {
-        tiers_reader_close(history->values);
-        history->values = NULL;
+    if (history->engine_reader != NULL) {
+        tiers_reader_close(history->engine_reader);
+        history->engine_reader = NULL;
     }
 }
 
@@ -52,14 +52,15 @@ static void values_close(struct history *history)
 static bool key_find(void *context, const void *key, size_t key_len, struct tiers_meta *ret_meta)
 {
     struct history *history = context;
-    if (history->values == NULL &&
-        tiers_reader_open(history->options.tiers, &history->values) != 0) {
+    if (history->engine_reader == NULL &&
+        tiers_reader_open(history->options.tiers, &history->engine_reader) != 0) {
         return false;
     }
-    int error =
-        tiers_reader_peek_meta_cached(history->values, TIERS_SPACE_USER, key, key_len, ret_meta);
-    if (error == TIERS_BUSY && history->key_waits++ < TRIM_KEY_WAITS_MAX) {
-        error = tiers_reader_peek_meta(history->values, TIERS_SPACE_USER, key, key_len, ret_meta);
+    int error = tiers_reader_peek_meta_cached(history->engine_reader, TIERS_SPACE_USER, key,
+                                              key_len, ret_meta);
+    if (error == TIERS_BUSY && history->upkeep.n_uncached_keys++ < TRIM_KEY_WAITS_MAX) {
+        error = tiers_reader_peek_meta(history->engine_reader, TIERS_SPACE_USER, key, key_len,
+                                       ret_meta);
     }
     if (error == TIERS_NOT_FOUND) {
         *ret_meta = (struct tiers_meta){0};
@@ -71,24 +72,24 @@ void history_files_close(struct history *history)
 {
     values_close(history);
     kept_fetch_close(&history->fetch);
-    erasing_close(&history->erasing);
-    atomic_store(&history->holes_number, 0);
-    history->aside_at = 0;
-    if (history->import.is_open) {
-        (void)history_import_drop(&history->import, history->options.directory);
+    erasing_close(&history->erase.state);
+    atomic_store(&history->erase.patch_request, 0);
+    history->recopy.due_index = 0;
+    if (history->copy.import.is_open) {
+        (void)history_import_drop(&history->copy.import, history->options.directory);
     }
     eras_close(&history->past);
-    log_reader_close(history->reader);
-    history->reader = NULL;
-    history->news = (struct news){0};
+    log_reader_close(history->intake.log_reader);
+    history->intake.log_reader = NULL;
+    history->intake.offer = (struct news){0};
 }
 
 /* Publishes the first unsynced entry. Wakes the log's owner once there is none, because a flush may
  * be waiting. */
 static void unsynced_tell(struct history *history)
 {
-    if (atomic_exchange(&history->unsynced_told, history->unsynced) != 0 &&
-        history->unsynced == 0) {
+    if (atomic_exchange(&history->sync.published_index, history->sync.unsynced_index) != 0 &&
+        history->sync.unsynced_index == 0) {
         history->options.ask(history->options.context);
     }
 }
@@ -96,33 +97,34 @@ static void unsynced_tell(struct history *history)
 /* Publishes or withdraws the request for members' copies of damaged entries. */
 static void holes_tell(struct history *history)
 {
-    const struct patches *patches = &history->erasing.patches;
+    const struct patches *patches = &history->erase.state.patches;
     const bool are_wanted = patches->state == PATCHES_WANTED;
-    if (are_wanted != (atomic_load(&history->holes_number) != 0)) {
+    if (are_wanted != (atomic_load(&history->erase.patch_request) != 0)) {
         thread_lock(&history->thread);
-        history->holes = patches->holes;
+        history->erase.holes = patches->holes;
         if (are_wanted) {
-            history->n_holes_told++;
+            history->erase.n_patch_requests++;
         }
-        atomic_store(&history->holes_number, are_wanted ? history->n_holes_told : 0);
+        atomic_store(&history->erase.patch_request,
+                     are_wanted ? history->erase.n_patch_requests : 0);
         thread_unlock(&history->thread);
     }
 }
 
 static int damage_survey(struct history *history)
 {
-    struct healing *healing = &history->healing;
+    struct healing *healing = &history->check.healing;
     const uint64_t n_losses = healing->n_losses;
     const int error = healing_survey(healing, &history->past, clock_now_ms());
     if (healing->n_losses > n_losses) {
         /* Restart running exports: the loss may have renumbered stored versions. */
-        history->source++;
-        history->lacks_told = history->past.lacks;
+        history->copy.export_id++;
+        history->upkeep.logged_incomplete_upto = history->past.lacks;
     }
-    atomic_store(&history->damaged_files, healing->n_volumes + healing->n_losses);
-    atomic_store(&history->damages_total, healing->damages_total);
-    atomic_store(&history->scrubbed_bytes, history->scrub.bytes_total);
-    atomic_store(&history->wants_copy, healing->wants_copy);
+    atomic_store(&history->status.damaged_files, healing->n_volumes + healing->n_losses);
+    atomic_store(&history->status.damages_total, healing->damages_total);
+    atomic_store(&history->status.scrubbed_bytes_total, history->check.scrub.bytes_total);
+    atomic_store(&history->status.wants_copy, healing->wants_copy);
     holes_tell(history);
     return error;
 }
@@ -134,9 +136,10 @@ static int engine_follow(struct history *history)
     struct tiers_kept_status kept;
     tiers_kept_count(history->options.tiers, &kept);
     past->engine_bytes = kept.bytes;
-    past->n_lost +=
-        kept.lost_until > archive_begin(&past->archive) ? kept.n_lost - history->engine_lost : 0;
-    history->engine_lost = kept.n_lost;
+    past->n_lost += kept.lost_until > archive_begin(&past->archive)
+                        ? kept.n_lost - history->upkeep.n_engine_losses
+                        : 0;
+    history->upkeep.n_engine_losses = kept.n_lost;
     return past_lack(past, kept.lost_until);
 }
 
@@ -180,40 +183,41 @@ void history_settle(struct history *history, int error)
         error = accounts_update(history);
     }
     if (error == 0) {
-        atomic_store(&history->durable, history->past.archive.writer.synced);
-        atomic_store(&history->bytes, eras_bytes(&history->past));
-        atomic_store(&history->oldest, past_oldest(&history->past));
-        atomic_store(&history->oldest_ms, past_oldest_ms(&history->past));
-        atomic_store(&history->erased, history->erasing.done);
-        atomic_store(&history->failing, false);
-        atomic_store(&history->gives_up, false);
+        atomic_store(&history->sync.durable_index, history->past.archive.writer.synced);
+        atomic_store(&history->status.bytes, eras_bytes(&history->past));
+        atomic_store(&history->status.oldest, past_oldest(&history->past));
+        atomic_store(&history->status.oldest_ms, past_oldest_ms(&history->past));
+        atomic_store(&history->status.erased, history->erase.state.done);
+        atomic_store(&history->status.failing, false);
+        atomic_store(&history->failure.releases_flushes, false);
         if (history->past.archive.writer.synced >= history->past.archive.writer.place.index) {
-            history->unsynced = 0;
-            outcome_queue_clear(&history->taken);
+            history->sync.unsynced_index = 0;
+            outcome_queue_clear(&history->sync.outcomes);
         }
         unsynced_tell(history);
         return;
     }
-    if (history->trouble != error) {
+    if (history->failure.error != error) {
         failure_log(history, error);
     }
     const uint64_t now = clock_now_ms();
-    history->trouble_ms = history->trouble == 0 ? now : history->trouble_ms;
-    const bool lasts = now - history->trouble_ms >= PATIENCE_MS;
-    history->trouble = error;
+    history->failure.since_ms = history->failure.error == 0 ? now : history->failure.since_ms;
+    const bool lasts = now - history->failure.since_ms >= PATIENCE_MS;
+    history->failure.error = error;
     if (error == -ENOSPC) {
         tiers_keep_limit(history->options.tiers, 0);
     }
     /* Queue the unsynced outcomes again, because their entries will be read again. */
     thread_lock(&history->thread);
-    outcome_queue_put_back(&history->outcomes, &history->taken);
+    outcome_queue_put_back(&history->intake.outcomes, &history->sync.outcomes);
     thread_unlock(&history->thread);
-    history->unsynced = 0;
+    history->sync.unsynced_index = 0;
     /* On a full shared disk, flushes must not wait: only a flush frees the room of deleted keys. */
-    atomic_store(&history->gives_up, lasts || (error == -ENOSPC && history->shares_disk));
-    atomic_store(&history->failing, true);
+    atomic_store(&history->failure.releases_flushes,
+                 lasts || (error == -ENOSPC && history->upkeep.shares_disk));
+    atomic_store(&history->status.failing, true);
     unsynced_tell(history);
-    history->open_at_ms = now + (lasts && error != -ENOSPC ? RETRY_MS : RETRY_SOON_MS);
+    history->failure.retry_at_ms = now + (lasts && error != -ENOSPC ? RETRY_MS : RETRY_SOON_MS);
     history_files_close(history);
 }
 
@@ -223,12 +227,12 @@ int history_all_forget(struct history *history, const struct history_place *plac
     if (error != 0) {
         return error;
     }
-    return erasing_restart(&history->erasing, &history->past);
+    return erasing_restart(&history->erase.state, &history->past);
 }
 
 int history_wanted_note(struct history *history, uint64_t revision)
 {
-    if (atomic_exchange(&history->wanted, revision) != revision) {
+    if (atomic_exchange(&history->copy.wanted_revision, revision) != revision) {
         return note_write(history->options.directory, NOTE_WANTED, revision);
     }
     return 0;
@@ -248,9 +252,9 @@ static uint64_t aging_ms(const struct history *history)
 
 void history_horizon_raise(struct history *history, uint64_t revision)
 {
-    uint64_t horizon = atomic_load(&history->horizon);
+    uint64_t horizon = atomic_load(&history->upkeep.report_limit);
     while (horizon < revision &&
-           !atomic_compare_exchange_weak(&history->horizon, &horizon, revision)) {
+           !atomic_compare_exchange_weak(&history->upkeep.report_limit, &horizon, revision)) {
     }
 }
 
@@ -260,7 +264,7 @@ int history_horizon_follow(struct history *history)
 {
     const uint64_t begin = archive_begin(&history->past.archive);
     struct tiers_position applied;
-    if (begin <= atomic_load(&history->horizon)) {
+    if (begin <= atomic_load(&history->upkeep.report_limit)) {
         return 0;
     }
     history_horizon_raise(history, begin);
@@ -270,7 +274,8 @@ int history_horizon_follow(struct history *history)
 
 bool history_raise_is_agreed(const struct history *history)
 {
-    return history->raised != 0 && history->past.archive.writer.place.index >= history->raised_at;
+    return history->upkeep.pending_limit != 0 &&
+           history->past.archive.writer.place.index >= history->upkeep.pending_index;
 }
 
 static bool shares_disk(const struct history *history)
@@ -284,14 +289,15 @@ static bool shares_disk(const struct history *history)
  * every loss is counted in some line. */
 static void losses_tell(struct history *history)
 {
-    if ((history->past.n_lost > 0 || history->past.lacks > history->lacks_told) &&
-        clock_now_ms() >= history->warn_at_ms) {
+    if ((history->past.n_lost > 0 ||
+         history->past.lacks > history->upkeep.logged_incomplete_upto) &&
+        clock_now_ms() >= history->upkeep.warn_at_ms) {
         log_warning("the history lacks replaced versions: they were too many, or a disk is "
                     "full or fails",
                     LOG_U64("versions", history->past.n_lost),
                     LOG_U64("oldest", past_oldest(&history->past)));
-        history->warn_at_ms = clock_now_ms() + RETRY_MS;
-        history->lacks_told = history->past.lacks;
+        history->upkeep.warn_at_ms = clock_now_ms() + RETRY_MS;
+        history->upkeep.logged_incomplete_upto = history->past.lacks;
         history->past.n_lost = 0;
     }
 }
@@ -324,16 +330,18 @@ int history_kept_note(struct history *history, bool stops)
 /* Warns when a shortage of disk space begins, and sets how far the history may shrink. */
 static void shortage_note(struct history *history)
 {
-    if (history->short_ms == 0 || clock_now_ms() - history->short_ms > OWN_DISK_CALM_MS) {
-        history->short_bytes = eras_bytes(&history->past);
+    if (history->upkeep.shortage_ms == 0 ||
+        clock_now_ms() - history->upkeep.shortage_ms > OWN_DISK_CALM_MS) {
+        history->upkeep.bytes_at_shortage = eras_bytes(&history->past);
         log_warning("the history's disk is short of space: old versions go before their time",
                     LOG_TEXT("directory", history->options.directory),
                     LOG_U64("oldest", past_oldest(&history->past)));
     }
-    history->short_ms = clock_now_ms();
+    history->upkeep.shortage_ms = clock_now_ms();
     history->past.least_bytes =
-        !history->shares_disk && history->short_bytes > OWN_DISK_YIELD_BYTES + PAST_LEAST_BYTES
-            ? history->short_bytes - OWN_DISK_YIELD_BYTES
+        !history->upkeep.shares_disk &&
+                history->upkeep.bytes_at_shortage > OWN_DISK_YIELD_BYTES + PAST_LEAST_BYTES
+            ? history->upkeep.bytes_at_shortage - OWN_DISK_YIELD_BYTES
             : PAST_LEAST_BYTES;
 }
 
@@ -343,14 +351,15 @@ int history_trim(struct history *history)
 {
     uint64_t wanted = 0;
     if (history_raise_is_agreed(history)) {
-        history->agreed = history->raised;
-        history->raised = 0;
+        history->upkeep.confirmed_limit = history->upkeep.pending_limit;
+        history->upkeep.pending_limit = 0;
     }
     values_close(history);
-    history->key_waits = 0;
-    history->trim_at_ms = clock_now_ms() + TRIM_MS;
+    history->upkeep.n_uncached_keys = 0;
+    history->upkeep.trim_at_ms = clock_now_ms() + TRIM_MS;
     history->past.archive.reusable_bytes =
-        history->shares_disk ? tiers_reusable_bytes(history->options.tiers, TIERS_TIER_WARM) : 0;
+        history->upkeep.shares_disk ? tiers_reusable_bytes(history->options.tiers, TIERS_TIER_WARM)
+                                    : 0;
     history->past.quiet.find = key_find;
     history->past.quiet.context = history;
     losses_tell(history);
@@ -364,21 +373,22 @@ int history_trim(struct history *history)
     /* Sync now if the disk is full, because the unsynced outcomes might not outlast the coming
      * failure. */
     int error = 0;
-    if (history->unsynced != 0 && room.bytes == 0) {
+    if (history->sync.unsynced_index != 0 && room.bytes == 0) {
         error = archive_sync(&history->past.archive);
     }
     if (error == 0) {
-        error = eras_trim(&history->past, aging_ms(history), history->agreed, &wanted);
+        error =
+            eras_trim(&history->past, aging_ms(history), history->upkeep.confirmed_limit, &wanted);
     }
-    history->bytes_trimmed = past_bytes(&history->past);
+    history->upkeep.bytes_after_trim = past_bytes(&history->past);
     const int followed = history_horizon_follow(history);
     if (error == 0) {
         error = followed;
     }
     history_horizon_raise(history, wanted);
-    if (wanted != 0 && history->raised == 0) {
-        history->raised = wanted;
-        history->raised_at = atomic_load(&history->applying);
+    if (wanted != 0 && history->upkeep.pending_limit == 0) {
+        history->upkeep.pending_limit = wanted;
+        history->upkeep.pending_index = atomic_load(&history->intake.applying_index);
     }
     return error;
 }
@@ -403,7 +413,7 @@ bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint
 static int stored_state_load(struct history *history, const struct archive_options *options,
                              uint64_t *ret_wanted)
 {
-    int error = healing_open(&history->healing, &history->past, options);
+    int error = healing_open(&history->check.healing, &history->past, options);
     history->past.tiers = history->options.tiers;
     if (error != 0) {
         return error;
@@ -412,11 +422,11 @@ static int stored_state_load(struct history *history, const struct archive_optio
     if (error != 0) {
         return error;
     }
-    error = history_import_drop(&history->import, options->directory);
+    error = history_import_drop(&history->copy.import, options->directory);
     if (error != 0) {
         return error;
     }
-    error = erasing_open(&history->erasing, &history->past);
+    error = erasing_open(&history->erase.state, &history->past);
     if (error != 0) {
         return error;
     }
@@ -428,7 +438,7 @@ static int intake_prepare(struct history *history)
 {
     const struct history_options *options = &history->options;
     damage_site_clear(); /* The opening has dealt with any damage that it found */
-    int error = log_reader_open(options->log_directory, &history->reader);
+    int error = log_reader_open(options->log_directory, &history->intake.log_reader);
     if (error != 0) {
         return error;
     }
@@ -439,11 +449,11 @@ static int intake_prepare(struct history *history)
             return error;
         }
     }
-    if (atomic_load(&history->horizon) == UINT64_MAX) {
+    if (atomic_load(&history->upkeep.report_limit) == UINT64_MAX) {
         const uint64_t begin = archive_begin(&history->past.archive);
-        history->raised = 0;
-        history->agreed = number_least(history->agreed, begin);
-        atomic_store(&history->horizon, begin);
+        history->upkeep.pending_limit = 0;
+        history->upkeep.confirmed_limit = number_least(history->upkeep.confirmed_limit, begin);
+        atomic_store(&history->upkeep.report_limit, begin);
     }
     return history_trim(history);
 }
@@ -459,26 +469,26 @@ void history_files_open(struct history *history)
                                                     .log_free_bytes_min =
                                                         options->log_free_bytes_min,
                                                     .command_type = options->command_type,
-                                                    .erasures = &history->erasing.waiting,
+                                                    .erasures = &history->erase.state.waiting,
                                                     .inventory = &history->inventory};
     uint64_t wanted = 0;
     /* Drop entries that were offered while the files were closed. */
-    history->news = (struct news){0};
+    history->intake.offer = (struct news){0};
     int error = stored_state_load(history, &archive_options, &wanted);
-    atomic_store(&history->wanted, wanted);
-    history->source = clock_wall_ms() ^ clock_now_ns() << 20;
-    history->lacks_told = history->past.lacks;
-    history->shares_disk = shares_disk(history);
-    if (!history->shares_disk) {
+    atomic_store(&history->copy.wanted_revision, wanted);
+    history->copy.export_id = clock_wall_ms() ^ clock_now_ns() << 20;
+    history->upkeep.logged_incomplete_upto = history->past.lacks;
+    history->upkeep.shares_disk = shares_disk(history);
+    if (!history->upkeep.shares_disk) {
         history->past.archive.options.free_bytes_min = OWN_DISK_FREE_BYTES;
         history->past.archive.options.log_free_bytes_min = 0;
     }
     if (error == 0) {
         error = intake_prepare(history);
     }
-    if (error == 0 && history->trouble != 0) {
+    if (error == 0 && history->failure.error != 0) {
         log_info("history written again", LOG_TEXT("directory", options->directory));
     }
-    history->trouble = error == 0 ? 0 : history->trouble;
+    history->failure.error = error == 0 ? 0 : history->failure.error;
     history_settle(history, error);
 }
