@@ -56,7 +56,7 @@ static void version_write(struct text *text, const struct history_version *versi
 
     json_object_begin(text, NULL);
     json_put_u64(text, "revision", version->revision);
-    history_text_origin(text, version->time_ms, &version->origin);
+    history_text_origin(text, version->time_ms, &version->authorship);
     text_add(text, numbers, (size_t)(row_numbers_write(numbers, &row) - numbers));
     if (version->deleted) {
         json_put_bool(text, "deleted", true);

@@ -46,7 +46,7 @@ static void revisions_write(struct text *text, const struct history_changes *fou
         const struct history_revision *revision = &back->revisions[i];
         json_object_begin(text, NULL);
         json_put_u64(text, "revision", revision->revision);
-        history_text_origin(text, revision->time_ms, &revision->origin);
+        history_text_origin(text, revision->time_ms, &revision->authorship);
         json_array_begin(text, "changes");
         for (size_t k = 0; k < revision->n; k++) {
             change_write(text, &found->changes[revision->first + k], back->with_values);

@@ -29,7 +29,8 @@ static void member_write(struct text *text, const char *name, const void *string
     }
 }
 
-void history_text_origin(struct text *text, uint64_t time_ms, const struct history_origin *origin)
+void history_text_origin(struct text *text, uint64_t time_ms,
+                         const struct history_authorship *origin)
 {
     static const struct source unknown;
     char from[SOURCE_TEXT_BYTES];

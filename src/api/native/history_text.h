@@ -6,7 +6,8 @@
 #include "cluster/replica/replica.h"
 
 /* "time", "by", "note", "user" and "from". */
-void history_text_origin(struct text *text, uint64_t time_ms, const struct history_origin *origin);
+void history_text_origin(struct text *text, uint64_t time_ms,
+                         const struct history_authorship *origin);
 /* "next", "oldest" and "oldest_time". */
 void history_text_reach(struct text *text, uint64_t next, uint64_t oldest, uint64_t oldest_ms);
 

@@ -71,7 +71,7 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
         json_object_begin(text, "failure");
         json_put_u64(text, "revision", delivery->failed);
         json_put_string(text, "message", delivery->failure);
-        history_text_origin(text, delivery->failed_ms, &(struct history_origin){0});
+        history_text_origin(text, delivery->failed_ms, &(struct history_authorship){0});
         json_object_end(text);
     }
     json_object_end(text);

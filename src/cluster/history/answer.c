@@ -1,7 +1,7 @@
 /* Copies stored changes into the answer to a query (changes.h), and frees such answers. */
-#include "cluster/history/archive.h"
 #include "cluster/history/history.h"
 #include "cluster/history/page.h"
+#include "cluster/history/volume_series.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -16,21 +16,23 @@ static size_t text_copy(char *to, const void *text, size_t n)
     return n;
 }
 
-void history_origin_copy(const struct entry_change *change, struct history_origin *origin)
+void history_authorship_copy(const struct entry_change *change,
+                             struct history_authorship *authorship)
 {
-    _Static_assert(sizeof(origin->author) == COMMAND_AUTHOR_BYTES_MAX &&
-                       sizeof(origin->note) == COMMAND_NOTE_BYTES_MAX &&
-                       sizeof(origin->user) == COMMAND_USER_BYTES_MAX,
+    _Static_assert(sizeof(authorship->author) == COMMAND_AUTHOR_BYTES_MAX &&
+                       sizeof(authorship->note) == COMMAND_NOTE_BYTES_MAX &&
+                       sizeof(authorship->user) == COMMAND_USER_BYTES_MAX,
                    "every text fits");
-    origin->author_len = text_copy(origin->author, change->author, change->author_len);
-    origin->note_len = text_copy(origin->note, change->note, change->note_len);
-    origin->user_len = text_copy(origin->user, change->signature.user, change->signature.user_len);
+    authorship->author_len = text_copy(authorship->author, change->author, change->author_len);
+    authorship->note_len = text_copy(authorship->note, change->note, change->note_len);
+    authorship->user_len =
+        text_copy(authorship->user, change->signature.user, change->signature.user_len);
     if (change->signature.address != NULL) {
-        memcpy(origin->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
+        memcpy(authorship->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
     }
 }
 
-int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
+int history_change_copy(const struct stored_change *found, struct history_change *ret_change)
 {
     const struct command_op *op = &found->entry.op;
     unsigned char *memory = malloc(found->key_len + op->value_len);

@@ -1,6 +1,6 @@
 /* Answers a query for the changes of a key range (changes.h), on the history's thread.
  *
- * 1. List the periods (past.h) that cover all revisions from the query's up to the present.
+ * 1. List the periods (period.h) that cover all revisions from the query's up to the present.
  * 2. Copy their changes in revision order, until the answer is full.
  * 3. If requested, add to each change the version that it has replaced.
  *
@@ -10,7 +10,7 @@
 #include "base/array.h"
 #include "base/damage_site.h"
 #include "base/key.h"
-#include "cluster/history/ends.h"
+#include "cluster/history/delete_summary.h"
 #include "cluster/history/history.h"
 #include "cluster/history/page.h"
 
@@ -25,7 +25,7 @@
 #define UNSORTED_MAX 8
 
 struct search {
-    struct past *past;
+    struct period *period;
     struct history_changes *changes;
     size_t capacity, bytes;
     uint64_t revision;       /* Changes after this revision are left out */
@@ -49,11 +49,11 @@ static bool may_hold(struct history_changes *changes, size_t bytes)
 }
 
 /* Appends a change to the answer. Returns 1 if the answer must end before it. */
-static int change_add(void *context, const struct archive_change *found)
+static int change_add(void *context, const struct stored_change *found)
 {
     struct search *search = context;
     struct history_changes *changes = search->changes;
-    struct archive_change blank;
+    struct stored_change blank;
     search->is_over = true;
     if (found->revision > search->revision) {
         return 1;
@@ -63,7 +63,7 @@ static int change_add(void *context, const struct archive_change *found)
         return 1;
     }
     search->last = found->revision;
-    if (past_is_erased(search->past, found)) {
+    if (period_is_erased(search->period, found)) {
         if (!changes->with_erased) {
             search->is_erased = true;
             return 1;
@@ -101,7 +101,7 @@ static int changes_compare(const void *a, const void *b)
 /* ---- Previous versions ---- */
 
 /* Copies the first version visited, which is the newest, unless it is a delete. Ends the search. */
-static int previous_take(void *context, const struct archive_change *found)
+static int previous_take(void *context, const struct stored_change *found)
 {
     struct history_change **ret_previous = context;
     if (found->entry.op.type == COMMAND_OP_DELETE) {
@@ -149,7 +149,7 @@ static int wanted_compare(const void *a, const void *b)
 
 /* Lists those of the n changes that may have a previous version. A long list is sorted by the
  * revisions of these versions, so that each entry is read once. */
-static size_t wanted_list(struct past *past, struct history_change *changes, size_t n,
+static size_t wanted_list(struct period *period, struct history_change *changes, size_t n,
                           struct wanted *ret_wanted)
 {
     size_t n_wanted = 0;
@@ -157,8 +157,8 @@ static size_t wanted_list(struct past *past, struct history_change *changes, siz
         if (change->existed && change->created != change->revision) {
             uint64_t revision = 0;
             if (n > UNSORTED_MAX) {
-                revision = archive_revision_before(&past->archive, change->key, change->key_len,
-                                                   change->revision);
+                revision = volume_series_revision_before(&period->journal, change->key,
+                                                         change->key_len, change->revision);
             }
             ret_wanted[n_wanted++] = (struct wanted){revision, change};
         }
@@ -169,7 +169,7 @@ static size_t wanted_list(struct past *past, struct history_change *changes, siz
 
 /* Reads the previous versions for the changes of one revision, and adds their sizes to *bytes.
  * Returns 1 if a version is missing. */
-static int wanted_find(struct past *past, struct history_changes *changes,
+static int wanted_find(struct period *period, struct history_changes *changes,
                        const struct wanted *wanted, size_t n, size_t held_bytes, size_t *bytes)
 {
     for (size_t i = 0; i < n; i++) {
@@ -177,8 +177,8 @@ static int wanted_find(struct past *past, struct history_changes *changes,
         if (*bytes >= PREVIOUS_BYTES_MAX) {
             return 1;
         }
-        const int error = past_versions(past, change->key, change->key_len, change->revision, false,
-                                        previous_take, &change->previous);
+        const int error = period_versions(period, change->key, change->key_len, change->revision,
+                                          false, previous_take, &change->previous);
         if (error != 0) {
             return error;
         }
@@ -195,7 +195,7 @@ static int wanted_find(struct past *past, struct history_changes *changes,
 
 /* Adds the previous versions, revision by revision. Ends the answer before a revision that lacks
  * one, or that no longer fits. */
-static int previous_find(struct past *past, struct history_changes *changes, size_t held_bytes)
+static int previous_find(struct period *period, struct history_changes *changes, size_t held_bytes)
 {
     struct wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));
     size_t bytes = 0;
@@ -208,8 +208,8 @@ static int previous_find(struct past *past, struct history_changes *changes, siz
         if (first > 0 && bytes >= changes->bytes_max) {
             error = 1;
         } else {
-            error = wanted_find(past, changes, wanted,
-                                wanted_list(past, all + first, end - first, wanted), held_bytes,
+            error = wanted_find(period, changes, wanted,
+                                wanted_list(period, all + first, end - first, wanted), held_bytes,
                                 &bytes);
         }
         if (error > 0) {
@@ -225,15 +225,15 @@ static int previous_find(struct past *past, struct history_changes *changes, siz
 
 /* Returns the newest period that has the changes following `after`, or NULL if a gap lies between
  * them and the present. Sets *ret_begin to the revision after which there is no gap. */
-static struct past *past_after(struct past *present, uint64_t after, uint64_t *ret_begin)
+static struct period *period_after(struct period *present, uint64_t after, uint64_t *ret_begin)
 {
-    struct past *found = NULL;
-    *ret_begin = archive_begin(&present->archive);
-    for (struct past *past = present; past != NULL && past_reach(past) >= *ret_begin;
-         past = past->older) {
-        const uint64_t begin = archive_begin(&past->archive);
-        if (found == NULL && begin <= after && (past == present || after <= past_end(past))) {
-            found = past;
+    struct period *found = NULL;
+    *ret_begin = volume_series_begin(&present->journal);
+    for (struct period *period = present; period != NULL && period_reach(period) >= *ret_begin;
+         period = period->older) {
+        const uint64_t begin = volume_series_begin(&period->journal);
+        if (found == NULL && begin <= after && (period == present || after <= period_end(period))) {
+            found = period;
         }
         *ret_begin = begin < *ret_begin ? begin : *ret_begin;
     }
@@ -242,60 +242,60 @@ static struct past *past_after(struct past *present, uint64_t after, uint64_t *r
 
 /* If a restore from a backup has skipped `revision`, returns the first revision after the skipped
  * ones. Otherwise returns 0. */
-static uint64_t resumed_at(const struct past *past, uint64_t revision)
+static uint64_t resumed_at(const struct period *period, uint64_t revision)
 {
-    while (past != NULL && (revision <= past_end(past) || revision >= past->resumes)) {
-        past = past->older;
+    while (period != NULL && (revision <= period_end(period) || revision >= period->resumes)) {
+        period = period->older;
     }
-    return past != NULL ? past->resumes + 1 : 0;
+    return period != NULL ? period->resumes + 1 : 0;
 }
 
 /* Lists the periods that have the changes after `after`, the oldest first. Returns their number, or
  * 0 if they do not reach the present. */
-static size_t stretches_list(struct past *present, struct past *past, uint64_t after,
-                             struct page_stretch ret_stretches[PAST_ERAS_MAX + 1])
+static size_t stretches_list(struct period *present, struct period *period, uint64_t after,
+                             struct page_stretch ret_stretches[CLOSED_PERIODS_MAX + 1])
 {
     uint64_t unused;
-    for (size_t n = 0; n <= PAST_ERAS_MAX && past != NULL;) {
-        ret_stretches[n++] = (struct page_stretch){past, after};
-        if (past == present) {
+    for (size_t n = 0; n <= CLOSED_PERIODS_MAX && period != NULL;) {
+        ret_stretches[n++] = (struct page_stretch){period, after};
+        if (period == present) {
             return n;
         }
-        after = past_reach(past);
-        past = past_after(present, after, &unused);
+        after = period_reach(period);
+        period = period_after(present, after, &unused);
     }
     return 0;
 }
 
-static int pasts_search(struct search *search, const struct page_stretch *stretches, size_t n)
+static int periods_search(struct search *search, const struct page_stretch *stretches, size_t n)
 {
     const struct history_changes *changes = search->changes;
     int error = 0;
     for (size_t i = 0; i < n && error == 0 && !search->is_over; i++) {
-        error =
-            archive_changes(&stretches[i].past->archive, changes->from, changes->from_len,
-                            changes->to, changes->to_len, stretches[i].after, change_add, search);
+        error = volume_series_changes(&stretches[i].period->journal, changes->from,
+                                      changes->from_len, changes->to, changes->to_len,
+                                      stretches[i].after, change_add, search);
     }
     return error;
 }
 
-int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision)
+int history_changes_find(struct period *period, struct history_changes *changes, uint64_t revision)
 {
-    struct search search = {.past = past, .changes = changes, .revision = revision};
+    struct search search = {.period = period, .changes = changes, .revision = revision};
     uint64_t begin;
-    if (changes->deletes_only && resumed_at(past, changes->after) == 0) {
-        return ends_find(past, changes, revision);
+    if (changes->deletes_only && resumed_at(period, changes->after) == 0) {
+        return delete_summary_find(period, changes, revision);
     }
-    struct past *first = past_after(past, changes->after, &begin);
+    struct period *first = period_after(period, changes->after, &begin);
     changes->upto = changes->after;
     changes->oldest = begin + 1;
     if (first == NULL) {
-        const uint64_t resumed = resumed_at(past, changes->after);
-        changes->oldest = resumed > past_oldest(past) ? resumed : past_oldest(past);
+        const uint64_t resumed = resumed_at(period, changes->after);
+        changes->oldest = resumed > period_oldest(period) ? resumed : period_oldest(period);
         return 0;
     }
-    struct page_stretch stretches[PAST_ERAS_MAX + 1];
-    const size_t n = stretches_list(past, first, changes->after, stretches);
+    struct page_stretch stretches[CLOSED_PERIODS_MAX + 1];
+    const size_t n = stretches_list(period, first, changes->after, stretches);
     if (n == 0) {
         return DAMAGE_FOUND(-EBADMSG);
     }
@@ -303,14 +303,14 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
     if (changes->keys_max > 0) {
         return page_find(stretches, n, changes, revision);
     }
-    int error = pasts_search(&search, stretches, n);
+    int error = periods_search(&search, stretches, n);
     if (volume_is_damage(error) && changes->n > 0) {
         /* The damage lies in a later entry, so return the changes before it. */
         changes->upto = search.last;
         error = 0;
     }
     if (search.is_erased) {
-        const uint64_t erased = past_erased(past);
+        const uint64_t erased = period_erased(period);
         changes_end_before(changes, search.last, (erased > search.last ? erased : search.last) + 1);
         changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
     }
@@ -318,7 +318,7 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
         qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
     }
     if (error == 0 && changes->with_previous && changes->lacked_bytes == 0) {
-        error = previous_find(past, changes, search.bytes);
+        error = previous_find(period, changes, search.bytes);
     }
     if (changes->lacked_bytes != 0) {
         history_changes_free(changes);

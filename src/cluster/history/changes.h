@@ -43,9 +43,9 @@ struct history_changes {
     bool is_of_present;
     bool spares_disk;      /* Only memory may answer. If it cannot, `upto` is `after` */
     size_t held_bytes_max; /* Memory limit for the whole answer; 0: none */
-    /* Asks only which keys were deleted, for revisions that have left the journal (ends.h). The
-     * answer ignores bytes_max, and is in key order. Each key has one change: its first delete
-     * after `after`, or revision 0 if that is not known. */
+    /* Asks only which keys were deleted, for revisions that have left the journal
+     * (delete_summary.h). The answer ignores bytes_max, and is in key order. Each key has one
+     * change: its first delete after `after`, or revision 0 if that is not known. */
     bool deletes_only;
     /* If not 0, allows an answer in key order (page.h) with at most this many keys. Requires
      * `with_erased`. */

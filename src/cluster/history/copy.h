@@ -2,8 +2,8 @@
  * the receiver use history_submit.
  *
  * The source keeps no state between two pieces, and goes on with its work. The receiver adopts each
- * gapless range of revisions atomically, as a closed period (eras.h). copy_format.h describes the
- * bytes.
+ * gapless range of revisions atomically, as a closed period (period_list.h). copy_format.h
+ * describes the bytes.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_COPY_H
 #define TIERKV_CLUSTER_HISTORY_COPY_H
@@ -21,8 +21,9 @@
 struct history_copy {
     bool is_import; /* True: this history receives the piece. False: it is the source */
 
-    /* The last erasure that the receiver knew when it asked for this piece. The source has applied it, and leaves out all
-     * erased values. The receiver answers -EAGAIN if it has begun to carry out a later one */
+    /* The last erasure that the receiver knew when it asked for this piece. The source has applied
+     * it, and leaves out all erased values. The receiver answers -EAGAIN if it has begun to carry
+     * out a later one */
     uint64_t erased;
 
     /* Only the source uses the following fields. */

@@ -9,7 +9,7 @@
  *   ENTRY    the sizes of an outcome and its entry; then both, as a volume has them
  *   VOLUME   0; 0. The volume ends, so that versions of about the same age stay together
  *   PART     enum history_part; 0. The next entries belong to this part. Parts come in order
- *   ENDS     a size; 0. Then the summary of the deletes before the run (ends.h)
+ *   ENDS     a size; 0. Then the summary of the deletes before the run (delete_summary.h)
  *   END      the revision after which the run is complete; the period's `resumes`.
  *            This is the last record of its piece
  *
@@ -21,7 +21,7 @@
 #define TIERKV_CLUSTER_HISTORY_COPY_FORMAT_H
 
 #include "cluster/history/copy.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #include <limits.h>
 
@@ -32,27 +32,27 @@ enum copy_record { COPY_RUN = 1, COPY_ENTRY, COPY_VOLUME, COPY_PART, COPY_END, C
 
 /* Encodes the next piece (export.c). `source` identifies this history. If the cursor belongs to
  * another history, or the list of periods has changed, the copy begins again. */
-int history_export(struct past *present, uint64_t source, struct history_copy *copy);
+int history_export(struct period *present, uint64_t source, struct history_copy *copy);
 
 /* The receiver's state (import.c). Initialize it with zeros. */
 struct history_import {
-    bool is_open; /* A run is under way */
-    bool lacks;   /* The run was too large, so its oldest volumes were dropped */
+    bool is_open;       /* A run is under way */
+    bool is_incomplete; /* The run was too large, so its oldest volumes were dropped */
     enum history_part part;
     uint64_t end;
-    struct archive archive; /* The volumes of `part`, which are being written */
+    struct volume_series series; /* The volumes of `part`, which are being written */
     char path[PATH_MAX];
 };
 
-/* Stores a piece below options->directory. `owner` has the cluster's ids. Sets *ret_era to the
+/* Stores a piece below options->directory. `owner` has the cluster's ids. Sets *ret_period to the
  * number of the period that the piece has completed, or to 0.
  *
  * Returns -EBADMSG if the piece is damaged or out of order, and -EPROTO if a later release wrote
  * it. Any failure drops the run.
  */
-int history_import_take(struct history_import *import, const struct archive_options *options,
+int history_import_take(struct history_import *import, const struct volume_series_options *options,
                         const struct history_place *owner, const void *bytes, size_t n,
-                        uint64_t *ret_era);
+                        uint64_t *ret_period);
 /* Deletes the files of an incomplete run, even those left before a restart. */
 int history_import_drop(struct history_import *import, const char *directory);
 

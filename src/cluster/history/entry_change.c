@@ -185,8 +185,8 @@ static void range_note(struct keys keys, const struct command_op *op, uint32_t n
 }
 
 /* Records what the command at `revision` does to these keys. The last operation on a key counts. */
-static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64_t revision,
-                       struct keys keys)
+static int replay_command(struct entry_reader *reader, struct cursor cursor, uint64_t revision,
+                          struct keys keys)
 {
     struct outcome_change change = {0};
     bool has_puts = false;
@@ -280,7 +280,7 @@ static int table_make(struct entry_reader *reader, const struct cursor *cursor, 
         for (uint32_t i = (uint32_t)keys.n; i > 0; i--) {
             *slot_find(keys, keys.keys[i - 1].key, keys.keys[i - 1].key_len) = i;
         }
-        error = keys_follow(reader, *cursor, revision, keys);
+        error = replay_command(reader, *cursor, revision, keys);
     }
     reader->n_keys = error == 0 ? keys.n : 0;
     return error;
@@ -318,7 +318,7 @@ static int key_get(struct entry_reader *reader, const struct cursor *cursor,
         return 0;
     }
     *ret_key = (struct entry_key){.key = row->key, .key_len = (uint32_t)row->key_len};
-    return keys_follow(reader, *cursor, row->revision, (struct keys){ret_key, 1, NULL});
+    return replay_command(reader, *cursor, row->revision, (struct keys){ret_key, 1, NULL});
 }
 
 /* ---- Changes ---- */

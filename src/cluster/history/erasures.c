@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/key.h"
-#include "cluster/history/found.h"
+#include "cluster/history/row_list.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* Encodes a copy of the history (copy_format.h). Entries are verified, and sent as stored, but
  * without erased values.
  *
- * Periods (past.h) that touch or overlap form one run, which is sent in this order:
+ * Periods (period.h) that touch or overlap form one run, which is sent in this order:
  * 1. The changes of the journals, each change once.
- * 2. The version stores (shelf.h). They come later, so that a version that moves there meanwhile is
- *    not missed.
+ * 2. The version stores (version_store.h). They come later, so that a version that moves there
+ *    meanwhile is not missed.
  * 3. The summary of deletes, and the end of the run.
  *
  * If changes expire before they are sent, the run begins again. Damage that is being repaired gives
@@ -14,8 +14,8 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "cluster/history/copy_format.h"
-#include "cluster/history/ends.h"
-#include "cluster/history/sweep.h"
+#include "cluster/history/delete_summary.h"
+#include "cluster/history/rewrite.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -25,8 +25,8 @@
 #define HOLD_MS 30000
 
 struct cursor {
-    uint64_t pasts;  /* A hash that identifies the history and its periods */
-    uint64_t newest; /* The run's newest period, counted from the present one */
+    uint64_t periods; /* A hash that identifies the history and its periods */
+    uint64_t newest;  /* The run's newest period, counted from the present one */
     /* 0: the run is yet to begin. 1: the changes. Then one step for each version store. */
     uint64_t step;
     uint64_t after; /* The last revision sent, or the last sequence number of a version store */
@@ -36,12 +36,12 @@ _Static_assert(sizeof(struct cursor) == HISTORY_CURSOR_WORDS * sizeof(uint64_t),
 
 struct piece {
     struct history_copy *copy;
-    struct past *present;
+    struct period *present;
     uint64_t resumes; /* If not 0, the changes from the cursor up to this revision are lost */
     size_t capacity;
     bool has_entries; /* A piece is never full without an entry, so the copy makes progress */
     struct cursor cursor;
-    struct past *run[PAST_ERAS_MAX + 1]; /* The run's periods, the newest first */
+    struct period *run[CLOSED_PERIODS_MAX + 1]; /* The run's periods, the newest first */
     size_t n;
 };
 
@@ -83,13 +83,13 @@ static bool is_full(const struct piece *piece)
 
 /* Finds the position of the last entry in volume `i` that has changed a key up to `revision`, or 0
  * if there is none. */
-static int position_find(struct archive *archive, size_t i, uint64_t revision,
+static int position_find(struct volume_series *series, size_t i, uint64_t revision,
                          uint64_t *ret_position)
 {
-    const struct volume *volume = archive_volume(archive, i);
+    const struct volume *volume = volume_series_at(series, i);
     *ret_position = 0;
-    if (i == archive->n_volumes) {
-        const struct rows *rows = &archive->writer.rows;
+    if (i == series->n_volumes) {
+        const struct rows *rows = &series->writer.rows;
         const size_t n = rows_before(rows, revision + 1);
         *ret_position = n > 0 ? rows->rows[n - 1].position : 0;
         return 0;
@@ -109,31 +109,32 @@ static int position_find(struct archive *archive, size_t i, uint64_t revision,
 
 /* Appends the entry that the series' reader has loaded, without erased values. `revision` is the
  * revision before the entry. */
-static int entry_put(struct piece *piece, struct archive *archive, const struct volume *volume,
-                     bool is_shelf, uint64_t revision)
+static int entry_put(struct piece *piece, struct volume_series *series, const struct volume *volume,
+                     bool is_version_store, uint64_t revision)
 {
-    struct entry_reader *reader = &archive->reader;
+    struct entry_reader *reader = &series->reader;
     struct log_entry entry[2] = {reader->stored_outcome, reader->stored};
-    unsigned char *swept;
-    int error = sweep_entry(piece->present, reader, volume, is_shelf, revision, &swept);
-    if (swept != NULL) {
-        entry[1] = (struct log_entry){.payload = swept, .bytes = reader->plain_bytes};
+    unsigned char *rewritten;
+    int error =
+        rewrite_entry(piece->present, reader, volume, is_version_store, revision, &rewritten);
+    if (rewritten != NULL) {
+        entry[1] = (struct log_entry){.payload = rewritten, .bytes = reader->plain_bytes};
     }
     if (error == 0) {
         error = record_put(piece, COPY_ENTRY, entry[0].bytes, entry[1].bytes, entry);
     }
-    free(swept);
+    free(rewritten);
     return error;
 }
 
 /* Appends the entries of volume `i` that follow the cursor, except those that have taken no
  * revision. Returns 1 if the next entry lies beyond `upto`, or is lost. */
-static int volume_send(struct piece *piece, struct archive *archive, size_t i, uint64_t upto)
+static int volume_send(struct piece *piece, struct volume_series *series, size_t i, uint64_t upto)
 {
-    const struct volume *volume = archive_volume(archive, i);
-    struct entry_reader *reader = &archive->reader;
+    const struct volume *volume = volume_series_at(series, i);
+    struct entry_reader *reader = &series->reader;
     uint64_t *after = &piece->cursor.after, position;
-    int error = position_find(archive, i, *after, &position);
+    int error = position_find(series, i, *after, &position);
     bool is_sent = position != 0;
     position = is_sent ? position : VOLUME_FIRST;
     for (; error == 0 && *after < volume->last_revision && !is_full(piece); is_sent = false) {
@@ -152,7 +153,7 @@ static int volume_send(struct piece *piece, struct archive *archive, size_t i, u
                 return 1;
             }
             if (revision > *after) {
-                error = entry_put(piece, archive, volume, piece->cursor.step > 1, *after);
+                error = entry_put(piece, series, volume, piece->cursor.step > 1, *after);
             }
             *after = revision;
         }
@@ -166,23 +167,23 @@ static int volume_send(struct piece *piece, struct archive *archive, size_t i, u
     return 0;
 }
 
-static int archive_send(struct piece *piece, struct archive *archive, uint64_t upto)
+static int send_series(struct piece *piece, struct volume_series *series, uint64_t upto)
 {
     uint64_t *after = &piece->cursor.after;
     int error = 0;
-    for (size_t i = 0; i <= archive->n_volumes && error == 0 && !is_full(piece); i++) {
-        struct volume *volume = archive_volume(archive, i);
+    for (size_t i = 0; i <= series->n_volumes && error == 0 && !is_full(piece); i++) {
+        struct volume *volume = volume_series_at(series, i);
         if (volume->last_revision > *after && volume->last_revision > volume->tree.revision) {
             *after = volume->tree.revision > *after ? volume->tree.revision : *after;
-            error = archive_volume_use(archive, i);
+            error = volume_series_file_open(series, i);
             if (error == 0) {
-                error = volume_send(piece, archive, i, upto);
+                error = volume_send(piece, series, i, upto);
             }
             /* The receiver should retry if the damage is still being repaired. */
             if (volume_is_damage(volume_doubt(volume, error)) && volume->health != VOLUME_LOST) {
                 error = -EAGAIN;
             }
-            archive_volume_leave(archive, i);
+            volume_series_file_release(series, i);
         }
     }
     return error > 0 ? 0 : error;
@@ -190,9 +191,9 @@ static int archive_send(struct piece *piece, struct archive *archive, uint64_t u
 
 /* ---- A run ---- */
 
-static uint64_t begin_of(const struct past *past)
+static uint64_t begin_of(const struct period *period)
 {
-    return archive_begin(&past->archive);
+    return volume_series_begin(&period->journal);
 }
 
 static int run_begin(struct piece *piece)
@@ -214,16 +215,16 @@ static int changes_send(struct piece *piece)
     struct cursor *cursor = &piece->cursor;
     int error = 0;
     for (size_t i = piece->n; i > 0 && error == 0 && !is_full(piece); i--) {
-        struct past *past = piece->run[i - 1];
-        if (cursor->after >= piece->copy->upto || cursor->after >= past_end(past)) {
+        struct period *period = piece->run[i - 1];
+        if (cursor->after >= piece->copy->upto || cursor->after >= period_end(period)) {
             continue;
         }
-        if (cursor->after < begin_of(past)) {
+        if (cursor->after < begin_of(period)) {
             cursor->step = 0;
             return 0;
         }
-        error = archive_send(piece, &past->archive, piece->copy->upto);
-        if (cursor->after < past_end(past)) {
+        error = send_series(piece, &period->journal, piece->copy->upto);
+        if (cursor->after < period_end(period)) {
             break;
         }
     }
@@ -243,16 +244,16 @@ static int changes_send(struct piece *piece)
 
 /* Appends one version store. The receiver joins all stores of one kind, so the oldest must be sent
  * first. */
-static int shelf_send(struct piece *piece, enum history_part part, struct past *past)
+static int version_store_send(struct piece *piece, enum history_part part, struct period *period)
 {
     struct cursor *cursor = &piece->cursor;
-    struct archive *archive = past_part(past, part);
+    struct volume_series *series = period_part(period, part);
     int error = 0;
-    if (archive != NULL && (part != PART_REPLACED || cursor->end > cursor->begin)) {
-        const bool is_other = part == PART_QUIET_OTHER || part == PART_ORIGINS_OTHER;
+    if (series != NULL && (part != PART_REPLACED || cursor->end > cursor->begin)) {
+        const bool is_other = part == PART_QUIET_OTHER || part == PART_AUTHORSHIP_OTHER;
         error = record_put(piece, COPY_PART, is_other ? part - 1 : part, 0, NULL);
         if (error == 0) {
-            error = archive_send(piece, archive, UINT64_MAX);
+            error = send_series(piece, series, UINT64_MAX);
         }
     }
     if (!is_full(piece)) {
@@ -262,12 +263,12 @@ static int shelf_send(struct piece *piece, enum history_part part, struct past *
     return error;
 }
 
-static int ends_send(struct piece *piece)
+static int delete_summary_send(struct piece *piece)
 {
     struct history_copy *copy = piece->copy;
     unsigned char *bytes;
     size_t n;
-    int error = ends_export(piece->run[piece->n - 1], &bytes, &n);
+    int error = delete_summary_export(piece->run[piece->n - 1], &bytes, &n);
     if (error != 0 || n == 0) {
         goto done;
     }
@@ -291,47 +292,48 @@ done:
 static int run_end(struct piece *piece)
 {
     struct cursor *cursor = &piece->cursor;
-    const struct past *newest = piece->run[0];
+    const struct period *newest = piece->run[0];
     const uint64_t end = cursor->end;
-    uint64_t complete = past_complete(piece->run[piece->n - 1]);
+    uint64_t complete = period_complete_after(piece->run[piece->n - 1]);
     for (size_t i = 0; i < piece->n; i++) {
-        const struct past *past = piece->run[i];
-        complete = past->lacks > begin_of(past) && begin_of(past) < end && past->lacks > complete
-                       ? past->lacks
+        const struct period *period = piece->run[i];
+        complete = period->incomplete_upto > begin_of(period) && begin_of(period) < end &&
+                           period->incomplete_upto > complete
+                       ? period->incomplete_upto
                        : complete;
     }
     /* A run that begins late is incomplete: any of its changes may have replaced a lost version. */
     complete = cursor->begin > begin_of(piece->run[piece->n - 1]) ? end : complete;
     piece->copy->is_last = piece->run[piece->n - 1]->older == NULL;
-    *cursor = (struct cursor){.pasts = cursor->pasts, .newest = cursor->newest + piece->n};
+    *cursor = (struct cursor){.periods = cursor->periods, .newest = cursor->newest + piece->n};
     return record_put(piece, COPY_END, complete < end ? complete : end,
-                      end == past_end(newest) ? newest->resumes : 0, NULL);
+                      end == period_end(newest) ? newest->resumes : 0, NULL);
 }
 
 static int run_send(struct piece *piece)
 {
-    assert(piece->n > 0 && piece->n <= PAST_ERAS_MAX + 1);
+    assert(piece->n > 0 && piece->n <= CLOSED_PERIODS_MAX + 1);
     struct cursor *cursor = &piece->cursor;
     const size_t n = piece->n;
     int error = 0;
     while (error == 0 && !is_full(piece)) {
         /* Each period has one store of replaced versions, two of quiet keys, and two of authorship.
          */
-        const uint64_t shelf = cursor->step - 2;
+        const uint64_t store = cursor->step - 2;
         if (cursor->step == 0) {
             error = run_begin(piece);
         } else if (cursor->step == 1) {
             error = changes_send(piece);
-        } else if (shelf < n) {
-            error = shelf_send(piece, PART_REPLACED, piece->run[n - 1 - shelf]);
-        } else if (shelf < 3 * n) {
-            error = shelf_send(piece, PART_QUIET + (shelf - n) % 2,
-                               piece->run[n - 1 - (shelf - n) / 2]);
-        } else if (shelf < 5 * n) {
-            error = shelf_send(piece, PART_ORIGINS + (shelf - 3 * n) % 2,
-                               piece->run[n - 1 - (shelf - 3 * n) / 2]);
+        } else if (store < n) {
+            error = version_store_send(piece, PART_REPLACED, piece->run[n - 1 - store]);
+        } else if (store < 3 * n) {
+            error = version_store_send(piece, PART_QUIET + (store - n) % 2,
+                                       piece->run[n - 1 - (store - n) / 2]);
+        } else if (store < 5 * n) {
+            error = version_store_send(piece, PART_AUTHORSHIP + (store - 3 * n) % 2,
+                                       piece->run[n - 1 - (store - 3 * n) / 2]);
         } else {
-            error = ends_send(piece);
+            error = delete_summary_send(piece);
             if (error != 0) {
                 return error;
             }
@@ -343,18 +345,18 @@ static int run_send(struct piece *piece)
 
 /* Lists the periods of the cursor's run. The run grows while the next older period connects with it
  * and begins no later. */
-static void run_find(struct piece *piece, struct past *past)
+static void run_find(struct piece *piece, struct period *period)
 {
-    for (uint64_t i = 0; i < piece->cursor.newest && past != NULL; i++) {
-        past = past->older;
+    for (uint64_t i = 0; i < piece->cursor.newest && period != NULL; i++) {
+        period = period->older;
     }
-    for (; past != NULL; past = past->older) {
-        const struct past *newer = piece->n > 0 ? piece->run[piece->n - 1] : NULL;
+    for (; period != NULL; period = period->older) {
+        const struct period *newer = piece->n > 0 ? piece->run[piece->n - 1] : NULL;
         if (newer != NULL &&
-            (past_end(past) < begin_of(newer) || begin_of(past) > begin_of(newer))) {
+            (period_end(period) < begin_of(newer) || begin_of(period) > begin_of(newer))) {
             break;
         }
-        piece->run[piece->n++] = past;
+        piece->run[piece->n++] = period;
     }
 }
 
@@ -379,12 +381,12 @@ static bool has_blank(struct command_entry_view entry)
 /* Appends the volume's readable entries as patches for a member's repair. Works even if the
  * volume's index is damaged. Skips entries with erased values where the period is incomplete,
  * because this node may have erased more than the cluster has. */
-static int patches_send(struct piece *piece, struct past_volume at)
+static int patches_send(struct piece *piece, struct period_volume at)
 {
-    struct entry_reader *reader = &at.archive->reader;
+    struct entry_reader *reader = &at.series->reader;
     uint64_t *after = &piece->copy->cursor[1], *misses = &piece->copy->cursor[2];
     uint64_t position = VOLUME_FIRST, revision = at.volume->tree.revision, found;
-    if (position_find(at.archive, at.i, *after, &found) == 0 && found != 0 &&
+    if (position_find(at.series, at.i, *after, &found) == 0 && found != 0 &&
         entry_load(reader, at.volume, found) == 0 && reader->stored_outcome.bytes > 0) {
         position = reader->end;
         revision = reader->outcome.revision;
@@ -403,12 +405,12 @@ static int patches_send(struct piece *piece, struct past_volume at)
         position = reader->end;
         revision = entry_revision(reader, before);
         if (before >= *after && revision > before &&
-            !(before < at.past->lacks && has_blank(reader->entry))) {
+            !(before < at.period->incomplete_upto && has_blank(reader->entry))) {
             *misses |= before > *after;
             *after = revision;
             error = record_put(piece, COPY_RUN, before, 0, NULL);
             if (error == 0) {
-                error = entry_put(piece, at.archive, at.volume, false, before);
+                error = entry_put(piece, at.series, at.volume, false, before);
             }
         }
     }
@@ -424,11 +426,11 @@ static int patches_send(struct piece *piece, struct past_volume at)
 static int patches_export(struct piece *piece)
 {
     struct history_copy *copy = piece->copy;
-    struct past_volume first = {0};
+    struct period_volume first = {0};
     int error = 0;
-    for (struct past_volume at = {0}; past_volume_next(piece->present, &at);) {
+    for (struct period_volume at = {0}; period_volume_next(piece->present, &at);) {
         const uint64_t begin = at.volume->tree.revision;
-        if (at.part == PART_ARCHIVE && at.volume->last_revision > copy->cursor[1] &&
+        if (at.part == PART_JOURNAL && at.volume->last_revision > copy->cursor[1] &&
             begin < copy->upto &&
             (first.volume == NULL || (begin < first.volume->tree.revision &&
                                       first.volume->tree.revision > copy->cursor[1]))) {
@@ -436,11 +438,11 @@ static int patches_export(struct piece *piece)
         }
     }
     if (first.volume != NULL) {
-        error = archive_volume_use(first.archive, first.i);
+        error = volume_series_file_open(first.series, first.i);
         if (error == 0) {
             error = patches_send(piece, first);
         }
-        archive_volume_leave(first.archive, first.i);
+        volume_series_file_release(first.series, first.i);
     }
     copy->cursor[2] |= first.volume == NULL;
     copy->is_last = first.volume == NULL || copy->cursor[1] >= copy->upto;
@@ -452,12 +454,13 @@ static int patches_export(struct piece *piece)
 /* Encodes the next piece of a full copy, and advances the caller's cursor on success. */
 static int copy_export(struct piece *piece, uint64_t source)
 {
-    for (const struct past *era = piece->present->older; era != NULL; era = era->older) {
-        source = source * 31 + past_end(era) + 1;
+    for (const struct period *closed = piece->present->older; closed != NULL;
+         closed = closed->older) {
+        source = source * 31 + period_end(closed) + 1;
     }
     memcpy(&piece->cursor, piece->copy->cursor, sizeof(piece->cursor));
-    if (piece->cursor.pasts != source) {
-        piece->cursor = (struct cursor){.pasts = source};
+    if (piece->cursor.periods != source) {
+        piece->cursor = (struct cursor){.periods = source};
     }
     run_find(piece, piece->present);
     piece->copy->is_last = piece->n == 0;
@@ -475,7 +478,7 @@ static int copy_export(struct piece *piece, uint64_t source)
     return error;
 }
 
-int history_export(struct past *present, uint64_t source, struct history_copy *copy)
+int history_export(struct period *present, uint64_t source, struct history_copy *copy)
 {
     struct piece piece = {.copy = copy, .present = present};
     copy->bytes = NULL;

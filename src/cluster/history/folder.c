@@ -9,9 +9,9 @@
 #include "base/file.h"
 #include "base/named_files.h"
 #include "base/number.h"
-#include "cluster/history/away.h"
 #include "cluster/history/inventory.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/missing_files.h"
+#include "cluster/history/number_file.h"
 #include "cluster/history/volume.h"
 #include "cluster/log/files.h"
 
@@ -53,21 +53,21 @@ int history_folder_last(const char *path, const char *suffix, uint64_t *ret_numb
     return error;
 }
 
-int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n)
+int history_folder_periods(const char *directory, uint64_t **ret_numbers, size_t *ret_n)
 {
     return history_folder_list(directory, ".era", ret_numbers, ret_n);
 }
 
 /* ---- Moving ---- */
 
-/* Moves the volumes with these numbers. The marks of missing volumes between them (away.h) are only
- * copied, because a missing file would be put back into the old folder. */
+/* Moves the volumes with these numbers. The marks of missing volumes between them (missing_files.h)
+ * are only copied, because a missing file would be put back into the old folder. */
 static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
 {
     char source[PATH_MAX], target[PATH_MAX];
     int error = 0;
     for (size_t i = 1; i < n && error == 0; i++) {
-        error = away_copy(from, to, numbers[i - 1], numbers[i]);
+        error = missing_files_copy_marks(from, to, numbers[i - 1], numbers[i]);
     }
     for (size_t i = 0; i < n && error == 0; i++) {
         const unsigned long long number = numbers[i];
@@ -100,8 +100,9 @@ static int volumes_move(const char *from, const char *to)
     if (error != 0) {
         goto done;
     }
-    if (access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
-        file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_ENDS_NAME, to)) != 0) {
+    if (access(PATH_MAKE(source, "%s/" HISTORY_DELETE_SUMMARY_NAME, from), F_OK) == 0 &&
+        file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_DELETE_SUMMARY_NAME, to)) !=
+            0) {
         error = -errno;
         goto done;
     }
@@ -119,19 +120,21 @@ int history_folder_publish(const char *directory, const char *draft, uint64_t *r
     char path[PATH_MAX];
     uint64_t last, marked;
     int error = history_folder_last(directory, ".era", &last);
-    if (error != 0 || (error = history_folder_last(directory, AWAY_ERA_SUFFIX, &marked)) != 0) {
+    if (error != 0 ||
+        (error = history_folder_last(directory, MISSING_PERIOD_SUFFIX, &marked)) != 0) {
         return error;
     }
     const unsigned long long number = *ret_number = number_most(last, marked) + 1;
-    return file_publish(draft, PATH_MAKE(path, HISTORY_ERA_PATH, directory, number)) == 0 ? 0
-                                                                                          : -errno;
+    return file_publish(draft, PATH_MAKE(path, HISTORY_PERIOD_PATH, directory, number)) == 0
+               ? 0
+               : -errno;
 }
 
 int history_folder_set_aside(const char *directory)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    uint64_t lacks, number;
-    int error = note_read(directory, NOTE_LACKS, UINT64_MAX, &lacks);
+    uint64_t incomplete_upto, number;
+    int error = number_file_read(directory, NUMBER_FILE_INCOMPLETE, UINT64_MAX, &incomplete_upto);
     for (size_t i = 0; i < HISTORY_PARTS && error == 0; i++) {
         error = volumes_move(PATH_MAKE(from, "%s%s", directory, history_parts[i]),
                              PATH_MAKE(to, "%s" NEXT "%s", directory, history_parts[i]));
@@ -140,8 +143,8 @@ int history_folder_set_aside(const char *directory)
     if (error != 0) {
         return error;
     }
-    if (lacks != 0) {
-        error = note_write(next, NOTE_LACKS, lacks);
+    if (incomplete_upto != 0) {
+        error = number_file_write(next, NUMBER_FILE_INCOMPLETE, incomplete_upto);
         if (error != 0) {
             return error;
         }
@@ -176,7 +179,7 @@ int history_folder_split(const char *directory, const char *from, const uint64_t
     if (file_folder_make(AT_FDCWD, draft, 0700) != 0 && errno != EEXIST) {
         return -errno;
     }
-    if ((error = note_write(draft, NOTE_LACKS, UINT64_MAX)) != 0 ||
+    if ((error = number_file_write(draft, NUMBER_FILE_INCOMPLETE, UINT64_MAX)) != 0 ||
         (error = numbers_move(from, draft, numbers, n)) != 0) {
         return error;
     }
@@ -210,14 +213,15 @@ int inventory_withdraw(struct inventory *inventory)
 
 /* Deletes the files of one period. The journal goes last, because it tells which cluster the files
  * belong to. */
-static int past_remove(const char *directory)
+static int period_remove(const char *directory)
 {
     char path[PATH_MAX];
-    int result = named_files_remove(directory, "(" NOTE_NAMES "|(" HISTORY_ENDS_NAME
-                                               "|" HISTORY_INVENTORY_NAME ")(\\.new)?)");
+    int result =
+        named_files_remove(directory, "(" NUMBER_FILE_NAMES "|(" HISTORY_DELETE_SUMMARY_NAME
+                                      "|" HISTORY_INVENTORY_NAME ")(\\.new)?)");
     for (size_t i = HISTORY_PARTS; i > 0 && result == 0; i--) {
         result = named_files_remove(PATH_MAKE(path, "%s%s", directory, history_parts[i - 1]),
-                                    "(" HISTORY_VOLUME_NAMES "|" AWAY_NAMES ")");
+                                    "(" HISTORY_VOLUME_NAMES "|" MISSING_NAMES ")");
     }
     return result == 0 ? 0 : -errno;
 }
@@ -225,27 +229,27 @@ static int past_remove(const char *directory)
 int history_folder_remove(const char *directory)
 {
     char path[PATH_MAX];
-    uint64_t *eras;
+    uint64_t *closed_numbers;
     size_t n;
-    int error = history_folder_eras(directory, &eras, &n);
+    int error = history_folder_periods(directory, &closed_numbers, &n);
     if (error == 0) {
         error = inventory_withdraw(&(struct inventory){.directory = directory});
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        error =
-            past_remove(PATH_MAKE(path, HISTORY_ERA_PATH, directory, (unsigned long long)eras[i]));
+        error = period_remove(
+            PATH_MAKE(path, HISTORY_PERIOD_PATH, directory, (unsigned long long)closed_numbers[i]));
     }
-    free(eras);
+    free(closed_numbers);
     static const char *const drafts[] = {NEXT, SPLIT};
     for (size_t i = 0; i < sizeof(drafts) / sizeof(*drafts) && error == 0; i++) {
-        error = past_remove(PATH_MAKE(path, "%s%s", directory, drafts[i]));
+        error = period_remove(PATH_MAKE(path, "%s%s", directory, drafts[i]));
     }
     if (error != 0) {
         return error;
     }
-    error = past_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory));
+    error = period_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory));
     if (error != 0) {
         return error;
     }
-    return past_remove(directory);
+    return period_remove(directory);
 }

@@ -3,14 +3,14 @@
  *
  *   NUMBER.history                  the journal's volumes (volume.h)
  *   draft.history, swept.history    drafts that will replace a volume
- *   replaced/, quiet-1/, quiet-2/   version stores, with volumes of their own (past.h)
+ *   replaced/, quiet-1/, quiet-2/   version stores, with volumes of their own (period.h)
  *   origins-1/, origins-2/          version stores for authorship
- *   ends                            the summary of deletes (ends.h)
- *   lacks, resumes, wanted, erased  one number each (notes.h)
- *   NUMBER.era/                     a closed period: all of the above, before a gap (eras.h)
+ *   ends                            the summary of deletes (delete_summary.h)
+ *   lacks, resumes, wanted, erased  one number each (number_file.h)
+ *   NUMBER.era/                     a closed period: all of the above, before a gap (period_list.h)
  *   next.era/, copy.era/            such a folder while it is filled, from here or from a copy
  *   split.era/                      the same, from the volumes before a missing one
- *   NUMBER.away, NUMBER.era.away    marks of missing files (away.h)
+ *   NUMBER.away, NUMBER.era.away    marks of missing files (missing_files.h)
  *   inventory                       which files must exist (inventory.h)
  *
  * The affected files must be closed. Any thread may call the functions. They block, and return 0 or
@@ -24,13 +24,13 @@
 #include <stdint.h>
 
 /* The names of volumes, as a pattern for base/named_files.h. */
-#define HISTORY_VOLUME_NAMES   "([0-9]{16}|draft|swept)\\.history"
-#define HISTORY_ENDS_NAME      "ends"
-#define HISTORY_INVENTORY_NAME "inventory"
-#define HISTORY_COPY_PATH      "%s/copy.era"
+#define HISTORY_VOLUME_NAMES        "([0-9]{16}|draft|swept)\\.history"
+#define HISTORY_DELETE_SUMMARY_NAME "ends"
+#define HISTORY_INVENTORY_NAME      "inventory"
+#define HISTORY_COPY_PATH           "%s/copy.era"
 /* The printf format of a closed period's path. It takes the directory, and the number as unsigned
  * long long. */
-#define HISTORY_ERA_PATH "%s/%016llu.era"
+#define HISTORY_PERIOD_PATH "%s/%016llu.era"
 
 /* Lists the numbers of the files with this suffix, sorted. The folder may be absent. The caller
  * frees the list. */
@@ -39,24 +39,24 @@ int history_folder_list(const char *path, const char *suffix, uint64_t **ret_num
 /* Finds the highest number of a file with this suffix, or 0 if there is none. */
 int history_folder_last(const char *path, const char *suffix, uint64_t *ret_number);
 /* Lists the numbers of the closed periods, sorted. The caller frees the list. */
-int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
+int history_folder_periods(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
 /* The folders of volumes in a period. history_parts has the suffix that each adds to the period's
  * path. */
 enum history_part {
-    PART_ARCHIVE,
+    PART_JOURNAL,
     PART_REPLACED,
     PART_QUIET,
     PART_QUIET_OTHER,
-    PART_ORIGINS,
-    PART_ORIGINS_OTHER,
+    PART_AUTHORSHIP,
+    PART_AUTHORSHIP_OTHER,
     HISTORY_PARTS
 };
 extern const char *const history_parts[HISTORY_PARTS];
 
 /* Durably renames the complete folder `draft` to a new closed period. */
 int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number);
-/* Durably moves the journal and the version stores into a new closed period, and copies NOTE_LACKS
- * there. */
+/* Durably moves the journal and the version stores into a new closed period, and copies
+ * NUMBER_FILE_INCOMPLETE there. */
 int history_folder_set_aside(const char *directory);
 /* Whether history_folder_set_aside was interrupted. It must then be repeated before any file is
  * read. */

@@ -1,5 +1,5 @@
 /* The functions of history.h that other threads call. They hand their work to the history's thread
- * (turns.c). */
+ * (scheduler.c). */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/history_private.h"
@@ -89,10 +89,10 @@ bool history_hurries(const struct history *history)
     return atomic_load_explicit(&history->intake.is_urgent, memory_order_relaxed);
 }
 
-static void tell(struct history *history, const struct news *news)
+static void post_offer(struct history *history, const struct log_offer *offer)
 {
     thread_lock(&history->thread);
-    history->intake.next_offer = *news;
+    history->intake.next_offer = *offer;
     atomic_store(&history->intake.requested_index, 0);
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
@@ -102,30 +102,30 @@ void history_tell(struct history *history, const struct log_place *place,
                   const struct log_entry *entries, size_t n_entries, uint64_t upto,
                   uint64_t applied, uint64_t revision)
 {
-    const struct news news = {.is_new = true,
-                              .place = *place,
-                              .entries = entries,
-                              .n_entries = n_entries,
-                              .upto = upto,
-                              .applied = applied,
-                              .revision = revision};
-    tell(history, &news);
+    const struct log_offer offer = {.is_new = true,
+                                    .place = *place,
+                                    .entries = entries,
+                                    .n_entries = n_entries,
+                                    .upto = upto,
+                                    .applied = applied,
+                                    .revision = revision};
+    post_offer(history, &offer);
 }
 
 void history_begin(struct history *history, const struct history_place *from)
 {
-    const struct news news = {.is_new = true,
-                              .applied = from->index,
-                              .revision = from->revision,
-                              .begin = true,
-                              .from = *from};
-    history_horizon_raise(history, from->revision);
-    tell(history, &news);
+    const struct log_offer offer = {.is_new = true,
+                                    .applied = from->index,
+                                    .revision = from->revision,
+                                    .begin = true,
+                                    .from = *from};
+    history_report_limit_raise(history, from->revision);
+    post_offer(history, &offer);
 }
 
 void history_restart(struct history *history, uint64_t index, uint64_t revision)
 {
-    history_horizon_raise(history, revision);
+    history_report_limit_raise(history, revision);
     thread_lock(&history->thread);
     history->intake.restart = (struct restart){index, revision};
     thread_unlock(&history->thread);
@@ -133,7 +133,7 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
 
 /* Publishes the entry being applied, then reads the report limit. In this order, either the
  * history's thread sees the index, or this call sees the thread's new limit. */
-uint64_t history_horizon(struct history *history, uint64_t index)
+uint64_t history_report_limit(struct history *history, uint64_t index)
 {
     atomic_store(&history->intake.applying_index, index);
     return atomic_load(&history->upkeep.report_limit);
@@ -158,32 +158,32 @@ uint64_t history_progress(const struct history *history)
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed)
 {
-    struct told_outcome *told = NULL;
+    struct queued_outcome *queued = NULL;
     if (outcome != NULL) {
-        told = told_outcome_new(index, outcome, bytes);
+        queued = queued_outcome_new(index, outcome, bytes);
     }
     thread_lock(&history->thread);
-    if (told != NULL && outcome_queue_add(&history->intake.outcomes, told, needed)) {
-        told = NULL;
+    if (queued != NULL && outcome_queue_add(&history->intake.outcomes, queued, needed)) {
+        queued = NULL;
     } else if (needed) {
         outcome_queue_clear(&history->intake.outcomes);
         history->intake.has_dropped_outcomes = true;
         thread_notify(&history->thread);
     }
     thread_unlock(&history->thread);
-    free(told);
+    free(queued);
 }
 
 void history_outline(struct history *history, uint64_t index, const struct outline *outline)
 {
-    struct told_outcome *told = told_outcome_new(index, outline, outline->bytes);
+    struct queued_outcome *queued = queued_outcome_new(index, outline, outline->bytes);
     thread_lock(&history->thread);
-    if (told != NULL && history->intake.outlines.bytes + told->bytes <= OUTLINES_BYTES_MAX &&
-        outcome_queue_add(&history->intake.outlines, told, false)) {
-        told = NULL;
+    if (queued != NULL && history->intake.outlines.bytes + queued->bytes <= OUTLINES_BYTES_MAX &&
+        outcome_queue_add(&history->intake.outlines, queued, false)) {
+        queued = NULL;
     }
     thread_unlock(&history->thread);
-    free(told);
+    free(queued);
 }
 
 uint64_t history_needs(struct history *history)

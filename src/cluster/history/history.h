@@ -3,10 +3,10 @@
  *
  * A thread of its own takes entries once they are applied and stored. It asks the log's owner for
  * them: history_asks. The owner lends those that it has in memory, and tells where the others lie.
- * If the log has dropped a requested entry, the history has a gap (eras.h).
+ * If the log has dropped a requested entry, the history has a gap (period_list.h).
  *
  * The history also has every version that one of its entries has replaced, and the last versions of
- * rarely changed keys: see past.h.
+ * rarely changed keys: see period.h.
  *
  * It stays within about bytes_max and age_ms_max; the oldest changes go first. A failure, such as a
  * full disk, affects only the history.
@@ -20,11 +20,11 @@
 #include "cluster/history/versions.h"
 #include "cluster/log/log.h"
 
-struct archive_change;
+struct stored_change;
 struct entry_change;
 struct history;
 struct outline;
-struct past;
+struct period;
 
 struct history_options {
     const char *directory;     /* Created if it is missing; its parent must exist */
@@ -84,7 +84,7 @@ void history_begin(struct history *history, const struct history_place *from);
 void history_restart(struct history *history, uint64_t index, uint64_t revision);
 /* Returns the report limit: the journal may lack versions up to this revision, so history_replaced
  * must report each that is replaced. Call it before applying the entry `index`. */
-uint64_t history_horizon(struct history *history, uint64_t index);
+uint64_t history_report_limit(struct history *history, uint64_t index);
 /* Reports that the entry being applied replaces a version within the report limit
  * (tiers/replaced.h). The entry's outcome is then needed. Returns true if the queue is so full that
  * another entry's versions might be lost. */
@@ -144,8 +144,8 @@ void history_status(const struct history *history, struct history_status *ret_st
  * clears that field, unless it has had a later gap. */
 void history_copy_end(struct history *history, uint64_t wanted);
 
-/* Prepares for a new copy after history_status.wants_copy: closes the present period (eras.h), and
- * sets history_status.wanted. */
+/* Prepares for a new copy after history_status.wants_copy: closes the present period
+ * (period_list.h), and sets history_status.wanted. */
 void history_copy_again(struct history *history);
 /* Makes the history keep an inventory of its files (inventory.h). Call it only once no downgrade is
  * possible: releases before 0.5.0 would remove files without updating the inventory. */
@@ -185,8 +185,8 @@ struct history_query {
     /* Limit on all values together, though one is always returned. 0: return no values. */
     size_t bytes_max;
     uint64_t index; /* Changes up to this applied entry are included */
-    /* Called on the history's thread, or by history_submit after history_stop. 0, or a negative errno
-     * number. */
+    /* Called on the history's thread, or by history_submit after history_stop. 0, or a negative
+     * errno number. */
     void (*done)(struct history_query *query, int error);
     struct history_versions versions; /* Result; the caller frees it */
 
@@ -196,17 +196,19 @@ void history_submit(struct history *history, struct history_query *query);
 
 /* Answers a query for changes, up to `revision` (changes.c). Returns 0 or a negative errno number.
  */
-int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision);
+int history_changes_find(struct period *period, struct history_changes *changes, uint64_t revision);
 /* Copies a change with its key and value, for an answer. Returns 0 or -ENOMEM. */
-int history_change_copy(const struct archive_change *found, struct history_change *ret_change);
+int history_change_copy(const struct stored_change *found, struct history_change *ret_change);
 /* Like history_changes_find, for a query with `back` (revisions.c). */
-int history_revisions_find(struct past *past, struct history_changes *changes, uint64_t revision);
+int history_revisions_find(struct period *period, struct history_changes *changes,
+                           uint64_t revision);
 /* Copies a change's author, note, user and client address into a zeroed struct. */
-void history_origin_copy(const struct entry_change *change, struct history_origin *origin);
+void history_authorship_copy(const struct entry_change *change,
+                             struct history_authorship *authorship);
 /* Fills the query's `versions` (versions.c), which the caller frees even after a failure. Returns 0
  * or a negative errno number. */
-int history_versions_find(struct past *past, struct history_query *query);
-/* Adds the stored time and authorship to the query's versions that lack them (origins.c). */
-int history_origins_add(struct past *past, struct history_query *query);
+int history_versions_find(struct period *period, struct history_query *query);
+/* Adds the stored time and authorship to the query's versions that lack them (authorship.c). */
+int history_authorship_add(struct period *period, struct history_query *query);
 
 #endif

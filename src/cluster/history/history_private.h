@@ -1,15 +1,15 @@
 /* The state and the functions that the implementation of history.h shares. Only the history's
- * thread calls these functions, except history_horizon_raise. */
+ * thread calls these functions, except history_report_limit_raise. */
 #ifndef TIERKV_CLUSTER_HISTORY_HISTORY_PRIVATE_H
 #define TIERKV_CLUSTER_HISTORY_HISTORY_PRIVATE_H
 
 #include "base/thread.h"
 #include "cluster/history/copy_format.h"
 #include "cluster/history/erasing.h"
-#include "cluster/history/healing.h"
 #include "cluster/history/history.h"
 #include "cluster/history/kept.h"
 #include "cluster/history/outcome_queue.h"
+#include "cluster/history/repair.h"
 #include "cluster/history/replaced.h"
 #include "cluster/history/scrub.h"
 #include "cluster/log/reader.h"
@@ -22,7 +22,7 @@
 #define TRIM_MS       60000
 
 /* The log owner's answer to history_asks: the arguments of history_tell or history_begin. */
-struct news {
+struct log_offer {
     bool is_new;
     struct log_place place;
     const struct log_entry *entries; /* Borrowed: the last n_entries up to `upto` */
@@ -37,8 +37,8 @@ struct restart {
     uint64_t index, revision;
 };
 
-/* In the structs below, any thread may use the atomic fields. A field marked "Locked" needs the lock
- * of history.thread. All other fields belong to the history's thread. */
+/* In the structs below, any thread may use the atomic fields. A field marked "Locked" needs the
+ * lock of history.thread. All other fields belong to the history's thread. */
 
 /* The job that answers queries. */
 struct history_query_job {
@@ -53,13 +53,13 @@ struct history_intake_job {
     atomic_int log_error;             /* The result of the last read from the log */
     _Atomic uint64_t applying_index;  /* The last entry that the applier has begun */
     _Atomic uint64_t n_engine_reads;  /* The result of history_progress */
-    struct news next_offer;           /* Locked: the owner's answer, not yet taken over */
+    struct log_offer next_offer;      /* Locked: the owner's answer, not yet taken over */
     struct restart restart;           /* Locked: the last call of history_restart */
     struct outcome_queue outcomes;    /* Locked: outcomes that wait for their entries */
     struct outcome_queue outlines;    /* Locked: outlines of some of these entries */
     bool has_dropped_outcomes;        /* Locked: a needed outcome has found no room */
     struct replaced_list replaced;    /* Locked: versions that wait for their entries */
-    struct news offer;                /* The entries that are being added */
+    struct log_offer offer;           /* The entries that are being added */
     struct log_reader *log_reader;
     bool has_gap;           /* Outcomes are missing: history_begin must follow */
     bool contradicts_state; /* The files are wrong, and must all be deleted */
@@ -101,7 +101,7 @@ struct history_copy_job {
 /* The job that looks for damage. */
 struct history_check_job {
     struct scrub scrub;
-    struct healing healing;
+    struct history_repair repair;
 };
 
 /* The job that closes the present period, so that a new copy can repair a loss. */
@@ -119,7 +119,7 @@ struct history_upkeep_job {
     uint64_t trim_at_ms;
     uint64_t bytes_after_trim;       /* The present period's size after the last trim */
     uint64_t n_uncached_keys;        /* Keys that this trim has not found in memory */
-    uint64_t logged_incomplete_upto; /* The period's `lacks` at the last warning */
+    uint64_t logged_incomplete_upto; /* The period's `incomplete_upto` at the last warning */
     uint64_t warn_at_ms;             /* The earliest time to warn of lost versions again */
     uint64_t n_engine_losses;        /* The part of tiers_kept_status.n_lost counted so far */
     bool shares_disk;                /* The log and the warm tier are on the history's disk */
@@ -163,7 +163,7 @@ struct history {
     struct history_stopping stop;
     struct history_published_status status;
 
-    struct past past; /* The present period, which links to the closed ones */
+    struct period period; /* The present period, which links to the closed ones */
     struct inventory inventory;
     atomic_bool has_inventory;          /* history_inventory_begin was called */
     struct tiers_reader *engine_reader; /* Opened on demand, and closed by each trim */
@@ -183,13 +183,13 @@ struct history {
 /* ---- Defined in upkeep.c ---- */
 
 void history_files_close(struct history *history);
-void history_settle(struct history *history, int error);
-int history_all_forget(struct history *history, const struct history_place *place);
-int history_wanted_note(struct history *history, uint64_t revision);
-void history_horizon_raise(struct history *history, uint64_t revision);
-int history_horizon_follow(struct history *history);
-bool history_raise_is_agreed(const struct history *history);
-int history_kept_note(struct history *history, bool stops);
+void history_step_end(struct history *history, int error);
+int history_start_over(struct history *history, const struct history_place *place);
+int history_wanted_store(struct history *history, uint64_t revision);
+void history_report_limit_raise(struct history *history, uint64_t revision);
+int history_report_limit_follow(struct history *history);
+bool history_pending_limit_holds(const struct history *history);
+int history_kept_record(struct history *history, bool stops);
 int history_trim(struct history *history);
 const struct history_place *history_end_of(const struct history *history);
 bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint64_t id_before);
@@ -211,12 +211,12 @@ struct history_job {
     uint64_t (*due_ms)(struct history *history);
     /* Does a part of the job's work. Called without the lock. */
     void (*step)(struct history *history);
-    bool runs_in_trouble; /* The job also runs while a failure keeps the files closed */
+    bool runs_after_failure; /* The job also runs while a failure keeps the files closed */
 };
 extern const struct history_job history_jobs[HISTORY_JOBS];
-void history_healing_follow(struct history *history);
+void history_repair_requests_take(struct history *history);
 
-/* ---- Defined in turns.c ---- */
+/* ---- Defined in scheduler.c ---- */
 
 void history_run(void *context);
 

@@ -2,7 +2,7 @@
  *
  * 1. A RUN record creates a draft folder.
  * 2. The entries are appended to the journal or a version store there, with new log indexes.
- * 3. The END record renames the folder, which makes it a closed period (eras.h).
+ * 3. The END record renames the folder, which makes it a closed period (period_list.h).
  *
  * A malformed record, a failed write or a nearly full disk deletes the draft folder.
  */
@@ -10,8 +10,8 @@
 #include "base/damage_site.h"
 #include "base/file.h"
 #include "cluster/history/copy_format.h"
-#include "cluster/history/ends.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/delete_summary.h"
+#include "cluster/history/number_file.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -23,7 +23,7 @@
 
 struct taking {
     struct history_import *import;
-    const struct archive_options *options;
+    const struct volume_series_options *options;
     const struct history_place *owner;
     char folder[PATH_MAX];
 };
@@ -32,9 +32,9 @@ int history_import_drop(struct history_import *import, const char *directory)
 {
     char folder[PATH_MAX];
     if (import->is_open) {
-        archive_close(&import->archive);
+        volume_series_close(&import->series);
     }
-    import->is_open = import->lacks = false;
+    import->is_open = import->is_incomplete = false;
     snprintf(folder, sizeof(folder), HISTORY_COPY_PATH, directory);
     return history_folder_remove(folder);
 }
@@ -44,7 +44,7 @@ static int part_open(struct taking *taking, enum history_part part, uint64_t rev
     assert(!taking->import->is_open);
     assert(part < HISTORY_PARTS);
     struct history_import *import = taking->import;
-    struct archive_options options = *taking->options;
+    struct volume_series_options options = *taking->options;
     struct history_place place = *taking->owner;
     snprintf(import->path, sizeof(import->path), HISTORY_COPY_PATH "%s", options.directory,
              history_parts[part]);
@@ -54,24 +54,24 @@ static int part_open(struct taking *taking, enum history_part part, uint64_t rev
     place.revision = revision;
     import->is_open = true;
     import->part = part;
-    const int error = archive_open(&import->archive, &options);
+    const int error = volume_series_open(&import->series, &options);
     if (error != 0) {
         return error;
     }
-    return archive_restart(&import->archive, &place);
+    return volume_series_restart(&import->series, &place);
 }
 
 static int volume_end(struct history_import *import)
 {
-    struct archive *archive = &import->archive;
+    struct volume_series *series = &import->series;
     int error = 0;
-    if (archive->writer.volume.entries_end > VOLUME_FIRST) {
-        error = archive_finish(archive);
+    if (series->writer.volume.entries_end > VOLUME_FIRST) {
+        error = volume_series_finish(series);
     }
-    while (error == 0 && archive->n_volumes > 1 &&
-           archive_bytes(archive) / EXCESS_MAX > archive->options.bytes_max) {
-        import->lacks |= import->part <= PART_REPLACED;
-        error = archive_remove_oldest(archive, 1);
+    while (error == 0 && series->n_volumes > 1 &&
+           volume_series_bytes(series) / EXCESS_MAX > series->options.bytes_max) {
+        import->is_incomplete |= import->part <= PART_REPLACED;
+        error = volume_series_remove_oldest(series, 1);
     }
     return error;
 }
@@ -80,30 +80,30 @@ static int part_close(struct history_import *import)
 {
     assert(import->is_open);
     const int error = volume_end(import);
-    if (import->part == PART_ARCHIVE) {
-        import->end = import->archive.writer.place.revision;
+    if (import->part == PART_JOURNAL) {
+        import->end = import->series.writer.place.revision;
     }
-    archive_close(&import->archive);
+    volume_series_close(&import->series);
     import->is_open = false;
     return error;
 }
 
-static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t outcome_bytes,
+static int entry_take(struct volume_series *series, struct bytes_reader *in, uint64_t outcome_bytes,
                       uint64_t bytes)
 {
-    const uint64_t before = archive->writer.place.revision;
+    const uint64_t before = series->writer.place.revision;
     const void *outcome = bytes_take(in, outcome_bytes);
     const struct log_entry entry = {
-        .type = archive->options.command_type, .payload = bytes_take(in, bytes), .bytes = bytes};
+        .type = series->options.command_type, .payload = bytes_take(in, bytes), .bytes = bytes};
     if (in->failed) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     int error;
     if (outcome_bytes > 0) {
-        error =
-            archive_add(archive, archive->writer.place.index + 1, &entry, outcome, outcome_bytes);
+        error = volume_series_add(series, series->writer.place.index + 1, &entry, outcome,
+                                  outcome_bytes);
     } else {
-        error = archive_add_puts(archive, &entry);
+        error = volume_series_add_puts(series, &entry);
     }
     if (error == -ENODATA) {
         return DAMAGE_FOUND(-EBADMSG);
@@ -111,7 +111,7 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
     if (error != 0) {
         return error;
     }
-    if (archive->writer.place.revision <= before) {
+    if (series->writer.place.revision <= before) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     return 0;
@@ -119,40 +119,41 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
 
 /* Stores the summary of deletes, up to the run's last revision. After a restore, the source's later
  * deletes have never happened. */
-static int ends_take(const struct taking *taking, struct bytes_reader *in, uint64_t n)
+static int delete_summary_take(const struct taking *taking, struct bytes_reader *in, uint64_t n)
 {
     const struct history_import *import = taking->import;
     const unsigned char *bytes = bytes_take(in, n);
     const uint64_t end =
-        import->part == PART_ARCHIVE ? import->archive.writer.place.revision : import->end;
+        import->part == PART_JOURNAL ? import->series.writer.place.revision : import->end;
     if (in->failed) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    return ends_import(taking->folder, bytes, (size_t)n, end);
+    return delete_summary_import(taking->folder, bytes, (size_t)n, end);
 }
 
-static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, uint64_t *ret_era)
+static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, uint64_t *ret_period)
 {
     struct history_import *import = taking->import;
     int error = part_close(import);
     if (error != 0) {
         return error;
     }
-    error = note_write(taking->folder, NOTE_LACKS, import->lacks ? import->end : complete);
+    error = number_file_write(taking->folder, NUMBER_FILE_INCOMPLETE,
+                              import->is_incomplete ? import->end : complete);
     if (error != 0) {
         return error;
     }
     if (resumes != 0) {
-        error = note_write(taking->folder, NOTE_RESUMES, resumes);
+        error = number_file_write(taking->folder, NUMBER_FILE_RESUMES, resumes);
         if (error != 0) {
             return error;
         }
     }
-    return history_folder_publish(taking->options->directory, taking->folder, ret_era);
+    return history_folder_publish(taking->options->directory, taking->folder, ret_period);
 }
 
 /* Decodes one record, and applies it to the draft folder. */
-static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t *ret_era)
+static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t *ret_period)
 {
     struct history_import *import = taking->import;
     const uint64_t kind = bytes_get(in, 1);
@@ -170,9 +171,9 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
         if (error != 0) {
             return error;
         }
-        return part_open(taking, PART_ARCHIVE, first);
+        return part_open(taking, PART_JOURNAL, first);
     case COPY_ENTRY:
-        return entry_take(&import->archive, in, first, second);
+        return entry_take(&import->series, in, first, second);
     case COPY_VOLUME:
         return volume_end(import);
     case COPY_PART:
@@ -188,20 +189,20 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
         }
         return part_open(taking, (enum history_part)first, 0);
     case COPY_ENDS:
-        return ends_take(taking, in, first);
+        return delete_summary_take(taking, in, first);
     case COPY_END:
         if (bytes_left(in) != 0) {
             return DAMAGE_FOUND(-EBADMSG);
         }
-        return run_end(taking, first, second, ret_era);
+        return run_end(taking, first, second, ret_period);
     default:
         return DAMAGE_FOUND(-EBADMSG);
     }
 }
 
-int history_import_take(struct history_import *import, const struct archive_options *options,
+int history_import_take(struct history_import *import, const struct volume_series_options *options,
                         const struct history_place *owner, const void *bytes, size_t n,
-                        uint64_t *ret_era)
+                        uint64_t *ret_period)
 {
     struct taking taking = {import, options, owner, ""};
     struct bytes_reader in = bytes_reader_of(bytes, n);
@@ -212,11 +213,11 @@ int history_import_take(struct history_import *import, const struct archive_opti
         error = -EPROTO;
     }
     snprintf(taking.folder, sizeof(taking.folder), HISTORY_COPY_PATH, options->directory);
-    *ret_era = 0;
+    *ret_period = 0;
     while (error == 0 && bytes_left(&in) > 0) {
-        error = record_take(&taking, &in, ret_era);
+        error = record_take(&taking, &in, ret_period);
     }
-    if (error == 0 && import->is_open && archive_room(&import->archive).is_short) {
+    if (error == 0 && import->is_open && volume_series_disk_room(&import->series).is_short) {
         error = -ENOSPC; /* Leave the remaining space to clients' writes */
     }
     if (error != 0) {

@@ -9,8 +9,8 @@
  * state's, it starts over empty. Any other failure closes the files until a retry.
  */
 #include "base/clock.h"
-#include "cluster/history/eras.h"
 #include "cluster/history/history_private.h"
+#include "cluster/history/period_list.h"
 #include "runtime/log.h"
 #include "tiers/repair.h"
 
@@ -28,32 +28,32 @@
 
 /* Goes on after a gap, as history_begin has asked. Keeps the stored history, unless it is wrong,
  * another cluster's, or ahead of the state: then it stems from another log. */
-static void begin_anew(struct history *history)
+static void begin_after_gap(struct history *history)
 {
     assert(history->failure.error == 0 && history->intake.offer.begin);
-    struct news *news = &history->intake.offer;
-    const struct history_place *from = &news->from, end = *history_end_of(history);
+    struct log_offer *offer = &history->intake.offer;
+    const struct history_place *from = &offer->from, end = *history_end_of(history);
     const bool stays = !history->intake.contradicts_state && end.index <= from->index &&
                        end.revision <= from->revision &&
                        !history_is_foreign(history, from->cluster_id, from->cluster_id_before);
-    const bool has_cut = history->check.healing.has_cut;
+    const bool has_cut = history->check.repair.has_cut;
     if (has_cut) {
-        history->check.healing.has_cut = history->copy.has_adopted = false;
-        healing_loss_note(&history->check.healing, &history->past);
-        history->check.healing.loss_revision = from->revision;
+        history->check.repair.has_cut = history->copy.has_adopted = false;
+        history_repair_count_loss(&history->check.repair, &history->period);
+        history->check.repair.loss_revision = from->revision;
     }
-    int error = history_wanted_note(history, from->revision);
+    int error = history_wanted_store(history, from->revision);
     if (error == 0) {
         if (stays) {
-            error = eras_skip(&history->past, from);
+            error = period_list_skip(&history->period, from);
         } else {
-            error = history_all_forget(history, from);
+            error = history_start_over(history, from);
         }
     }
-    news->begin = history->intake.has_gap = false;
+    offer->begin = history->intake.has_gap = false;
     atomic_store(&history->intake.log_error, 0);
     history->intake.contradicts_state = history->intake.contradicts_state && error != 0;
-    news->upto = 0;
+    offer->upto = 0;
     if (error == 0 && stays && end.index != 0) {
         log_warning(
             has_cut
@@ -62,9 +62,9 @@ static void begin_anew(struct history *history)
             LOG_U64("after", end.revision), LOG_U64("oldest", from->revision + 1));
     }
     if (error == 0) {
-        log_info("history begins", LOG_U64("revision", news->from.revision));
+        log_info("history begins", LOG_U64("revision", offer->from.revision));
     }
-    history_settle(history, error);
+    history_step_end(history, error);
 }
 
 /* Appends one entry with its queued outcome. The outcome stays in memory until the entry is
@@ -72,9 +72,9 @@ static void begin_anew(struct history *history)
 static int entry_add(struct history *history, uint64_t index, const struct log_entry *entry)
 {
     thread_lock(&history->thread);
-    struct told_outcome *told = outcome_queue_take(&history->intake.outcomes, index);
-    struct told_outcome *outline = outcome_queue_take(&history->intake.outlines, index);
-    if (told != NULL && history->sync.unsynced_index == 0) {
+    struct queued_outcome *queued = outcome_queue_take(&history->intake.outcomes, index);
+    struct queued_outcome *outline = outcome_queue_take(&history->intake.outlines, index);
+    if (queued != NULL && history->sync.unsynced_index == 0) {
         history->sync.unsynced_index = index;
         history->sync.unsynced_since_ms = clock_now_ms();
         history->sync.unsynced_bytes = 0;
@@ -83,17 +83,18 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     }
     thread_unlock(&history->thread);
     history->sync.unsynced_bytes += entry->bytes;
-    struct archive *archive = &history->past.archive;
+    struct volume_series *journal = &history->period.journal;
     const void *known = outline != NULL ? outline->outcome : NULL;
     int error;
-    if (told != NULL) {
-        error = archive_add_outlined(archive, index, entry, known, told->outcome, told->bytes);
+    if (queued != NULL) {
+        error = volume_series_add_outlined(journal, index, entry, known, queued->outcome,
+                                           queued->bytes);
     } else {
-        error = archive_add(archive, index, entry, NULL, 0);
+        error = volume_series_add(journal, index, entry, NULL, 0);
     }
     free(outline);
-    if (told != NULL && !outcome_queue_add(&history->sync.outcomes, told, false)) {
-        free(told);
+    if (queued != NULL && !outcome_queue_add(&history->sync.outcomes, queued, false)) {
+        free(queued);
     }
     return error;
 }
@@ -105,10 +106,10 @@ static int replaced_keep(struct history *history, size_t n_entries)
     struct replaced_list list = {0};
     thread_lock(&history->thread);
     replaced_move(&history->intake.replaced, &list,
-                  history->past.archive.writer.place.index + n_entries);
+                  history->period.journal.writer.place.index + n_entries);
     thread_unlock(&history->thread);
     const int error =
-        replaced_save(&list, &history->past, clock_wall_ms(), &history->intake.n_engine_reads);
+        replaced_save(&list, &history->period, clock_wall_ms(), &history->intake.n_engine_reads);
     if (error != 0) {
         thread_lock(&history->thread);
         replaced_move_back(&history->intake.replaced, &list);
@@ -121,26 +122,27 @@ static int replaced_keep(struct history *history, size_t n_entries)
 /* Runs steps 2 to 4 of this file's head for one batch. */
 static int entries_add(struct history *history, const struct log_entry *entries, size_t n)
 {
-    const struct news *news = &history->intake.offer;
-    const struct history_place *place = &history->past.archive.writer.place;
+    const struct log_offer *offer = &history->intake.offer;
+    const struct history_place *place = &history->period.journal.writer.place;
     int error = replaced_keep(history, n);
     for (size_t i = 0; i < n && error == 0; i++) {
         error = entry_add(history, place->index + 1, &entries[i]);
     }
-    struct past *past = &history->past;
+    struct period *period = &history->period;
     if (error == 0) {
-        error = past_lack(past, past->archive.guessed);
+        error = period_mark_incomplete(period, period->journal.uncertain_upto);
     }
-    bool differs = error == 0 && place->index == news->applied && place->revision != news->revision;
+    bool differs =
+        error == 0 && place->index == offer->applied && place->revision != offer->revision;
     /* A replay on a damaged index may skip revisions (state/machine/doubts.h). The history then has
      * a gap, but is not wrong. */
-    const bool is_wrong = differs && (place->revision > news->revision ||
+    const bool is_wrong = differs && (place->revision > offer->revision ||
                                       !tiers_index_is_damaged(history->options.tiers));
     if (is_wrong) {
         log_error("the history has another revision than the store: it begins anew",
-                  LOG_U64("history", place->revision), LOG_U64("store", news->revision));
+                  LOG_U64("history", place->revision), LOG_U64("store", offer->revision));
     }
-    history->check.healing.has_cut &= error != 0 || place->index != news->applied;
+    history->check.repair.has_cut &= error != 0 || place->index != offer->applied;
     if (differs || error == -ENODATA) {
         /* The effect of these entries is unknown, so ask to go on after a gap. */
         history->intake.has_gap = true;
@@ -155,37 +157,38 @@ static int entries_add(struct history *history, const struct log_entry *entries,
  * begins there: after a crash the log may replay the entry. */
 static int restart_follow(struct history *history, struct restart restart)
 {
-    const struct history_place place = history->past.archive.writer.place;
-    if (place.index < restart.index || archive_begin(&history->past.archive) >= restart.revision) {
+    const struct history_place place = history->period.journal.writer.place;
+    if (place.index < restart.index ||
+        volume_series_begin(&history->period.journal) >= restart.revision) {
         return 0;
     }
-    const int error = history_all_forget(history, &place);
+    const int error = history_start_over(history, &place);
     if (error != 0) {
         return error;
     }
-    return history_horizon_follow(history);
+    return history_report_limit_follow(history);
 }
 
 /* Adds the next batch of offered entries, and schedules a trim. The batch ends at the entry of a
  * pending history_restart. */
 static void piece_read(struct history *history)
 {
-    struct news *news = &history->intake.offer;
-    uint64_t next = history->past.archive.writer.place.index + 1;
-    assert(history->failure.error == 0 && next <= news->upto);
+    struct log_offer *offer = &history->intake.offer;
+    uint64_t next = history->period.journal.writer.place.index + 1;
+    assert(history->failure.error == 0 && next <= offer->upto);
     thread_lock(&history->thread);
     const struct restart restart = history->intake.restart;
     thread_unlock(&history->thread);
-    const bool restarts = restart.index >= next && restart.index < news->upto;
-    uint64_t left = (restarts ? restart.index : news->upto) - next + 1;
+    const bool restarts = restart.index >= next && restart.index < offer->upto;
+    uint64_t left = (restarts ? restart.index : offer->upto) - next + 1;
     struct log_entry read[PIECE_ENTRIES];
     const struct log_entry *entries = read;
     size_t n = (size_t)left;
     int error = 0;
-    if (news->upto - next < news->n_entries) {
-        entries = news->entries + (news->n_entries - 1 - (news->upto - next));
+    if (offer->upto - next < offer->n_entries) {
+        entries = offer->entries + (offer->n_entries - 1 - (offer->upto - next));
     } else {
-        error = log_reader_read(history->intake.log_reader, &news->place, next, PIECE_BYTES,
+        error = log_reader_read(history->intake.log_reader, &offer->place, next, PIECE_BYTES,
                                 n < PIECE_ENTRIES ? n : PIECE_ENTRIES, read, &n);
     }
     atomic_store(&history->intake.log_error, error);
@@ -196,17 +199,17 @@ static void piece_read(struct history *history)
         error = restart_follow(history, restart);
     }
     const bool has_grown =
-        past_bytes(&history->past) > history->upkeep.bytes_after_trim + TRIM_BYTES;
+        period_bytes(&history->period) > history->upkeep.bytes_after_trim + TRIM_BYTES;
     uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
     history->upkeep.trim_at_ms =
         history->upkeep.trim_at_ms < soon ? history->upkeep.trim_at_ms : soon;
-    history_settle(history, error);
+    history_step_end(history, error);
 }
 
 uint64_t history_intake_due_ms(struct history *history)
 {
     return history->intake.offer.begin ||
-                   history->intake.offer.upto > history->past.archive.writer.place.index
+                   history->intake.offer.upto > history->period.journal.writer.place.index
                ? JOB_NOW
                : JOB_NEVER;
 }
@@ -214,7 +217,7 @@ uint64_t history_intake_due_ms(struct history *history)
 void history_intake_step(struct history *history)
 {
     if (history->intake.offer.begin) {
-        begin_anew(history);
+        begin_after_gap(history);
     } else {
         piece_read(history);
     }

@@ -4,9 +4,9 @@
 #include "base/bytes.h"
 #include "base/damage_site.h"
 #include "base/file.h"
-#include "cluster/history/away.h"
-#include "cluster/history/notes.h"
-#include "cluster/history/past.h"
+#include "cluster/history/missing_files.h"
+#include "cluster/history/number_file.h"
+#include "cluster/history/period.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -22,9 +22,9 @@
 #define CHECKSUM_BYTES 8
 #define FILE_BYTES_MAX                                                                             \
     (MAGIC_BYTES + INVENTORY_ROWS_MAX * sizeof(struct inventory_row) + CHECKSUM_BYTES)
-#define OTHER_FILES 3 /* The listed files of a period that are no volumes: see past_put */
+#define OTHER_FILES 3 /* The listed files of a period that are no volumes: see period_put */
 
-static_assert(INVENTORY_ROWS_MAX == (PAST_ERAS_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
+static_assert(INVENTORY_ROWS_MAX == (CLOSED_PERIODS_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
               "each past has its rows");
 
 static const char *path_of(const struct inventory *inventory, char ret_path[PATH_MAX])
@@ -38,19 +38,19 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
 {
     struct inventory_row *row = &gap->row;
     memcpy(row, stored, sizeof(*row));
-    row->past[sizeof(row->past) - 1] = row->name[sizeof(row->name) - 1] = '\0';
+    row->period[sizeof(row->period) - 1] = row->name[sizeof(row->name) - 1] = '\0';
     row->first = le64toh(row->first);
     row->last = le64toh(row->last);
     char folder[PATH_MAX], path[PATH_MAX + 32];
     uint64_t marked = 0;
-    snprintf(folder, sizeof(folder), "%s%s%s", directory, row->past, row->name);
+    snprintf(folder, sizeof(folder), "%s%s%s", directory, row->period, row->name);
     for (uint64_t number = row->first; number <= row->last; number++) {
         snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)number);
         gap->has_last = access(number != 0 ? path : folder, F_OK) != 0;
         if (gap->has_last && errno != ENOENT) {
             return -errno;
         }
-        if (gap->has_last && number < row->last && away_is_marked(folder, number)) {
+        if (gap->has_last && number < row->last && missing_file_is_marked(folder, number)) {
             marked = number;
             continue;
         }
@@ -106,28 +106,30 @@ int inventory_open(struct inventory *inventory, const char *directory,
     return error;
 }
 
-static void row_put(struct bytes_writer *out, const char *past, const char *name, uint64_t first,
+static void row_put(struct bytes_writer *out, const char *period, const char *name, uint64_t first,
                     uint64_t last)
 {
     struct inventory_row row = {.first = htole64(first), .last = htole64(last)};
-    assert(strlen(past) < sizeof(row.past) && strlen(name) < sizeof(row.name));
-    memcpy(row.past, past, strlen(past) + 1);
+    assert(strlen(period) < sizeof(row.period) && strlen(name) < sizeof(row.name));
+    memcpy(row.period, period, strlen(period) + 1);
     memcpy(row.name, name, strlen(name) + 1);
     bytes_put_string(out, &row, sizeof(row));
 }
 
-static void past_put(struct bytes_writer *out, const struct inventory *inventory, struct past *past)
+static void period_put(struct bytes_writer *out, const struct inventory *inventory,
+                       struct period *period)
 {
-    static const char *const names[OTHER_FILES] = {"/" HISTORY_ENDS_NAME, "/" NOTE_LACKS,
-                                                   "/" NOTE_RESUMES};
-    const uint64_t contents[OTHER_FILES] = {past->ends_bytes, past->lacks, past->resumes};
-    const char *directory = past->archive.options.directory;
+    static const char *const names[OTHER_FILES] = {
+        "/" HISTORY_DELETE_SUMMARY_NAME, "/" NUMBER_FILE_INCOMPLETE, "/" NUMBER_FILE_RESUMES};
+    const uint64_t contents[OTHER_FILES] = {period->delete_summary_bytes, period->incomplete_upto,
+                                            period->resumes};
+    const char *directory = period->journal.options.directory;
     const char *below = directory + strlen(inventory->directory);
-    for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS; part++) {
-        struct archive *archive = past_part(past, part);
-        if (archive != NULL) {
-            row_put(out, below, archive->options.directory + strlen(directory),
-                    archive_volume(archive, 0)->number, archive->writer.volume.number);
+    for (enum history_part part = PART_JOURNAL; part < HISTORY_PARTS; part++) {
+        struct volume_series *series = period_part(period, part);
+        if (series != NULL) {
+            row_put(out, below, series->options.directory + strlen(directory),
+                    volume_series_at(series, 0)->number, series->writer.volume.number);
         }
     }
     for (size_t i = 0; i < OTHER_FILES; i++) {
@@ -137,14 +139,14 @@ static void past_put(struct bytes_writer *out, const struct inventory *inventory
     }
 }
 
-int inventory_store(struct inventory *inventory, struct past *present)
+int inventory_store(struct inventory *inventory, struct period *present)
 {
     char path[PATH_MAX];
     unsigned char file[FILE_BYTES_MAX] = {0};
     struct bytes_writer out = bytes_writer_of(file, sizeof(file));
     bytes_put_string(&out, MAGIC, MAGIC_BYTES);
-    for (struct past *past = present; past != NULL; past = past->older) {
-        past_put(&out, inventory, past);
+    for (struct period *period = present; period != NULL; period = period->older) {
+        period_put(&out, inventory, period);
     }
     const uint64_t checksum = XXH3_64bits(file, (size_t)(out.at - file));
     bytes_put(&out, checksum, CHECKSUM_BYTES);

@@ -18,14 +18,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Enough rows for a history with the most periods (past.h). */
+/* Enough rows for a history with the most periods (period.h). */
 #define INVENTORY_ROWS_MAX 81
 
-struct past;
+struct period;
 
-/* A folder of volumes, or one other file. Its path is the history's directory, `past` and `name`. */
+/* A folder of volumes, or one other file. Its path is the history's directory, `period` and `name`.
+ */
 struct inventory_row {
-    char past[24], name[16];
+    char period[24], name[16];
     uint64_t first, last; /* The range of volume numbers; zeros for a single file */
 };
 
@@ -54,6 +55,6 @@ int inventory_open(struct inventory *inventory, const char *directory,
 /* Durably deletes the list (folder.c). `inventory` may be NULL. */
 int inventory_withdraw(struct inventory *inventory);
 /* Stores the list if it has changed. On a full disk that is left to a later call. */
-int inventory_store(struct inventory *inventory, struct past *present);
+int inventory_store(struct inventory *inventory, struct period *present);
 
 #endif

@@ -1,9 +1,10 @@
-/* The jobs of the history's thread: when each is due, and one step of it. The table is at the end; turns.c runs it. */
+/* The jobs of the history's thread: when each is due, and one step of it. The table is at the end;
+ * scheduler.c runs it. */
 #include "base/clock.h"
 #include "base/number.h"
-#include "cluster/history/eras.h"
 #include "cluster/history/history_private.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/number_file.h"
+#include "cluster/history/period_list.h"
 #include "runtime/log.h"
 #include "tiers/replaced.h"
 
@@ -24,28 +25,29 @@
 static int piece_import(struct history *history, const struct history_copy *copy)
 {
     struct erasing *erasing = &history->erase.state;
-    struct past *past = &history->past;
-    uint64_t era = 0;
+    struct period *period = &history->period;
+    uint64_t closed = 0;
     if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
         /* Pending erasures are applied to patches when these are used. */
         if (erasing->patches.state == PATCHES_WANTED && copy->erased >= erasing->done) {
-            return patches_take(&erasing->patches, &past->archive, copy->bytes, copy->n);
+            return patches_take(&erasing->patches, &period->journal, copy->bytes, copy->n);
         }
         return -EAGAIN;
     }
-    if (erasing->waiting.all_serial != 0 || copy->erased < erasing_covered(erasing, past) ||
-        past->archive.writer.place.index == 0) {
+    if (erasing->waiting.all_serial != 0 || copy->erased < erasing_covered(erasing, period) ||
+        period->journal.writer.place.index == 0) {
         return -EAGAIN;
     }
-    const int error = history_import_take(&history->copy.import, &past->archive.options,
-                                          &past->archive.writer.place, copy->bytes, copy->n, &era);
-    if (error == 0 && era != 0) {
-        int adopt_error = eras_adopt(past, era);
+    const int error =
+        history_import_take(&history->copy.import, &period->journal.options,
+                            &period->journal.writer.place, copy->bytes, copy->n, &closed);
+    if (error == 0 && closed != 0) {
+        int adopt_error = period_list_adopt(period, closed);
         history->copy.has_adopted = true;
         if (adopt_error == 0) {
             adopt_error = history_trim(history);
         }
-        history_settle(history, adopt_error);
+        history_step_end(history, adopt_error);
     }
     return error != 0 ? error : history->failure.error;
 }
@@ -55,13 +57,13 @@ static int piece_import(struct history *history, const struct history_copy *copy
  * needs, because a copy reads only the files. */
 static int piece_export(struct history *history, struct history_copy *copy)
 {
-    const uint64_t upto = number_least(copy->upto, past_end(&history->past));
+    const uint64_t upto = number_least(copy->upto, period_end(&history->period));
     if (history->erase.state.waiting.all_serial != 0 ||
         (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
-         !kept_fetch_hurry(&history->fetch, &history->past, upto))) {
+         !kept_fetch_hurry(&history->fetch, &history->period, upto))) {
         return -EAGAIN;
     }
-    return history_export(&history->past, history->copy.export_id, copy);
+    return history_export(&history->period, history->copy.export_id, copy);
 }
 
 /* Returns the revision of the key's present version in the engine, or 0 if it is absent or
@@ -79,11 +81,11 @@ static uint64_t present_find(struct history *history, const struct history_query
 
 static int query_run(struct history *history, struct history_query *query)
 {
-    struct past *past = &history->past;
+    struct period *period = &history->period;
     if (history->failure.error != 0) {
         return history->failure.error;
     }
-    assert(query->index <= past->archive.writer.place.index); /* query_find has checked this */
+    assert(query->index <= period->journal.writer.place.index); /* query_find has checked this */
     if (query->copy != NULL && query->copy->is_import) {
         return piece_import(history, query->copy);
     }
@@ -91,12 +93,12 @@ static int query_run(struct history *history, struct history_query *query)
         return piece_export(history, query->copy);
     }
     if (query->changes != NULL && query->changes->back != NULL) {
-        return history_revisions_find(past, query->changes, query->before);
+        return history_revisions_find(period, query->changes, query->before);
     }
     if (query->changes != NULL) {
-        return history_changes_find(past, query->changes, query->before);
+        return history_changes_find(period, query->changes, query->before);
     }
-    const int error = history_versions_find(past, query);
+    const int error = history_versions_find(period, query);
     if (query->asks_engine) {
         query->versions.present = present_find(history, query);
     }
@@ -111,7 +113,7 @@ static void answer(struct history *history, struct history_query *query)
     }
     query->done(query, error);
     if (history->failure.error == 0) { /* Report any damage that the query has met */
-        history_settle(history, 0);
+        history_step_end(history, 0);
     }
 }
 
@@ -121,7 +123,7 @@ static struct history_query **query_find(struct history *history)
 {
     struct history_query **at = &history->queries.first;
     while (*at != NULL && history->failure.error == 0 &&
-           (*at)->index > history->past.archive.writer.place.index) {
+           (*at)->index > history->period.journal.writer.place.index) {
         at = &(*at)->next;
     }
     return at;
@@ -150,11 +152,11 @@ static void query_step(struct history *history)
  * for the trim. */
 static uint64_t sync_due_ms(struct history *history)
 {
-    const struct writer *writer = &history->past.archive.writer;
+    const struct writer *writer = &history->period.journal.writer;
     if (writer->synced >= writer->place.index && history_intake_due_ms(history) == JOB_NEVER) {
         return JOB_NEVER;
     }
-    if (history->sync.is_requested || history_raise_is_agreed(history)) {
+    if (history->sync.is_requested || history_pending_limit_holds(history)) {
         return JOB_NOW;
     }
     return history->sync.unsynced_index == 0            ? JOB_NEVER
@@ -167,7 +169,7 @@ static void sync_step(struct history *history)
     thread_lock(&history->thread);
     history->sync.is_requested = false;
     thread_unlock(&history->thread);
-    history_settle(history, archive_sync(&history->past.archive));
+    history_step_end(history, volume_series_sync(&history->period.journal));
 }
 
 static uint64_t fetch_due_ms(struct history *history)
@@ -177,20 +179,20 @@ static uint64_t fetch_due_ms(struct history *history)
 
 static void fetch_step(struct history *history)
 {
-    history_settle(history, kept_fetch_step(&history->fetch, &history->past));
+    history_step_end(history, kept_fetch_step(&history->fetch, &history->period));
 }
 
 static uint64_t upkeep_due_ms(struct history *history)
 {
-    return history->failure.error != 0        ? history->failure.retry_at_ms
-           : history_raise_is_agreed(history) ? JOB_NOW
-                                              : history->upkeep.trim_at_ms;
+    return history->failure.error != 0            ? history->failure.retry_at_ms
+           : history_pending_limit_holds(history) ? JOB_NOW
+                                                  : history->upkeep.trim_at_ms;
 }
 
 static void upkeep_step(struct history *history)
 {
     if (history->failure.error == 0) {
-        history_settle(history, history_trim(history));
+        history_step_end(history, history_trim(history));
     } else if (clock_now_ms() >= history->failure.retry_at_ms) {
         /* An earlier job of this turn may only just have failed. */
         history_files_open(history);
@@ -200,10 +202,11 @@ static void upkeep_step(struct history *history)
 /* ---- Erasures and copies ---- */
 
 /* Returns when erasing has work. While an expected copy holds erasing back, returns the end of that
- * hold only to wake the thread: history_healing_follow lifts the hold before the next call. */
+ * hold only to wake the thread: history_repair_requests_take lifts the hold before the next call.
+ */
 static uint64_t erase_due_ms(struct history *history)
 {
-    return erasing_is_due(&history->erase.state, &history->past) ? history->erase.due_ms
+    return erasing_is_due(&history->erase.state, &history->period) ? history->erase.due_ms
            : history->erase.state.is_held ? history->erase.copy_expected_until_ms
                                           : JOB_NEVER;
 }
@@ -214,17 +217,17 @@ static void erase_step(struct history *history)
 {
     const uint64_t began_ms = clock_now_ms();
     const struct erasures *waiting = &history->erase.state.waiting;
-    const bool begins = erasing_begins(&history->erase.state, &history->past);
-    history->check.healing.wants_copy |=
+    const bool begins = erasing_begins(&history->erase.state, &history->period);
+    history->check.repair.wants_copy |=
         begins && waiting->all_serial != 0 &&
         (atomic_load(&history->copy.wanted_revision) == 0 ||
-         waiting->all_revision > archive_begin(&history->past.archive));
+         waiting->all_revision > volume_series_begin(&history->period.journal));
     int error = 0;
     if (begins && history->copy.import.is_open) {
         error = history_import_drop(&history->copy.import, history->options.directory);
     }
     if (error == 0) {
-        error = erasing_step(&history->erase.state, &history->past, began_ms + ERASE_STEP_MS);
+        error = erasing_step(&history->erase.state, &history->period, began_ms + ERASE_STEP_MS);
     }
     history->erase.due_ms = 2 * clock_now_ms() - began_ms;
     if (error == ERASING_UNREAD) {
@@ -244,9 +247,9 @@ static void erase_step(struct history *history)
         return;
     }
     if (error == 0) {
-        error = history_horizon_follow(history);
+        error = history_report_limit_follow(history);
     }
-    history_settle(history, error);
+    history_step_end(history, error);
     /* The log's owner waits for erasures to finish. */
     history->options.ask(history->options.context);
 }
@@ -264,14 +267,14 @@ static void copy_end_step(struct history *history)
     thread_unlock(&history->thread);
     int error = 0;
     if (wanted == atomic_load(&history->copy.wanted_revision)) {
-        if (history->copy.has_adopted && !history->check.healing.wants_copy) {
-            history->check.healing.n_losses = 0;
+        if (history->copy.has_adopted && !history->check.repair.wants_copy) {
+            history->check.repair.n_losses = 0;
         }
         error = history_import_drop(&history->copy.import, history->options.directory);
         if (error == 0) {
-            error = history_wanted_note(history, 0);
+            error = history_wanted_store(history, 0);
         }
-        history_settle(history, error);
+        history_step_end(history, error);
     }
 }
 
@@ -280,31 +283,31 @@ static void copy_end_step(struct history *history)
 /* Prepares to close the present period, for a new copy. A closed period cannot tell that a later
  * entry has replaced one of its versions. So entries must report every version that they replace,
  * until the new period has begun. */
-static void aside_begin(struct history *history)
+static void recopy_begin(struct history *history)
 {
-    assert(history->recopy.due_index == 0 && history->check.healing.wants_copy);
+    assert(history->recopy.due_index == 0 && history->check.repair.wants_copy);
     atomic_store(&history->upkeep.report_limit, UINT64_MAX);
     history->recopy.due_index = atomic_load(&history->intake.applying_index) + 1;
 }
 
 static int present_set_aside(struct history *history, const struct history_place *place)
 {
-    int error = archive_sync(&history->past.archive);
+    int error = volume_series_sync(&history->period.journal);
     if (error != 0) {
         return error;
     }
-    error = history_wanted_note(history, place->revision);
+    error = history_wanted_store(history, place->revision);
     if (error != 0) {
         return error;
     }
-    return eras_skip(&history->past, place);
+    return period_list_skip(&history->period, place);
 }
 
 /* Closes the present period, begins an empty one, and asks for a copy of everything before it. */
-static void aside_step(struct history *history)
+static void recopy_step(struct history *history)
 {
-    const struct history_place place = history->past.archive.writer.place;
-    history->check.healing.wants_copy = history->copy.has_adopted = false;
+    const struct history_place place = history->period.journal.writer.place;
+    history->check.repair.wants_copy = history->copy.has_adopted = false;
     history->recopy.due_index = history->upkeep.pending_limit = 0;
     history->upkeep.confirmed_limit = place.revision;
     erasing_close(&history->erase.state);
@@ -313,52 +316,53 @@ static void aside_step(struct history *history)
     if (error == 0) {
         error = history_trim(history);
     }
-    history_settle(history, error);
+    history_step_end(history, error);
 }
 
-static uint64_t aside_due_ms(struct history *history)
+static uint64_t recopy_due_ms(struct history *history)
 {
     return history->recopy.due_index != 0 &&
-                   history->past.archive.writer.place.index + 1 >= history->recopy.due_index
+                   history->period.journal.writer.place.index + 1 >= history->recopy.due_index
                ? JOB_NOW
                : JOB_NEVER;
 }
 
 static int small_files_check(struct history *history)
 {
-    struct healing *healing = &history->check.healing;
+    struct history_repair *repair = &history->check.repair;
     const char *directory = history->options.directory;
-    int error = healing_files_check(healing, &history->past);
+    int error = history_repair_files_check(repair, &history->period);
     if (error != 0) {
         return error;
     }
-    error = healing_note_check(healing, directory, NOTE_WANTED,
-                               atomic_load(&history->copy.wanted_revision));
+    error = history_repair_number_check(repair, directory, NUMBER_FILE_WANTED,
+                                        atomic_load(&history->copy.wanted_revision));
     if (error != 0) {
         return error;
     }
-    return healing_note_check(healing, directory, NOTE_ERASED, history->erase.state.done);
+    return history_repair_number_check(repair, directory, NUMBER_FILE_ERASED,
+                                       history->erase.state.done);
 }
 
 static void check_step(struct history *history)
 {
     int error = 0;
-    if (clock_now_ms() >= scrub_due_ms(&history->check.scrub, history->check.healing.has_doubt) &&
-        scrub_step(&history->check.scrub, &history->past, clock_now_ms())) {
+    if (clock_now_ms() >= scrub_due_ms(&history->check.scrub, history->check.repair.has_doubt) &&
+        scrub_step(&history->check.scrub, &history->period, clock_now_ms())) {
         error = small_files_check(history);
     }
-    history_settle(history, error);
+    history_step_end(history, error);
 }
 
 static uint64_t check_due_ms(struct history *history)
 {
-    const struct healing *healing = &history->check.healing;
-    return number_least(scrub_due_ms(&history->check.scrub, healing->has_doubt),
-                        healing->retry_at_ms != 0 ? healing->retry_at_ms : JOB_NEVER);
+    const struct history_repair *repair = &history->check.repair;
+    return number_least(scrub_due_ms(&history->check.scrub, repair->has_doubt),
+                        repair->retry_at_ms != 0 ? repair->retry_at_ms : JOB_NEVER);
 }
 
 /* Takes over other threads' requests about copies and patches. The caller holds the lock. */
-void history_healing_follow(struct history *history)
+void history_repair_requests_take(struct history *history)
 {
     history->erase.state.is_held = clock_now_ms() < history->erase.copy_expected_until_ms;
     if (history->erase.ended_patch_request != 0 &&
@@ -366,9 +370,9 @@ void history_healing_follow(struct history *history)
         patches_end(&history->erase.state.patches);
         atomic_store(&history->erase.patch_request, 0);
     }
-    if (history->recopy.is_requested && history->check.healing.wants_copy &&
+    if (history->recopy.is_requested && history->check.repair.wants_copy &&
         history->recopy.due_index == 0) {
-        aside_begin(history);
+        recopy_begin(history);
     }
     history->recopy.is_requested = false;
 }
@@ -382,6 +386,6 @@ const struct history_job history_jobs[HISTORY_JOBS] = {
     {fetch_due_ms, fetch_step, false},                   /* Fetches the engine's kept versions */
     {copy_end_due_ms, copy_end_step, false},             /* Ends a copy from another member */
     {check_due_ms, check_step, false},                   /* Scrubs the files */
-    {aside_due_ms, aside_step, false},                   /* Prepares for a new copy */
+    {recopy_due_ms, recopy_step, false},                 /* Prepares for a new copy */
     {upkeep_due_ms, upkeep_step, true},                  /* Trims the files, or opens them again */
 };

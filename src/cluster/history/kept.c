@@ -4,7 +4,7 @@
  * A round has three phases, and works in short steps:
  * 1. List the engine's kept versions. Release those that nobody needs, and choose a bounded number
  *    of the others.
- * 2. Read the chosen versions in disk order, and add them to the version stores (shelf.h).
+ * 2. Read the chosen versions in disk order, and add them to the version stores (version_store.h).
  * 3. Sync the stores, and only then release the versions in the engine.
  *
  * A version whose read fails stays in the engine for a later round. A damaged value is stored as
@@ -58,12 +58,12 @@ struct choice {
 
 struct kept_round {
     struct kept_fetch *fetch;
-    struct past *past;
+    struct period *period;
     uint64_t began_ms, step_end_ms, end_ms; /* end_ms is 0 while the round is listing */
     uint64_t listing_ms;
-    uint64_t fetched; /* The next value of fetch->fetched, by the versions listed so far */
-    bool is_crowded;  /* The engine keeps more than the store of quiet keys can hold */
-    bool has_away;    /* The segment of some version is missing */
+    uint64_t fetched;         /* The next value of fetch->fetched, by the versions listed so far */
+    bool is_crowded;          /* The engine keeps more than the store of quiet keys can hold */
+    bool has_missing_segment; /* The segment of some version is missing */
     size_t n_released;
     struct prefixes prefixes;
     unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key listed */
@@ -102,25 +102,25 @@ void kept_fetch_close(struct kept_fetch *fetch)
 }
 
 /* Returns the period whose journal has the change that replaced the version, or NULL. */
-static struct past *past_of(struct past *past, const struct tiers_kept *version)
+static struct period *period_of(struct period *period, const struct tiers_kept *version)
 {
-    while (past != NULL &&
-           (version->until <= archive_begin(&past->archive) || version->until > past_end(past))) {
-        past = past->older;
+    while (period != NULL && (version->until <= volume_series_begin(&period->journal) ||
+                              version->until > period_end(period))) {
+        period = period->older;
     }
-    return past;
+    return period;
 }
 
-static enum fate fate_of(struct past *present, const struct tiers_kept *version)
+static enum fate fate_of(struct period *present, const struct tiers_kept *version)
 {
-    const struct past *past = past_of(present, version);
-    if (version->until > past_end(present)) {
+    const struct period *period = period_of(present, version);
+    if (version->until > period_end(present)) {
         return FATE_LATER;
     }
-    if (past == NULL) {
+    if (period == NULL) {
         return FATE_EXPIRED;
     }
-    if (version->revision > archive_begin(&past->archive)) {
+    if (version->revision > volume_series_begin(&period->journal)) {
         return FATE_NEEDLESS;
     }
     return FATE_REPLACED;
@@ -177,13 +177,13 @@ static void choice_offer(struct kept_round *round, const struct tiers_kept *vers
     }
 }
 
-static int revision_note(void *context, const struct archive_change *version)
+static int revision_note(void *context, const struct stored_change *version)
 {
     *(uint64_t *)context = number_most(*(uint64_t *)context, version->revision);
     return 1;
 }
 
-static int value_note(void *context, const struct archive_change *version)
+static int value_note(void *context, const struct stored_change *version)
 {
     if (version->entry.op.expires_ms == COMMAND_ERASED) {
         return 1;
@@ -193,28 +193,29 @@ static int value_note(void *context, const struct archive_change *version)
 
 /* Whether the store of replaced versions already has the version. A stop may have come between its
  * copy and its release, and a second copy would take the room of other versions. */
-static bool is_shelved(struct past *past, const struct tiers_kept *version, archive_visit note)
+static bool is_stored(struct period *period, const struct tiers_kept *version, change_visitor note)
 {
     uint64_t found = 0;
-    return shelf_find(&past->replaced, version->key, version->key_len, version->revision + 1,
-                      &(uint64_t){UINT64_MAX}, note, &found) == 0 &&
+    return version_store_find(&period->replaced, version->key, version->key_len,
+                              version->revision + 1, &(uint64_t){UINT64_MAX}, note, &found) == 0 &&
            found == version->revision;
 }
 
 /* Handles a version whose cold segment is missing. If a copy of the history waits for it, stores
  * the version as lost. Readers prefer the engine's version, and later the value that is stored
  * after that record. */
-static void away_pass(struct kept_round *round, const struct tiers_kept *version, enum fate fate)
+static void handle_missing_segment(struct kept_round *round, const struct tiers_kept *version,
+                                   enum fate fate)
 {
     const struct kept_fetch *fetch = round->fetch;
-    struct past *past = past_of(round->past, version);
-    round->has_away = true;
+    struct period *period = period_of(round->period, version);
+    round->has_missing_segment = true;
     if (version->until > fetch->hurry_upto) {
         round->fetched = number_least(round->fetched, version->until - 1);
     } else if (fate == FATE_REPLACED && version->until > fetch->fetched &&
-               !is_shelved(past, version, revision_note)) {
-        const struct archive_change lost = replaced_change(version, NULL);
-        round->error = past_keep_replaced(past, &lost);
+               !is_stored(period, version, revision_note)) {
+        const struct stored_change lost = replaced_change(version, NULL);
+        round->error = period_keep_replaced(period, &lost);
     }
 }
 
@@ -223,29 +224,30 @@ static bool version_list(void *context, const struct tiers_kept *version)
 {
     struct kept_round *round = context;
     struct kept_fetch *fetch = round->fetch;
-    struct past *past = past_of(round->past, version);
-    enum fate fate = fate_of(round->past, version);
-    const bool is_quiet =
-        prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
-                             round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
+    struct period *period = period_of(round->period, version);
+    enum fate fate = fate_of(round->period, version);
+    const bool is_quiet = prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
+                                               round->period->journal.options.bytes_max /
+                                                   QUIET_SHARE) < PREFIX_LEVELS;
     (void)prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0, 0);
-    if (fate == FATE_REPLACED && !fetch->has_listed && is_shelved(past, version, value_note)) {
+    if (fate == FATE_REPLACED && !fetch->has_listed && is_stored(period, version, value_note)) {
         fate = FATE_NEEDLESS;
     }
-    const bool is_away = fate != FATE_LATER && tiers_kept_is_away(round->past->tiers, version);
-    if (is_away && fate == FATE_EXPIRED && fetch->away_ms != 0 &&
-        round->began_ms - fetch->away_ms >= round->past->archive.options.age_ms_max) {
+    const bool is_missing = fate != FATE_LATER && tiers_kept_is_away(round->period->tiers, version);
+    if (is_missing && fate == FATE_EXPIRED && fetch->missing_since_ms != 0 &&
+        round->began_ms - fetch->missing_since_ms >= round->period->journal.options.age_ms_max) {
         fate = FATE_NEEDLESS;
     }
-    if (fate == FATE_REPLACED && !is_away && !past_has_room(past, version->key, version->key_len)) {
-        past_lose(past, version->until, 1);
+    if (fate == FATE_REPLACED && !is_missing &&
+        !period_has_room(period, version->key, version->key_len)) {
+        period_count_lost(period, version->until, 1);
         fate = FATE_EXPIRED;
     }
     if (fate == FATE_NEEDLESS || (fate == FATE_EXPIRED && round->is_crowded && !is_quiet)) {
-        tiers_kept_release(round->past->tiers, version);
+        tiers_kept_release(round->period->tiers, version);
         round->n_released++;
-    } else if (is_away) {
-        away_pass(round, version, fate);
+    } else if (is_missing) {
+        handle_missing_segment(round, version, fate);
     } else {
         round->fetched = number_least(round->fetched, version->until - 1);
         if (fate != FATE_LATER) {
@@ -258,11 +260,11 @@ static bool version_list(void *context, const struct tiers_kept *version)
            clock_now_ms() >= round->step_end_ms;
 }
 
-static int pasts_sync(struct past *past)
+static int periods_sync(struct period *period)
 {
     int error = 0;
-    for (; past != NULL && error == 0; past = past->older) {
-        error = past_sync(past);
+    for (; period != NULL && error == 0; period = period->older) {
+        error = period_sync(period);
     }
     return error;
 }
@@ -280,13 +282,14 @@ static int listing_end(struct kept_round *round)
     }
     round->fetch->prefixes = round->prefixes;
     round->fetch->has_listed = true;
-    if (!round->has_away || round->fetch->away_ms == 0) {
-        round->fetch->away_ms = round->has_away ? round->began_ms : 0;
+    if (!round->has_missing_segment || round->fetch->missing_since_ms == 0) {
+        round->fetch->missing_since_ms = round->has_missing_segment ? round->began_ms : 0;
     }
     round->fetch->fetched = number_most(round->fetch->fetched, round->fetched);
     round->end_ms =
         clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
-    round->bytes_max = past_bytes(round->past) + archive_room(&round->past->archive).bytes / 2;
+    round->bytes_max =
+        period_bytes(round->period) + volume_series_disk_room(&round->period->journal).bytes / 2;
     return 0;
 }
 
@@ -295,20 +298,20 @@ static int listing_end(struct kept_round *round)
 static int listing_step(struct kept_round *round, uint64_t now_ms)
 {
     struct tiers_kept_status status;
-    tiers_kept_count(round->past->tiers, &status);
+    tiers_kept_count(round->period->tiers, &status);
     if (status.n_releasing >= RELEASING_MAX) {
         round->fetch->due_ms = now_ms + RELEASE_WAIT_MS;
         return 0;
     }
     round->n_released = status.n_releasing;
     const int listed =
-        tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
+        tiers_kept_each(round->period->tiers, round->hand, round->hand_len, version_list, round);
     round->listing_ms += clock_now_ms() - now_ms;
     if (round->error != 0) {
         return round->error;
     }
     /* The sync makes the losses durable that the listing has recorded. */
-    const int error = pasts_sync(round->past);
+    const int error = periods_sync(round->period);
     if (error != 0) {
         return error;
     }
@@ -327,15 +330,16 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
 
 /* Whether the stores of quiet keys have only older versions of this key, as they require. They may
  * have later ones once the version's successor has left the journal. */
-static bool is_in_order(struct past *past, const struct tiers_kept *version)
+static bool is_in_order(struct period *period, const struct tiers_kept *version)
 {
-    struct shelf *shelves[QUIET_SHELVES] = {past->quiet.kept, past->quiet.next};
+    struct version_store *stores[QUIET_STORES] = {period->quiet.kept, period->quiet.next};
     uint64_t newest = 0;
     int error = 0;
     for (size_t i = 0;
-         i < QUIET_SHELVES && error == 0 && version->until <= archive_begin(&past->archive); i++) {
-        error = shelf_find(shelves[i], version->key, version->key_len, UINT64_MAX,
-                           &(uint64_t){UINT64_MAX}, revision_note, &newest);
+         i < QUIET_STORES && error == 0 && version->until <= volume_series_begin(&period->journal);
+         i++) {
+        error = version_store_find(stores[i], version->key, version->key_len, UINT64_MAX,
+                                   &(uint64_t){UINT64_MAX}, revision_note, &newest);
     }
     return error == 0 && newest < version->revision;
 }
@@ -345,16 +349,16 @@ static void version_take(void *context, size_t i, int status, const struct tiers
     struct kept_round *round = context;
     assert(round->n_read + i < round->n);
     struct tiers_kept *kept = &round->versions[round->n_read + i];
-    const enum fate fate = fate_of(round->past, kept);
+    const enum fate fate = fate_of(round->period, kept);
     if (round->error != 0 || fate == FATE_LATER || (status != 0 && status != TIERS_CORRUPT)) {
         kept->until = 0;
     } else if (fate != FATE_NEEDLESS) {
-        const struct archive_change version = replaced_change(kept, record);
+        const struct stored_change version = replaced_change(kept, record);
         if (fate == FATE_REPLACED) {
-            round->error = past_keep_replaced(past_of(round->past, kept), &version);
+            round->error = period_keep_replaced(period_of(round->period, kept), &version);
         }
-        if (round->error == 0 && is_in_order(round->past, kept)) {
-            round->error = replaced_keep_quiet(round->past, &version, clock_wall_ms());
+        if (round->error == 0 && is_in_order(round->period, kept)) {
+            round->error = replaced_keep_quiet(round->period, &version, clock_wall_ms());
         }
     }
 }
@@ -373,19 +377,19 @@ static uint64_t rest_factor(struct kept_fetch *fetch, struct tiers *tiers, uint6
 
 static int round_end(struct kept_round *round)
 {
-    const int error = pasts_sync(round->past);
+    const int error = periods_sync(round->period);
     size_t n_released = 0;
     for (size_t i = 0; i < round->n_read && error == 0; i++) {
         if (round->versions[i].until != 0) {
-            tiers_kept_release(round->past->tiers, &round->versions[i]);
+            tiers_kept_release(round->period->tiers, &round->versions[i]);
             n_released++;
         }
     }
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
     /* Pause longer after a slow listing if a segment is missing: its versions may be listed for
      * days. */
-    const uint64_t round_ms =
-        number_most(ROUND_MS_MIN, round->has_away ? READS_PER_LISTING * round->listing_ms : 0);
+    const uint64_t round_ms = number_most(
+        ROUND_MS_MIN, round->has_missing_segment ? READS_PER_LISTING * round->listing_ms : 0);
     round->fetch->due_ms =
         number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + round_ms);
     round_free(round->fetch);
@@ -398,9 +402,9 @@ static int reading_step(struct kept_round *round, uint64_t now_ms)
 {
     assert(round->end_ms != 0 && round->n_read <= round->n);
     struct kept_fetch *fetch = round->fetch;
-    struct tiers *tiers = round->past->tiers;
+    struct tiers *tiers = round->period->tiers;
     if (round->n_read == round->n || now_ms >= round->end_ms ||
-        past_bytes(round->past) > round->bytes_max) {
+        period_bytes(round->period) > round->bytes_max) {
         return round_end(round);
     }
     do {
@@ -415,29 +419,30 @@ static int reading_step(struct kept_round *round, uint64_t now_ms)
         fetch->due_ms = end_ms + (end_ms - now_ms) * rest_factor(fetch, tiers, end_ms);
     }
     int error = round->error;
-    for (struct past *past = round->past; past != NULL && error == 0; past = past->older) {
-        error = past_settle(past);
+    for (struct period *period = round->period; period != NULL && error == 0;
+         period = period->older) {
+        error = period_flush(period);
     }
     return error;
 }
 
 /* ---- Rounds ---- */
 
-static uint64_t durable_revision(struct past *past)
+static uint64_t durable_revision(struct period *period)
 {
     struct tiers_position durable;
-    tiers_position_durable(past->tiers, &durable);
+    tiers_position_durable(period->tiers, &durable);
     return durable.revision;
 }
 
 /* Begins a round if the engine keeps versions. Waits for pending releases first, because those
  * versions would be listed again. */
-static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now_ms)
+static int round_begin(struct kept_fetch *fetch, struct period *period, uint64_t now_ms)
 {
     assert(fetch->round == NULL);
-    const uint64_t durable = durable_revision(past);
+    const uint64_t durable = durable_revision(period);
     struct tiers_kept_status status;
-    tiers_kept_count(past->tiers, &status);
+    tiers_kept_count(period->tiers, &status);
     fetch->hurry_upto = now_ms < fetch->hurry_until_ms && fetch->fetched < fetch->hurry_upto
                             ? fetch->hurry_upto
                             : 0;
@@ -449,18 +454,19 @@ static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now
         return -ENOMEM;
     }
     fetch->round->fetch = fetch;
-    fetch->round->past = past;
+    fetch->round->period = period;
     fetch->round->began_ms = now_ms;
     fetch->round->fetched = durable;
-    fetch->round->is_crowded = status.bytes > past->archive.options.bytes_max / ARCHIVE_PARTS;
+    fetch->round->is_crowded =
+        status.bytes > period->journal.options.bytes_max / VOLUME_SERIES_PARTS;
     return 0;
 }
 
-int kept_fetch_step(struct kept_fetch *fetch, struct past *past)
+int kept_fetch_step(struct kept_fetch *fetch, struct period *period)
 {
     const uint64_t now_ms = clock_now_ms();
     if (fetch->round == NULL) {
-        return round_begin(fetch, past, now_ms);
+        return round_begin(fetch, period, now_ms);
     }
     fetch->round->step_end_ms = now_ms + STEP_MS;
     if (fetch->round->end_ms == 0) {
@@ -469,15 +475,15 @@ int kept_fetch_step(struct kept_fetch *fetch, struct past *past)
     return reading_step(fetch->round, now_ms);
 }
 
-bool kept_fetch_hurry(struct kept_fetch *fetch, struct past *past, uint64_t revision)
+bool kept_fetch_hurry(struct kept_fetch *fetch, struct period *period, uint64_t revision)
 {
     struct tiers_kept_status status;
-    tiers_kept_count(past->tiers, &status);
+    tiers_kept_count(period->tiers, &status);
     if (status.n == 0 || fetch->fetched >= revision) {
         return true;
     }
-    if (durable_revision(past) < revision) {
-        tiers_flush_soon(past->tiers);
+    if (durable_revision(period) < revision) {
+        tiers_flush_soon(period->tiers);
     }
     fetch->hurry_upto = number_most(fetch->hurry_upto, revision);
     fetch->hurry_until_ms = clock_now_ms() + HURRY_MS;

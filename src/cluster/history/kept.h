@@ -14,7 +14,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_KEPT_H
 #define TIERKV_CLUSTER_HISTORY_KEPT_H
 
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 #include "tiers/kept.h"
 
 /* The state of the fetching job. Initialize it with zeros. */
@@ -23,7 +23,7 @@ struct kept_fetch {
     uint64_t fetched; /* The files have all versions that were replaced up to this revision */
     uint64_t hurry_upto, hurry_until_ms;
     /* Since when every round has met a missing segment; 0: the last round has not. */
-    uint64_t away_ms;
+    uint64_t missing_since_ms;
     /* Clients' cold reads so far, and when that count last grew. */
     uint64_t cold_reads, cold_read_ms;
     struct tiers_kept head;   /* The disk position of the last read */
@@ -35,15 +35,15 @@ struct kept_fetch {
 /* Forgets the round. Its versions stay in the engine. */
 void kept_fetch_close(struct kept_fetch *fetch);
 /* Does one step: at most one read of the cold disk, or about 20 ms of other work. */
-int kept_fetch_step(struct kept_fetch *fetch, struct past *past);
+int kept_fetch_step(struct kept_fetch *fetch, struct period *period);
 /* Whether the files have all versions that were replaced up to `revision`. If not, makes the next
  * rounds fetch those first. */
-bool kept_fetch_hurry(struct kept_fetch *fetch, struct past *past, uint64_t revision);
+bool kept_fetch_hurry(struct kept_fetch *fetch, struct period *period, uint64_t revision);
 
-/* Visits the newest kept version of the key before that revision. Without `reads`, only its revision and `until` are set.
- * Results as for archive_versions. */
-int kept_find(struct past *past, const void *key, size_t key_len, uint64_t before, bool reads,
-              archive_visit visit, void *context);
+/* Visits the newest kept version of the key before that revision. Without `reads`, only its
+ * revision and `until` are set. Results as for volume_series_versions. */
+int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before, bool reads,
+              change_visitor visit, void *context);
 
 /* A key for kept_find_many, which is like kept_find but reads in disk order and skips damaged
  * values. Its callback gets the key's index as `i`. */
@@ -51,8 +51,8 @@ struct kept_wanted {
     const void *key;
     size_t key_len;
 };
-int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint64_t before,
-                   int (*visit)(void *context, size_t i, const struct archive_change *version),
+int kept_find_many(struct period *period, struct kept_wanted *wanted, size_t n, uint64_t before,
+                   int (*visit)(void *context, size_t i, const struct stored_change *version),
                    void *context);
 
 #endif

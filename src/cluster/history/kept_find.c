@@ -11,7 +11,7 @@ struct finding {
     struct tiers_kept *versions;
     const size_t *places; /* Each version's index among the wanted keys; NULL for a single key */
     size_t first;         /* The first version of the read in progress */
-    int (*visit)(void *context, size_t i, const struct archive_change *version);
+    int (*visit)(void *context, size_t i, const struct stored_change *version);
     void *context;
     int result;
 };
@@ -27,9 +27,9 @@ static void version_take(void *context, size_t i, int status, const struct tiers
 {
     struct finding *finding = context;
     const size_t at = finding->first + i;
-    const bool is_told = status == 0 || (status == TIERS_CORRUPT && finding->places == NULL);
-    if (finding->result == 0 && is_told) {
-        const struct archive_change version = replaced_change(&finding->versions[at], record);
+    const bool is_reported = status == 0 || (status == TIERS_CORRUPT && finding->places == NULL);
+    if (finding->result == 0 && is_reported) {
+        const struct stored_change version = replaced_change(&finding->versions[at], record);
         finding->result = finding->visit(
             finding->context, finding->places != NULL ? finding->places[at] : 0, &version);
     } else if (finding->result == 0 && status != TIERS_CORRUPT) {
@@ -47,39 +47,38 @@ static int versions_read(struct tiers *tiers, struct finding *finding, size_t n)
 }
 
 struct visitor {
-    archive_visit visit;
+    change_visitor visit;
     void *context;
 };
 
-static int one_visit(void *context, size_t i, const struct archive_change *version)
+static int one_visit(void *context, size_t i, const struct stored_change *version)
 {
     const struct visitor *visitor = context;
     (void)i;
     return visitor->visit(visitor->context, version);
 }
 
-int kept_find(struct past *past, const void *key, size_t key_len, uint64_t before, bool reads,
-              archive_visit visit, void *context)
+int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before, bool reads,
+              change_visitor visit, void *context)
 {
     struct tiers_kept kept;
-    if (past->tiers == NULL) {
+    if (period->tiers == NULL) {
         return 0;
     }
-    const int status = tiers_kept_find(past->tiers, key, key_len, before, &kept);
+    const int status = tiers_kept_find(period->tiers, key, key_len, before, &kept);
     if (status != 0) {
         return error_of(status);
     }
     if (!reads) {
-        const int result =
-            visit(context, &(struct archive_change){.revision = kept.revision,
-                                                    .until = kept.until,
-                                                    .entry.op.type = COMMAND_OP_PUT});
+        const int result = visit(context, &(struct stored_change){.revision = kept.revision,
+                                                                  .until = kept.until,
+                                                                  .entry.op.type = COMMAND_OP_PUT});
         return result < 0 ? result : 0;
     }
     struct visitor visitor = {visit, context};
     return versions_read(
-        past->tiers, &(struct finding){.versions = &kept, .visit = one_visit, .context = &visitor},
-        1);
+        period->tiers,
+        &(struct finding){.versions = &kept, .visit = one_visit, .context = &visitor}, 1);
 }
 
 static int places_compare(const void *a, const void *b, void *versions)
@@ -88,20 +87,20 @@ static int places_compare(const void *a, const void *b, void *versions)
     return tiers_kept_compare(&all[*(const size_t *)a], &all[*(const size_t *)b]);
 }
 
-int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint64_t before,
-                   int (*visit)(void *context, size_t i, const struct archive_change *version),
+int kept_find_many(struct period *period, struct kept_wanted *wanted, size_t n, uint64_t before,
+                   int (*visit)(void *context, size_t i, const struct stored_change *version),
                    void *context)
 {
     struct tiers_kept *found = NULL;
     size_t *places = NULL, n_found = 0;
-    if (past->tiers == NULL || n == 0) {
+    if (period->tiers == NULL || n == 0) {
         return 0;
     }
     /* The first half of the array gets the versions by key, the second half in disk order. */
     int error = array_resize(&found, 2 * n) && array_resize(&places, n) ? 0 : -ENOMEM;
     for (size_t i = 0; i < n && error == 0; i++) {
         const int status =
-            tiers_kept_find(past->tiers, wanted[i].key, wanted[i].key_len, before, &found[i]);
+            tiers_kept_find(period->tiers, wanted[i].key, wanted[i].key_len, before, &found[i]);
         places[n_found] = i;
         n_found += status == 0;
         error = error_of(status);
@@ -111,7 +110,7 @@ int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint
         for (size_t i = 0; i < n_found; i++) {
             found[n + i] = found[places[i]];
         }
-        error = versions_read(past->tiers,
+        error = versions_read(period->tiers,
                               &(struct finding){found + n, places, 0, visit, context, 0}, n_found);
     }
     free(found);

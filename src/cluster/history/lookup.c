@@ -1,8 +1,8 @@
-/* Finds the versions of one key: see past_versions in past.h.
+/* Finds the versions of one key: see period_versions in period.h.
  *
  * 1. Visit the versions in the present journal, which are the newest.
- * 2. Merge all other sources by revision: the version stores (shelf.h), the journals of closed
- *    periods, and the engine.
+ * 2. Merge all other sources by revision: the version stores (version_store.h), the journals of
+ *    closed periods, and the engine.
  *
  * Several sources may have the same version. The most complete copy is visited, with the longest
  * lifetime that any copy knows. The search ends at an erased version or a failed read. Unless gaps
@@ -12,14 +12,14 @@
 
 #include <assert.h>
 
-#define SOURCES_MAX ((PAST_ERAS_MAX + 1) * (2 + QUIET_SHELVES) + 1)
+#define SOURCES_MAX ((CLOSED_PERIODS_MAX + 1) * (2 + QUIET_STORES) + 1)
 
 struct source {
     /* A closed period's journal. Exactly one of the first three fields is set. */
-    struct archive *archive;
-    struct shelf *shelf;
-    struct past *engine; /* The present period, for the versions that the engine keeps */
-    uint64_t place;      /* Where shelf_find goes on */
+    struct volume_series *series;
+    struct version_store *store;
+    struct period *engine; /* The present period, for the versions that the engine keeps */
+    uint64_t place;        /* Where version_store_find goes on */
     /* The lifetime of this source's next version. Revision 0: it has no more. */
     uint64_t revision, until;
     int worth; /* How complete that version is. 0: no value; 1: a value; 2: also its authorship */
@@ -33,26 +33,26 @@ struct lookup {
     uint64_t erased;      /* The key's versions before this revision are erased */
     uint64_t last_erased; /* The revision of the last erasure of any key */
     bool gaps, is_over, is_erased, is_lost;
-    archive_visit visit;
+    change_visitor visit;
     void *context;
 };
 
-static bool is_value(const struct archive_change *version)
+static bool is_value(const struct stored_change *version)
 {
     return version->entry.op.type != COMMAND_OP_DELETE;
 }
 
-static bool is_blank(const struct archive_change *version)
+static bool is_blank(const struct stored_change *version)
 {
     return version->entry.op.expires_ms == COMMAND_ERASED;
 }
 
 /* Passes a version to the caller's callback, unless it is erased, lost, or beyond a gap. A blank
  * value that outlasted the last erasure was lost, not erased. */
-static int version_visit(void *context, const struct archive_change *found)
+static int version_visit(void *context, const struct stored_change *found)
 {
     struct lookup *lookup = context;
-    struct archive_change version = *found;
+    struct stored_change version = *found;
     version.until = lookup->until;
     if (is_blank(found) && found->until != UINT64_MAX && found->until > lookup->last_erased) {
         lookup->is_over = !lookup->gaps;
@@ -73,49 +73,50 @@ static int version_visit(void *context, const struct archive_change *found)
     return result;
 }
 
-static int first_visit(void *context, const struct archive_change *found)
+static int first_visit(void *context, const struct stored_change *found)
 {
     const int result = version_visit(context, found);
     return result < 0 ? result : 1;
 }
 
-static int source_note(void *context, const struct archive_change *version)
+static int source_note(void *context, const struct stored_change *version)
 {
     struct source *source = context;
     source->revision = version->revision;
     source->until =
-        source->archive != NULL ? source->archive->writer.place.revision + 1 : version->until;
+        source->series != NULL ? source->series->writer.place.revision + 1 : version->until;
     source->worth = is_blank(version) ? 0 : version->entry.time_ms != 0 ? 2 : 1;
     return 1;
 }
 
-static int source_find(struct source *source, const struct lookup *lookup, archive_visit visit,
+static int source_find(struct source *source, const struct lookup *lookup, change_visitor visit,
                        void *context)
 {
     if (source->engine != NULL) {
         return kept_find(source->engine, lookup->key, lookup->key_len, lookup->before,
                          visit != source_note, visit, context);
     }
-    if (source->archive != NULL) {
-        return archive_versions(source->archive, lookup->key, lookup->key_len, lookup->before,
-                                visit, context);
+    if (source->series != NULL) {
+        return volume_series_versions(source->series, lookup->key, lookup->key_len, lookup->before,
+                                      visit, context);
     }
-    return shelf_find(source->shelf, lookup->key, lookup->key_len, lookup->before, &source->place,
-                      visit, context);
+    return version_store_find(source->store, lookup->key, lookup->key_len, lookup->before,
+                              &source->place, visit, context);
 }
 
-static size_t sources_list(struct past *present, struct source ret_sources[SOURCES_MAX])
+static size_t sources_list(struct period *present, struct source ret_sources[SOURCES_MAX])
 {
     size_t n = 0;
-    for (struct past *past = present; past != NULL; past = past->older) {
-        struct shelf *shelves[] = {&past->replaced, past->quiet.kept, past->quiet.next};
-        assert(n + 2 + QUIET_SHELVES <= SOURCES_MAX);
-        for (size_t i = 0; i < 1 + QUIET_SHELVES; i++) {
+    for (struct period *period = present; period != NULL; period = period->older) {
+        struct version_store *stores[] = {&period->replaced, period->quiet.kept,
+                                          period->quiet.next};
+        assert(n + 2 + QUIET_STORES <= SOURCES_MAX);
+        for (size_t i = 0; i < 1 + QUIET_STORES; i++) {
             ret_sources[n++] =
-                (struct source){.shelf = shelves[i], .place = UINT64_MAX, .revision = UINT64_MAX};
+                (struct source){.store = stores[i], .place = UINT64_MAX, .revision = UINT64_MAX};
         }
-        if (past != present) {
-            ret_sources[n++] = (struct source){.archive = &past->archive, .revision = UINT64_MAX};
+        if (period != present) {
+            ret_sources[n++] = (struct source){.series = &period->journal, .revision = UINT64_MAX};
         }
     }
     ret_sources[n++] = (struct source){.engine = present, .revision = UINT64_MAX};
@@ -149,21 +150,22 @@ static int next_visit(struct lookup *lookup, struct source *sources, size_t n)
     return 0;
 }
 
-int past_versions(struct past *past, const void *key, size_t key_len, uint64_t before, bool gaps,
-                  archive_visit visit, void *context)
+int period_versions(struct period *period, const void *key, size_t key_len, uint64_t before,
+                    bool gaps, change_visitor visit, void *context)
 {
     struct lookup lookup = {.key = key,
                             .key_len = key_len,
                             .before = before,
                             .until = UINT64_MAX,
-                            .erased = past_erased_before(past, key, key_len),
-                            .last_erased = past_erased(past),
+                            .erased = period_erased_before(period, key, key_len),
+                            .last_erased = period_erased(period),
                             .gaps = gaps,
                             .visit = visit,
                             .context = context};
     struct source sources[SOURCES_MAX];
-    int error = archive_versions(&past->archive, key, key_len, before, version_visit, &lookup);
-    const size_t n = sources_list(past, sources);
+    int error =
+        volume_series_versions(&period->journal, key, key_len, before, version_visit, &lookup);
+    const size_t n = sources_list(period, sources);
     while (error == 0 && !lookup.is_over) {
         error = next_visit(&lookup, sources, n);
     }
@@ -171,17 +173,17 @@ int past_versions(struct past *past, const void *key, size_t key_len, uint64_t b
         return error;
     }
     if (lookup.is_erased) {
-        return PAST_ERASED;
+        return PERIOD_ERASED;
     }
     if (lookup.is_lost) {
-        return PAST_LOST;
+        return PERIOD_LOST;
     }
     return 0;
 }
 
 /* ---- Erased versions ---- */
 
-static int lasting_note(void *context, const struct archive_change *version)
+static int lasting_note(void *context, const struct stored_change *version)
 {
     uint64_t *before = context;
     *before = version->until >= *before ? version->revision : *before;
@@ -191,36 +193,36 @@ static int lasting_note(void *context, const struct archive_change *version)
 /* Returns the revision of the version that was current at the key's last pending erasure; that
  * version stays. If the history does not have it, it is still in the engine, and all versions up to
  * the erasure count as erased. */
-uint64_t past_erased_before(struct past *past, const void *key, size_t key_len)
+uint64_t period_erased_before(struct period *period, const void *key, size_t key_len)
 {
-    const uint64_t revision = erasures_revision(past->archive.options.erasures, key, key_len);
+    const uint64_t revision = erasures_revision(period->journal.options.erasures, key, key_len);
     uint64_t unchanged = revision; /* The key has no change between this revision and the erasure */
     uint64_t before = revision + 1;
     if (revision == 0) {
         return 0;
     }
-    for (struct past *each = past; each != NULL; each = each->older) {
-        if (each != past && past_reach(each) < unchanged) {
+    for (struct period *each = period; each != NULL; each = each->older) {
+        if (each != period && period_reach(each) < unchanged) {
             break;
         }
-        const uint64_t last = archive_revision_before(&each->archive, key, key_len, before);
-        const uint64_t begin = archive_begin(&each->archive);
+        const uint64_t last = volume_series_revision_before(&each->journal, key, key_len, before);
+        const uint64_t begin = volume_series_begin(&each->journal);
         if (last != 0) {
             return last;
         }
         unchanged = begin < unchanged ? begin : unchanged;
     }
-    (void)kept_find(past, key, key_len, before, false, lasting_note, &before);
-    for (; past != NULL && before > revision; past = past->older) {
-        (void)shelf_find(&past->replaced, key, key_len, before, &(uint64_t){UINT64_MAX},
-                         lasting_note, &before);
+    (void)kept_find(period, key, key_len, before, false, lasting_note, &before);
+    for (; period != NULL && before > revision; period = period->older) {
+        (void)version_store_find(&period->replaced, key, key_len, before, &(uint64_t){UINT64_MAX},
+                                 lasting_note, &before);
     }
     return before;
 }
 
-bool past_is_erased(struct past *past, const struct archive_change *version)
+bool period_is_erased(struct period *period, const struct stored_change *version)
 {
     return is_blank(version) ||
            (is_value(version) &&
-            version->revision < past_erased_before(past, version->key, version->key_len));
+            version->revision < period_erased_before(period, version->key, version->key_len));
 }

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct told_outcome *told_outcome_new(uint64_t index, const void *outcome, size_t bytes)
+struct queued_outcome *queued_outcome_new(uint64_t index, const void *outcome, size_t bytes)
 {
-    struct told_outcome *told = malloc(sizeof(*told) + bytes);
-    if (told != NULL) {
-        *told = (struct told_outcome){.index = index, .bytes = bytes};
-        memcpy(told->outcome, outcome, bytes);
+    struct queued_outcome *queued = malloc(sizeof(*queued) + bytes);
+    if (queued != NULL) {
+        *queued = (struct queued_outcome){.index = index, .bytes = bytes};
+        memcpy(queued->outcome, outcome, bytes);
     }
-    return told;
+    return queued;
 }
 
 void outcome_queue_init(struct outcome_queue *queue)
@@ -22,31 +22,32 @@ void outcome_queue_init(struct outcome_queue *queue)
 
 void outcome_queue_clear(struct outcome_queue *queue)
 {
-    for (struct told_outcome *at = queue->first, *next; at != NULL; at = next) {
+    for (struct queued_outcome *at = queue->first, *next; at != NULL; at = next) {
         next = at->next;
         free(at);
     }
     outcome_queue_init(queue);
 }
 
-bool outcome_queue_add(struct outcome_queue *queue, struct told_outcome *told, bool needed)
+bool outcome_queue_add(struct outcome_queue *queue, struct queued_outcome *queued, bool needed)
 {
-    assert(queue->first == NULL ? queue->end == &queue->first : queue->first->index < told->index);
-    size_t bytes = queue->bytes + sizeof(*told) + told->bytes;
+    assert(queue->first == NULL ? queue->end == &queue->first
+                                : queue->first->index < queued->index);
+    size_t bytes = queue->bytes + sizeof(*queued) + queued->bytes;
     if (bytes > (needed ? OUTCOME_QUEUE_BYTES_MAX : OUTCOME_QUEUE_BYTES_MAX / 2)) {
         return false;
     }
-    told->next = NULL;
-    *queue->end = told;
-    queue->end = &told->next;
+    queued->next = NULL;
+    *queue->end = queued;
+    queue->end = &queued->next;
     queue->bytes = bytes;
     return true;
 }
 
-struct told_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t index)
+struct queued_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t index)
 {
     while (queue->first != NULL && queue->first->index <= index) {
-        struct told_outcome *first = queue->first;
+        struct queued_outcome *first = queue->first;
         queue->first = first->next;
         queue->end = first->next == NULL ? &queue->first : queue->end;
         queue->bytes -= sizeof(*first) + first->bytes;

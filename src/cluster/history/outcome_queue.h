@@ -11,30 +11,31 @@
 /* The queue's size limit. Outcomes that are not `needed` may fill only half of it. */
 #define OUTCOME_QUEUE_BYTES_MAX (32u << 20)
 
-struct told_outcome {
-    struct told_outcome *next;
+struct queued_outcome {
+    struct queued_outcome *next;
     uint64_t index; /* The log index of the outcome's entry */
     size_t bytes;
     unsigned char outcome[];
 };
 
 struct outcome_queue {
-    struct told_outcome *first, **end; /* Ordered by log index */
+    struct queued_outcome *first, **end; /* Ordered by log index */
     size_t bytes;
 };
 
 /* Copies the outcome. Free the copy with free(). NULL: out of memory. */
-struct told_outcome *told_outcome_new(uint64_t index, const void *outcome, size_t bytes);
+struct queued_outcome *queued_outcome_new(uint64_t index, const void *outcome, size_t bytes);
 
 /* Initializes an empty queue, which must not move in memory afterwards. */
 void outcome_queue_init(struct outcome_queue *queue);
 /* Frees all outcomes. The queue can be used again. */
 void outcome_queue_clear(struct outcome_queue *queue);
-/* Appends an outcome, which the queue then owns. False: there is no room, and the caller keeps it. */
-bool outcome_queue_add(struct outcome_queue *queue, struct told_outcome *told, bool needed);
+/* Appends an outcome, which the queue then owns. False: there is no room, and the caller keeps it.
+ */
+bool outcome_queue_add(struct outcome_queue *queue, struct queued_outcome *queued, bool needed);
 /* Removes and returns the outcome of the entry `index`, or NULL if there is none. The caller frees
  * it. Earlier outcomes are dropped. */
-struct told_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t index);
+struct queued_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t index);
 /* Moves all of `earlier` before the first outcome, even if the queue is then too full. */
 void outcome_queue_put_back(struct outcome_queue *queue, struct outcome_queue *earlier);
 /* Returns the log index of the first outcome, or UINT64_MAX if the queue is empty. */

@@ -28,13 +28,13 @@
 #include <string.h>
 
 struct place {
-    struct archive *archive; /* The series with the row; NULL: the row was not found yet */
+    struct volume_series *series; /* The series with the row; NULL: the row was not found yet */
     size_t volume;
     struct tree_row row;
 };
 
 struct page {
-    struct past *present;
+    struct period *present;
     struct history_changes *changes;
     uint64_t revision, began_ms;
     size_t keys_max;
@@ -68,7 +68,7 @@ static int walk_arrive(struct walk *walk, int error)
     if (walk->order == NULL) {
         walk->place.row = walk->cursor.row;
     } else if (walk->at < walk->n) {
-        rows_get(&walk->place.archive->writer.rows, walk->order[walk->at], &walk->place.row);
+        rows_get(&walk->place.series->writer.rows, walk->order[walk->at], &walk->place.row);
     } else {
         return -ENOENT;
     }
@@ -89,29 +89,29 @@ static int walk_seek(struct walk *walk, const void *key, size_t key_len, uint64_
     if (walk->order == NULL) {
         return walk_arrive(walk, tree_advance(&walk->cursor, key, key_len, revision));
     }
-    walk->at += rows_seek(&walk->place.archive->writer.rows, walk->order + walk->at,
+    walk->at += rows_seek(&walk->place.series->writer.rows, walk->order + walk->at,
                           walk->n - walk->at, key, key_len, revision);
     return walk_arrive(walk, 0);
 }
 
 /* Calls `visit` with a cursor over the index of volume `i`. `visit` returns 0, -ENOENT at the end
  * of the index, or another negative errno number. */
-static int volume_walk(struct page *page, struct archive *archive, size_t i, uint64_t revision,
+static int volume_walk(struct page *page, struct volume_series *series, size_t i, uint64_t revision,
                        int (*visit)(struct page *page, struct walk *walk, uint64_t revision))
 {
-    struct volume *volume = archive_volume(archive, i);
-    int error = archive_volume_use(archive, i);
+    struct volume *volume = volume_series_at(series, i);
+    int error = volume_series_file_open(series, i);
     struct walk walk = {
-        .place = {.archive = archive, .volume = i},
+        .place = {.series = series, .volume = i},
         .cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number}};
-    if (error == 0 && i == archive->n_volumes) {
-        walk.order = rows_sorted(&archive->writer.rows, &walk.n);
+    if (error == 0 && i == series->n_volumes) {
+        walk.order = rows_sorted(&series->writer.rows, &walk.n);
         error = walk.order != NULL ? 0 : -ENOMEM;
     }
     if (error == 0) {
         error = visit(page, &walk, revision);
     }
-    archive_volume_leave(archive, i);
+    volume_series_file_release(series, i);
     if (error == -ENOENT) {
         return 0;
     }
@@ -166,7 +166,8 @@ static int first_take(struct walk *walk, uint64_t after, struct place *ret_first
     return error;
 }
 
-/* Merges the keys of a volume with those of the earlier ones, and keeps as many as the answer takes. */
+/* Merges the keys of a volume with those of the earlier ones, and keeps as many as the answer
+ * takes. */
 static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
 {
     struct history_changes *changes = page->changes;
@@ -215,11 +216,11 @@ static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
 
 static int firsts_collect(struct page *page, const struct page_stretch *stretch)
 {
-    struct archive *archive = &stretch->past->archive;
+    struct volume_series *series = &stretch->period->journal;
     int error = 0;
-    for (size_t i = 0; i <= archive->n_volumes && error == 0; i++) {
-        if (archive_volume(archive, i)->last_revision > stretch->after) {
-            error = volume_walk(page, archive, i, stretch->after, firsts_merge);
+    for (size_t i = 0; i <= series->n_volumes && error == 0; i++) {
+        if (volume_series_at(series, i)->last_revision > stretch->after) {
+            error = volume_walk(page, series, i, stretch->after, firsts_merge);
         }
     }
     return error;
@@ -255,8 +256,8 @@ struct reading {
 static int readings_compare(const void *a, const void *b)
 {
     const struct place *x = a, *y = b;
-    if (x->archive != y->archive) {
-        return (uintptr_t)x->archive < (uintptr_t)y->archive ? -1 : 1;
+    if (x->series != y->series) {
+        return (uintptr_t)x->series < (uintptr_t)y->series ? -1 : 1;
     }
     return (x->row.revision > y->row.revision) - (x->row.revision < y->row.revision);
 }
@@ -285,21 +286,21 @@ static void answer_bound(struct page *page)
     }
 }
 
-typedef int (*reading_take)(void *page, size_t change, const struct archive_change *found);
+typedef int (*reading_take)(void *page, size_t change, const struct stored_change *found);
 
 static int reading_do(struct page *page, const struct reading *reading, reading_take take)
 {
     const struct place *place = &reading->place;
-    struct archive *archive = place->archive;
-    struct archive_change found = {.key = place->row.key,
-                                   .key_len = place->row.key_len,
-                                   .revision = place->row.revision,
-                                   .until = UINT64_MAX};
-    int error = archive_volume_use(archive, place->volume);
+    struct volume_series *series = place->series;
+    struct stored_change found = {.key = place->row.key,
+                                  .key_len = place->row.key_len,
+                                  .revision = place->row.revision,
+                                  .until = UINT64_MAX};
+    int error = volume_series_file_open(series, place->volume);
     if (error != 0) {
         return error;
     }
-    error = entry_change(&archive->reader, archive_volume(archive, place->volume), &place->row,
+    error = entry_change(&series->reader, volume_series_at(series, place->volume), &place->row,
                          &found.entry);
     if (error != 0) {
         return error;
@@ -317,16 +318,16 @@ static int readings_do(struct page *page, reading_take take, bool are_needed)
     qsort(page->readings, page->n_readings, sizeof(*page->readings), readings_compare);
     for (const struct reading *at = page->readings; at < end && error == 0; at++) {
         const struct place *place = &at->place;
-        struct archive *archive = place->archive;
-        struct volume *volume = archive_volume(archive, place->volume);
+        struct volume_series *series = place->series;
+        struct volume *volume = volume_series_at(series, place->volume);
         if (at->change < page->changes->n) {
             error = volume_doubt(volume, reading_do(page, at, take));
             error = volume_is_damage(error) && !are_needed ? 0 : error;
             answer_bound(page);
         }
-        if (error != 0 || at + 1 == end || at[1].place.archive != archive ||
+        if (error != 0 || at + 1 == end || at[1].place.series != series ||
             at[1].place.volume != place->volume) {
-            archive_volume_leave(archive, place->volume);
+            volume_series_file_release(series, place->volume);
         }
     }
     page->n_readings = 0;
@@ -338,7 +339,7 @@ static bool lacks_version(const struct history_change *change)
     return change->existed && change->previous == NULL;
 }
 
-static int first_note(void *context, size_t i, const struct archive_change *found)
+static int first_note(void *context, size_t i, const struct stored_change *found)
 {
     const struct page *page = context;
     page->changes->changes[i].existed = !found->entry.is_new;
@@ -362,7 +363,7 @@ static int firsts_read(struct page *page, bool deletes)
 
 /* Makes a version the `previous` of change `i`, if it was current at the query's revision and is
  * not erased. */
-static int version_take(void *context, size_t i, const struct archive_change *found)
+static int version_take(void *context, size_t i, const struct stored_change *found)
 {
     struct page *page = context;
     struct history_changes *changes = page->changes;
@@ -373,7 +374,7 @@ static int version_take(void *context, size_t i, const struct archive_change *fo
         changes->changes[i].existed = false;
         return 0;
     }
-    struct archive_change version = *found;
+    struct stored_change version = *found;
     struct history_change *previous = malloc(sizeof(*previous));
     version.entry.op.value_len = changes->detail == HISTORY_VALUES ? found->entry.op.value_len : 0;
     if (previous == NULL || history_change_copy(&version, previous) != 0) {
@@ -381,7 +382,7 @@ static int version_take(void *context, size_t i, const struct archive_change *fo
         return -ENOMEM;
     }
     changes->changes[i].previous = previous;
-    if (past_is_erased(page->present, &version)) {
+    if (period_is_erased(page->present, &version)) {
         /* This check follows the copy, because it may load another entry. */
         history_previous_drop(&changes->changes[i]);
     } else if (changes->detail == HISTORY_VALUES) {
@@ -393,10 +394,10 @@ static int version_take(void *context, size_t i, const struct archive_change *fo
     return 0;
 }
 
-static int shelved_take(void *page, size_t i, const struct archive_change *found)
+static int take_stored_version(void *page, size_t i, const struct stored_change *found)
 {
-    struct shelf_item item;
-    if (!shelf_item_read(found, &item)) {
+    struct version_store_item item;
+    if (!version_store_item_read(found, &item)) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     return version_take(page, i, &item.version);
@@ -410,7 +411,7 @@ static int readings_place(struct page *page, struct walk *walk, uint64_t revisio
     for (size_t i = 0; i < page->n_readings && error == 0; i++) {
         struct place *place = &page->readings[i].place;
         const unsigned char *key = place->row.key;
-        if (place->archive != NULL) {
+        if (place->series != NULL) {
             continue;
         }
         error = walk_seek(walk, key, place->row.key_len, revision);
@@ -424,7 +425,7 @@ static int readings_place(struct page *page, struct walk *walk, uint64_t revisio
 }
 
 /* Reads the newest row up to that revision of each key that lacks its version. */
-static int versions_read(struct page *page, struct archive *archive, uint64_t revision,
+static int versions_read(struct page *page, struct volume_series *series, uint64_t revision,
                          reading_take take)
 {
     size_t n = 0;
@@ -435,13 +436,13 @@ static int versions_read(struct page *page, struct archive *archive, uint64_t re
         }
     }
     page->n_unplaced = page->n_readings;
-    for (size_t i = archive->n_volumes + 1; i > 0 && page->n_unplaced > 0 && error == 0; i--) {
-        if (archive_volume(archive, i - 1)->tree.revision < revision) {
-            error = volume_walk(page, archive, i - 1, revision, readings_place);
+    for (size_t i = series->n_volumes + 1; i > 0 && page->n_unplaced > 0 && error == 0; i--) {
+        if (volume_series_at(series, i - 1)->tree.revision < revision) {
+            error = volume_walk(page, series, i - 1, revision, readings_place);
         }
     }
     for (size_t i = 0; i < page->n_readings; i++) {
-        if (page->readings[i].place.archive != NULL) {
+        if (page->readings[i].place.series != NULL) {
             page->readings[n++] = page->readings[i];
         }
     }
@@ -454,7 +455,7 @@ static int versions_read(struct page *page, struct archive *archive, uint64_t re
 
 /* Takes a version from the engine. Returns 1 if the answer must be shortened before more are read.
  */
-static int kept_take(void *context, size_t i, const struct archive_change *found)
+static int kept_take(void *context, size_t i, const struct stored_change *found)
 {
     struct page *page = context;
     const int error = version_take(page, page->readings[i].change, found);
@@ -490,11 +491,11 @@ static int kept_read(struct page *page)
 
 static int versions_find(struct page *page, const struct page_stretch *stretches, size_t n)
 {
-    int error = versions_read(page, &stretches->past->archive, stretches->after, version_take);
+    int error = versions_read(page, &stretches->period->journal, stretches->after, version_take);
     for (size_t i = 0; i < n && error == 0; i++) {
-        struct shelf *shelf = &stretches[i].past->replaced;
-        if (shelf->is_open) {
-            error = versions_read(page, &shelf->archive, UINT64_MAX, shelved_take);
+        struct version_store *store = &stretches[i].period->replaced;
+        if (store->is_open) {
+            error = versions_read(page, &store->series, UINT64_MAX, take_stored_version);
         }
     }
     if (error != 0) {
@@ -529,7 +530,7 @@ int page_find(const struct page_stretch *stretches, size_t n, struct history_cha
               uint64_t revision)
 {
     assert(n > 0 && changes->keys_max > 0);
-    struct past *present = stretches[n - 1].past;
+    struct period *present = stretches[n - 1].period;
     const size_t keys_max = number_least(
         changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);
     struct page page = {.present = present,

@@ -7,15 +7,16 @@
 #define TIERKV_CLUSTER_HISTORY_PAGE_H
 
 #include "cluster/history/changes.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #define PAGE_KEYS_MAX 10000
-/* On a hard disk each key may cost a seek. So a slow page is cut to this size, and pages grow again while they are quick. */
+/* On a hard disk each key may cost a seek. So a slow page is cut to this size, and pages grow again
+ * while they are quick. */
 #define PAGE_KEYS_SLOW 48
 
 /* The changes of one period after a revision. */
 struct page_stretch {
-    struct past *past;
+    struct period *period;
     uint64_t after;
 };
 

@@ -47,8 +47,8 @@ static int group_add(struct patches *patches, uint8_t type, const void *payload,
 }
 
 /* Appends an entry and its outcome to the volume in memory, and loads them into the reader. */
-static int entry_store(struct patches *patches, struct archive *archive, struct bytes_reader *in,
-                       uint64_t outcome_bytes, uint64_t bytes)
+static int entry_store(struct patches *patches, struct volume_series *journal,
+                       struct bytes_reader *in, uint64_t outcome_bytes, uint64_t bytes)
 {
     const uint64_t position = patches->volume.entries_end;
     const void *outcome = bytes_take(in, outcome_bytes), *entry = bytes_take(in, bytes);
@@ -65,20 +65,21 @@ static int entry_store(struct patches *patches, struct archive *archive, struct 
             return error;
         }
     }
-    error = group_add(patches, archive->options.command_type, entry, bytes);
+    error = group_add(patches, journal->options.command_type, entry, bytes);
     if (error != 0) {
         return error;
     }
-    return entry_load(&archive->reader, &patches->volume, position);
+    return entry_load(&journal->reader, &patches->volume, position);
 }
 
 /* Stores and verifies one entry that follows *revision, and advances *revision past it. */
-static int entry_take(struct patches *patches, struct archive *archive, struct bytes_reader *in,
-                      uint64_t outcome_bytes, uint64_t bytes, uint64_t *revision)
+static int entry_take(struct patches *patches, struct volume_series *journal,
+                      struct bytes_reader *in, uint64_t outcome_bytes, uint64_t bytes,
+                      uint64_t *revision)
 {
-    struct entry_reader *reader = &archive->reader;
+    struct entry_reader *reader = &journal->reader;
     struct patch patch = {.before = *revision, .position = patches->volume.entries_end};
-    const int error = entry_store(patches, archive, in, outcome_bytes, bytes);
+    const int error = entry_store(patches, journal, in, outcome_bytes, bytes);
     reader->volume = 0;
     if (error != 0) {
         return error;
@@ -97,7 +98,8 @@ static int entry_take(struct patches *patches, struct archive *archive, struct b
     return 0;
 }
 
-int patches_take(struct patches *patches, struct archive *archive, const void *bytes, size_t n)
+int patches_take(struct patches *patches, struct volume_series *journal, const void *bytes,
+                 size_t n)
 {
     struct bytes_reader in = bytes_reader_of(bytes, n);
     uint64_t revision = UINT64_MAX;
@@ -114,7 +116,7 @@ int patches_take(struct patches *patches, struct archive *archive, const void *b
         if (kind == COPY_RUN && !in.failed) {
             revision = first;
         } else if (kind == COPY_ENTRY) {
-            error = entry_take(patches, archive, &in, first, second, &revision);
+            error = entry_take(patches, journal, &in, first, second, &revision);
         } else {
             error = DAMAGE_FOUND(-EBADMSG);
         }

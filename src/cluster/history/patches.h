@@ -1,6 +1,6 @@
-/* Patches: other members' copies of the entries that are damaged in one volume (healing.h).
+/* Patches: other members' copies of the entries that are damaged in one volume (repair.h).
  *
- * A round goes IDLE -> WANTED -> READY -> IDLE. A first rewrite of the volume (sweep.h) lists the
+ * A round goes IDLE -> WANTED -> READY -> IDLE. A first rewrite of the volume (rewrite.h) lists the
  * unreadable ranges of revisions. Members send what they have of these, and the next rewrite uses
  * it. The patches stay in memory meanwhile.
  *
@@ -10,7 +10,7 @@
 #define TIERKV_CLUSTER_HISTORY_PATCHES_H
 
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 struct patch {
     uint64_t before, after; /* The revisions before and after the entry */
@@ -35,7 +35,8 @@ void patches_clear(struct patches *patches);
 void patches_want(struct patches *patches, uint64_t after, uint64_t upto);
 /* Adds the patches in a member's piece (copy_format.h). Returns -EBADMSG if the piece is damaged,
  * and -ENOSPC if the patches are already as large as a volume. */
-int patches_take(struct patches *patches, struct archive *archive, const void *bytes, size_t n);
+int patches_take(struct patches *patches, struct volume_series *journal, const void *bytes,
+                 size_t n);
 /* Sorts the patches once no more will come, and sets PATCHES_READY. */
 void patches_end(struct patches *patches);
 /* Returns the first patch that does not begin before `revision`, or NULL. */

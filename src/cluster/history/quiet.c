@@ -33,7 +33,7 @@
  * prefix's level as their rank. Each of these lowest ranks takes at most twice that share. */
 #define PREFIX_SHARE 8
 
-/* Limits for one call of quiet_sift. Each version may cost a read of the SSD. */
+/* Limits for one call of quiet_compact. Each version may cost a read of the SSD. */
 #define STEP_VERSIONS 8192
 #define STEP_BYTES    (8u << 20)
 /* The pause between two compactions is rest_factor times the duration of the last one, plus this
@@ -41,26 +41,26 @@
 #define REST_MS 5000
 
 static const struct {
-    const char *folders[QUIET_SHELVES];
+    const char *folders[QUIET_STORES];
     unsigned share_bits; /* This kind's limit is the history's, shifted right by these bits */
     unsigned rest_factor;
 } kinds[] = {[QUIET_VALUES] = {{"quiet-1", "quiet-2"}, 3, 10},
-             [QUIET_ORIGINS] = {{"origins-1", "origins-2"}, 5, 100}};
+             [QUIET_AUTHORSHIP] = {{"origins-1", "origins-2"}, 5, 100}};
 
 static uint64_t limit_of(const struct quiet *quiet)
 {
-    return quiet->archive->options.bytes_max >> kinds[quiet->kind].share_bits;
+    return quiet->journal->options.bytes_max >> kinds[quiet->kind].share_bits;
 }
 
 static uint64_t present_of(const struct quiet *quiet)
 {
-    return quiet->archive->writer.place.revision;
+    return quiet->journal->writer.place.revision;
 }
 
 /* Returns how many revisions the journal has. */
 static uint64_t span_of(const struct quiet *quiet)
 {
-    return present_of(quiet) - archive_begin(quiet->archive);
+    return present_of(quiet) - volume_series_begin(quiet->journal);
 }
 
 static uint64_t without(uint64_t a, uint64_t b)
@@ -75,36 +75,36 @@ static void tally_add(struct quiet_tally *tally, unsigned rank, uint64_t bytes)
     tally->all_bytes += bytes;
 }
 
-static void shelves_swap(struct quiet *quiet)
+static void stores_swap(struct quiet *quiet)
 {
-    struct shelf *kept = quiet->kept;
+    struct version_store *kept = quiet->kept;
     quiet->kept = quiet->next;
     quiet->next = kept;
 }
 
-int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_kind kind)
+int quiet_open(struct quiet *quiet, const struct volume_series *journal, enum quiet_kind kind)
 {
-    struct archive_options options = archive->options;
+    struct volume_series_options options = journal->options;
     options.bytes_max >>= kinds[kind].share_bits;
     quiet->kind = kind;
-    quiet->archive = archive;
-    quiet->kept = &quiet->shelves[0];
-    quiet->next = &quiet->shelves[1];
+    quiet->journal = journal;
+    quiet->kept = &quiet->stores[0];
+    quiet->next = &quiet->stores[1];
     quiet->kept->is_dense = quiet->next->is_dense = true;
-    int error = shelf_open(quiet->kept, &options, kinds[kind].folders[0]);
+    int error = version_store_open(quiet->kept, &options, kinds[kind].folders[0]);
     if (error != 0) {
         return error;
     }
-    error = shelf_open(quiet->next, &options, kinds[kind].folders[1]);
+    error = version_store_open(quiet->next, &options, kinds[kind].folders[1]);
     if (error != 0) {
         return error;
     }
-    if (shelf_bytes(quiet->next) > 0 &&
-        (shelf_bytes(quiet->kept) == 0 || shelf_follows(quiet->kept, quiet->next))) {
-        shelves_swap(quiet);
+    if (version_store_bytes(quiet->next) > 0 && (version_store_bytes(quiet->kept) == 0 ||
+                                                 version_store_follows(quiet->kept, quiet->next))) {
+        stores_swap(quiet);
     }
     /* A move that was cut short goes on. It repeats a part of a volume, which does no harm. */
-    quiet->phase = shelf_bytes(quiet->next) > 0 ? QUIET_MOVES : QUIET_RESTS;
+    quiet->phase = version_store_bytes(quiet->next) > 0 ? QUIET_MOVES : QUIET_RESTS;
     for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
         quiet->quotas[rank] = UINT64_MAX;
     }
@@ -114,20 +114,20 @@ int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_ki
 
 void quiet_close(struct quiet *quiet)
 {
-    shelf_close(&quiet->shelves[0]);
-    shelf_close(&quiet->shelves[1]);
+    version_store_close(&quiet->stores[0]);
+    version_store_close(&quiet->stores[1]);
 }
 
 uint64_t quiet_bytes(const struct quiet *quiet)
 {
-    return shelf_bytes(quiet->kept) + shelf_bytes(quiet->next);
+    return version_store_bytes(quiet->kept) + version_store_bytes(quiet->next);
 }
 
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms)
 {
-    int error = shelf_expire(quiet->next, ended_ms);
+    int error = version_store_expire(quiet->next, ended_ms);
     if (error == 0) {
-        error = shelf_expire(quiet->kept, ended_ms);
+        error = version_store_expire(quiet->kept, ended_ms);
     }
     if (quiet_bytes(quiet) == 0) {
         quiet->tally = (struct quiet_tally){0};
@@ -142,14 +142,14 @@ int quiet_expire(struct quiet *quiet, uint64_t ended_ms)
  * evenly over its life. */
 static uint64_t writes_within_age(const struct quiet *quiet, const struct tiers_meta *key)
 {
-    const struct archive *archive = quiet->archive;
-    const struct volume *newest = archive->writer.rows.n > 0 || archive->n_volumes == 0
-                                      ? &archive->writer.volume
-                                      : &archive->volumes[archive->n_volumes - 1];
+    const struct volume_series *journal = quiet->journal;
+    const struct volume *newest = journal->writer.rows.n > 0 || journal->n_volumes == 0
+                                      ? &journal->writer.volume
+                                      : &journal->volumes[journal->n_volumes - 1];
     const double life_ms = (double)without(present_of(quiet), key->create_revision) *
-                           (double)without(newest->last_ms, archive_begin_ms(archive)) /
+                           (double)without(newest->last_ms, volume_series_begin_ms(journal)) /
                            (double)(span_of(quiet) + 1);
-    const double age_ms = (double)archive->options.age_ms_max;
+    const double age_ms = (double)journal->options.age_ms_max;
     return life_ms > age_ms ? (uint64_t)((double)key->version * age_ms / life_ms) : key->version;
 }
 
@@ -205,7 +205,7 @@ static unsigned prefix_rank(const struct quiet *quiet, const struct quiet_tally 
                : rank;
 }
 
-static unsigned origin_rank(const struct archive_change *version, unsigned rank)
+static unsigned authorship_rank(const struct stored_change *version, unsigned rank)
 {
     const bool is_named = version->entry.author_len + version->entry.note_len > 0;
     return (is_named ? 0 : RANK_NAMELESS) + (unsigned)number_least(rank, RANK_NAMELESS - 1);
@@ -213,28 +213,28 @@ static unsigned origin_rank(const struct archive_change *version, unsigned rank)
 
 /* Ranks an authorship record again. Records of deleted keys never expire, so they get the last rank
  * of their class. */
-static unsigned origin_rank_renewed(struct quiet *quiet, const struct shelf_item *item)
+static unsigned authorship_rank_renewed(struct quiet *quiet, const struct version_store_item *item)
 {
-    const struct archive_change *version = &item->version;
+    const struct stored_change *version = &item->version;
     struct tiers_meta key;
     if (quiet->find == NULL || !quiet->find(quiet->context, version->key, version->key_len, &key)) {
         return (unsigned)number_least(item->rank, RANK_BUSIEST);
     }
     if (key.version == 0 || key.create_revision > version->revision) {
-        return origin_rank(version, RANK_BUSIEST);
+        return authorship_rank(version, RANK_BUSIEST);
     }
     return key.mod_revision > version->revision &&
                    key.version >= version->entry.put.version + QUIET_VERSIONS
                ? RANK_OUTDATED
-               : origin_rank(version, rank_of_writes(writes_within_age(quiet, &key)));
+               : authorship_rank(version, rank_of_writes(writes_within_age(quiet, &key)));
 }
 
 /* Ranks a version again, by its key's present state. Versions of a deleted key keep their last
  * rank. No version gains the rank of a quiet prefix, because after a start every prefix seems
  * quiet. */
-static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
+static unsigned rank_renewed(struct quiet *quiet, const struct version_store_item *item)
 {
-    const struct archive_change *version = &item->version;
+    const struct stored_change *version = &item->version;
     const struct outcome_put *put = &version->entry.put;
     struct tiers_meta key;
     unsigned rank = item->rank < RANK_BUSIEST ? item->rank : RANK_BUSIEST;
@@ -275,7 +275,7 @@ static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t 
            (uint64_t)((double)without(files_bytes, all) * (double)busier / (double)(all + 1));
 }
 
-static int item_admit(struct quiet *quiet, const struct archive_change *version, uint64_t stamp,
+static int item_admit(struct quiet *quiet, const struct stored_change *version, uint64_t stamp,
                       unsigned rank, uint64_t bytes)
 {
     const uint64_t then = quiet_bytes(quiet) + bytes;
@@ -284,21 +284,22 @@ static int item_admit(struct quiet *quiet, const struct archive_change *version,
         return 0;
     }
     tally_add(&quiet->tally, rank, bytes);
-    return shelf_add(quiet->kept, version, stamp, rank);
+    return version_store_add(quiet->kept, version, stamp, rank);
 }
 
-int quiet_keep(struct quiet *quiet, const struct archive_change *version,
-               const struct quiet_sequel *sequel, uint64_t ended_ms)
+int quiet_keep(struct quiet *quiet, const struct stored_change *version,
+               const struct quiet_successors *successors, uint64_t ended_ms)
 {
     const struct outcome_put *put = &version->entry.put;
     const struct tiers_meta key = {.create_revision = put->created,
-                                   .mod_revision = sequel->last,
-                                   .version = put->version + sequel->n};
-    const uint64_t bytes = SHELF_ITEM_BYTES + version->key_len + version->entry.op.value_len;
+                                   .mod_revision = successors->last,
+                                   .version = put->version + successors->n};
+    const uint64_t bytes =
+        VERSION_STORE_ITEM_BYTES + version->key_len + version->entry.op.value_len;
     /* Short-lived keys, such as locks, rank last. They would seem quiet, since each delete resets
      * their version count. */
     const bool is_short_lived =
-        sequel->is_deleted && present_of(quiet) - put->created < 2 * span_of(quiet);
+        successors->is_deleted && present_of(quiet) - put->created < 2 * span_of(quiet);
     unsigned rank;
     if (put->version == 0 || is_short_lived) {
         rank = RANK_BUSIEST;
@@ -307,21 +308,22 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
     }
     const unsigned level =
         prefixes_add(&quiet->prefixes, version->key, version->key_len, bytes, ended_ms,
-                     quiet->archive->options.age_ms_max / 2, limit_of(quiet) / PREFIX_SHARE);
+                     quiet->journal->options.age_ms_max / 2, limit_of(quiet) / PREFIX_SHARE);
     return item_admit(quiet, version, ended_ms,
                       prefix_rank(quiet, &quiet->tally, level, bytes, rank), bytes);
 }
 
-int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version)
+int quiet_keep_authorship(struct quiet *quiet, const struct stored_change *version)
 {
     const struct entry_change *entry = &version->entry;
     const struct tiers_meta key = {.create_revision = entry->put.created,
                                    .version = entry->put.version};
-    struct archive_change origin = *version;
-    origin.entry.op.value_len = 0;
-    return item_admit(quiet, &origin, 0,
-                      origin_rank(version, rank_of_writes(writes_within_age(quiet, &key))),
-                      SHELF_ITEM_BYTES + version->key_len + entry->author_len + entry->note_len);
+    struct stored_change authorship = *version;
+    authorship.entry.op.value_len = 0;
+    return item_admit(quiet, &authorship, 0,
+                      authorship_rank(version, rank_of_writes(writes_within_age(quiet, &key))),
+                      VERSION_STORE_ITEM_BYTES + version->key_len + entry->author_len +
+                          entry->note_len);
 }
 
 /* ---- Compaction ---- */
@@ -338,29 +340,29 @@ static bool is_spent(const struct step *step)
 
 /* Copies a version to the second store. Begins a new volume if the version is much younger than the
  * volume's first, because only whole volumes expire. */
-static int item_move(struct quiet *quiet, const struct shelf_item *item, unsigned rank)
+static int item_move(struct quiet *quiet, const struct version_store_item *item, unsigned rank)
 {
     assert(quiet->phase == QUIET_MOVES);
     int error = 0;
-    if (item->stamp > quiet->volume_ms + quiet->archive->options.age_ms_max / ARCHIVE_PARTS) {
+    if (item->stamp > quiet->volume_ms + quiet->journal->options.age_ms_max / VOLUME_SERIES_PARTS) {
         quiet->volume_ms = item->stamp;
-        error = shelf_sync(quiet->next, true);
+        error = version_store_sync(quiet->next, true);
     }
     if (error != 0) {
         return error;
     }
-    return shelf_add(quiet->next, &item->version, item->stamp, rank);
+    return version_store_add(quiet->next, &item->version, item->stamp, rank);
 }
 
 /* Ranks one version again, and counts, moves or drops it. Returns 1 when the step has reached its
  * limits. */
-static int item_visit(void *context, const struct shelf_item *item)
+static int item_visit(void *context, const struct version_store_item *item)
 {
     struct step *step = context;
     struct quiet *quiet = step->quiet;
     unsigned rank;
-    if (quiet->kind == QUIET_ORIGINS) {
-        rank = origin_rank_renewed(quiet, item);
+    if (quiet->kind == QUIET_AUTHORSHIP) {
+        rank = authorship_rank_renewed(quiet, item);
     } else {
         rank = rank_renewed(quiet, item);
     }
@@ -434,11 +436,11 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
     assert(quiet->phase != QUIET_RESTS);
     quiet->tally = quiet->seen;
     if (quiet->phase == QUIET_MOVES) {
-        shelves_swap(quiet);
+        stores_swap(quiet);
     } else if (is_overfull(quiet) || quiet->tally.bytes[RANK_OUTDATED] > limit_of(quiet) / WORTH) {
         move_plan(quiet);
         pass_begin(quiet);
-        return shelf_follow(quiet->next, quiet->kept);
+        return version_store_follow(quiet->next, quiet->kept);
     }
     const uint64_t took_ms = quiet->begun_ms != 0 ? without(now_ms, quiet->begun_ms) : 0;
     quiet->phase = QUIET_RESTS;
@@ -446,27 +448,28 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
     return 0;
 }
 
-int quiet_sift(struct quiet *quiet, uint64_t now_ms, bool hurries)
+int quiet_compact(struct quiet *quiet, uint64_t now_ms, bool hurries)
 {
-    struct shelf *kept = quiet->kept;
+    struct version_store *kept = quiet->kept;
     struct step step = {.quiet = quiet};
-    int error = shelf_sync(kept, kept->is_open && archive_is_aged(&kept->archive, now_ms));
+    int error =
+        version_store_sync(kept, kept->is_open && volume_series_is_aged(&kept->series, now_ms));
     if (quiet->phase == QUIET_RESTS && is_due(quiet, now_ms, hurries)) {
         quiet->begun_ms = now_ms;
         quiet->begun_revision = present_of(quiet);
         pass_begin(quiet);
     }
     while (error == 0 && quiet->phase != QUIET_RESTS && !is_spent(&step)) {
-        error = shelf_walk(kept, &quiet->place, item_visit, &step);
+        error = version_store_walk(kept, &quiet->place, item_visit, &step);
         if (error != 0) {
             return error;
         }
         if (quiet->phase == QUIET_MOVES) {
-            error = shelf_sync(quiet->next, false);
+            error = version_store_sync(quiet->next, false);
             if (error != 0) {
                 return error;
             }
-            error = shelf_remove_upto(kept, quiet->place);
+            error = version_store_remove_upto(kept, quiet->place);
         }
         if (error != 0) {
             return error;

@@ -17,11 +17,11 @@
 #define TIERKV_CLUSTER_HISTORY_QUIET_H
 
 #include "cluster/history/prefixes.h"
-#include "cluster/history/shelf.h"
+#include "cluster/history/version_store.h"
 #include "tiers/tiers.h"
 
 #define QUIET_VERSIONS 10
-#define QUIET_SHELVES  2
+#define QUIET_STORES   2
 #define QUIET_RANKS    64
 
 /* Callback that reads a key's present metadata, or zeros if the key is absent. Returns false if it
@@ -34,17 +34,17 @@ struct quiet_tally {
     uint64_t spared[QUIET_RANKS]; /* Bytes of often written keys that rank_of has not penalized */
 };
 
-enum quiet_kind { QUIET_VALUES, QUIET_ORIGINS };
+enum quiet_kind { QUIET_VALUES, QUIET_AUTHORSHIP };
 
 struct quiet {
     enum quiet_kind kind;
-    const struct archive *archive;
+    const struct volume_series *journal;
     /* The owner may set `find` and `context` after quiet_open. Without them, no rank changes. */
     quiet_find find;
     void *context;
     /* The two stores. New versions go to `kept`. During a move, `next` has the older ones. A
      * version's stamp is the time at which it was replaced. */
-    struct shelf shelves[QUIET_SHELVES], *kept, *next;
+    struct version_store stores[QUIET_STORES], *kept, *next;
     struct prefixes prefixes;
     struct quiet_tally tally; /* Bytes by rank: the last count, plus all changes since */
 
@@ -57,7 +57,7 @@ struct quiet {
 };
 
 /* A summary of a key's changes in the journal after one version. */
-struct quiet_sequel {
+struct quiet_successors {
     uint64_t last; /* The revision of the last change */
     uint32_t n;
     bool is_deleted;
@@ -65,21 +65,21 @@ struct quiet_sequel {
 
 /* Opens the two stores, in folders below the journal's. They get a share of its size limit. Zero
  * `quiet` first. */
-int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_kind kind);
+int quiet_open(struct quiet *quiet, const struct volume_series *journal, enum quiet_kind kind);
 void quiet_close(struct quiet *quiet);
 uint64_t quiet_bytes(const struct quiet *quiet);
 
 /* Stores a version that was replaced at `ended_ms`, if its key is quiet enough. The rules of
- * shelf_add apply. */
-int quiet_keep(struct quiet *quiet, const struct archive_change *version,
-               const struct quiet_sequel *sequel, uint64_t ended_ms);
-/* Stores a current version without its value, if its key is quiet enough. The rules of shelf_add
- * apply. */
-int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version);
+ * version_store_add apply. */
+int quiet_keep(struct quiet *quiet, const struct stored_change *version,
+               const struct quiet_successors *successors, uint64_t ended_ms);
+/* Stores a current version without its value, if its key is quiet enough. The rules of
+ * version_store_add apply. */
+int quiet_keep_authorship(struct quiet *quiet, const struct stored_change *version);
 /* Deletes the volumes whose versions were all replaced by `ended_ms`. */
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms);
 /* Does one bounded step of a compaction, if one is due. Set `hurries` if many versions are about to
  * come. */
-int quiet_sift(struct quiet *quiet, uint64_t now_ms, bool hurries);
+int quiet_compact(struct quiet *quiet, uint64_t now_ms, bool hurries);
 
 #endif

@@ -199,10 +199,10 @@ void replaced_clear(struct replaced_list *list)
 
 /* ---- Saving ---- */
 
-struct archive_change replaced_change(const struct tiers_kept *version,
-                                      const struct tiers_record *record)
+struct stored_change replaced_change(const struct tiers_kept *version,
+                                     const struct tiers_record *record)
 {
-    struct archive_change change = {
+    struct stored_change change = {
         .key = version->key,
         .key_len = version->key_len,
         .revision = version->revision,
@@ -224,17 +224,17 @@ struct archive_change replaced_change(const struct tiers_kept *version,
     return change;
 }
 
-int replaced_keep_quiet(struct past *past, const struct archive_change *version, uint64_t now_ms)
+int replaced_keep_quiet(struct period *period, const struct stored_change *version, uint64_t now_ms)
 {
-    const struct quiet_sequel sequel = {.last = version->until, .n = 1};
+    const struct quiet_successors successors = {.last = version->until, .n = 1};
     if (version->is_lost) {
         return 0;
     }
-    return quiet_keep(&past->quiet, version, &sequel, now_ms);
+    return quiet_keep(&period->quiet, version, &successors, now_ms);
 }
 
 struct saving {
-    struct past *past;
+    struct period *period;
     uint64_t now_ms;
     struct tiers_kept version;
     int error;
@@ -247,26 +247,27 @@ static void version_save(void *context, size_t i, int status, const struct tiers
     struct saving *saving = context;
     (void)i;
     if (status != 0 && status != TIERS_CORRUPT) {
-        past_lose(saving->past, saving->version.until, 1);
+        period_count_lost(saving->period, saving->version.until, 1);
         return;
     }
-    const struct archive_change version = replaced_change(&saving->version, record);
-    saving->error = past_keep_replaced(saving->past, &version);
+    const struct stored_change version = replaced_change(&saving->version, record);
+    saving->error = period_keep_replaced(saving->period, &version);
     if (saving->error == 0) {
-        saving->error = replaced_keep_quiet(saving->past, &version, saving->now_ms);
+        saving->error = replaced_keep_quiet(saving->period, &version, saving->now_ms);
     }
 }
 
-int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms,
+int replaced_save(const struct replaced_list *list, struct period *period, uint64_t now_ms,
                   _Atomic uint64_t *n_read)
 {
-    const struct archive *archive = &past->archive;
+    const struct volume_series *series = &period->journal;
     /* Use at most half of the free disk space, so that a delete still frees room. */
     uint64_t bytes_max = 0;
     if (list->first != NULL) {
-        bytes_max = shelf_bytes(&past->replaced) + archive_room(archive).bytes / 2;
+        bytes_max =
+            version_store_bytes(&period->replaced) + volume_series_disk_room(series).bytes / 2;
     }
-    struct saving saving = {.past = past, .now_ms = now_ms};
+    struct saving saving = {.period = period, .now_ms = now_ms};
     struct cursor cursor = {.chunk = list->first}, ahead = cursor, far = cursor;
     size_t n = 0;
     cursor_prefetch(&far, PREFETCH_VERSIONS, false);
@@ -278,30 +279,30 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
             cursor_prefetch(&far, PREFETCH_VERSIONS, false);
         }
         cursor_prefetch(&ahead, 1, true);
-        if (cursor.chunk->index <= archive->writer.place.index ||
-            version->revision > archive_begin(archive)) {
+        if (cursor.chunk->index <= series->writer.place.index ||
+            version->revision > volume_series_begin(series)) {
             continue;
         }
         saving.version = (struct tiers_kept){.key = version->key,
                                              .key_len = version->key_len,
                                              .revision = version->revision,
                                              .until = version->until};
-        if (shelf_bytes(&past->replaced) > bytes_max ||
-            (version->record == NULL && !past_has_room(past, version->key, version->key_len))) {
-            past_lose(past, version->until, 1);
+        if (version_store_bytes(&period->replaced) > bytes_max ||
+            (version->record == NULL && !period_has_room(period, version->key, version->key_len))) {
+            period_count_lost(period, version->until, 1);
         } else if (version->record != NULL) {
             version_save(&saving, 0, 0, version->record);
         } else {
-            (void)tiers_kept_read(past->tiers, &saving.version, 1, version_save, &saving);
+            (void)tiers_kept_read(period->tiers, &saving.version, 1, version_save, &saving);
             atomic_fetch_add(n_read, 1);
         }
     }
-    if (list->lost.n > 0 && list->lost.revision_min <= archive_begin(archive) &&
-        list->lost.until_max > archive->writer.place.revision) {
-        past_lose(past, list->lost.until_max, list->lost.n);
+    if (list->lost.n > 0 && list->lost.revision_min <= volume_series_begin(series) &&
+        list->lost.until_max > series->writer.place.revision) {
+        period_count_lost(period, list->lost.until_max, list->lost.n);
     }
     if (saving.error != 0) {
         return saving.error;
     }
-    return past_sync(past);
+    return period_sync(period);
 }

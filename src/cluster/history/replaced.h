@@ -1,5 +1,5 @@
 /* Lists of replaced versions that are older than the journal, on their way from the applier to the
- * history's files (past.h). See tiers/replaced.h.
+ * history's files (period.h). See tiers/replaced.h.
  *
  * A list takes the versions that the applier has at hand. The engine keeps the others (kept.h).
  * Before cluster version 4 it cannot: the list then names them, and the history reads them while
@@ -8,7 +8,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_REPLACED_H
 #define TIERKV_CLUSTER_HISTORY_REPLACED_H
 
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 #include "tiers/kept.h"
 
 /* A list's size limit, including its unflushed records. Further versions are lost. */
@@ -41,16 +41,17 @@ void replaced_clear(struct replaced_list *list);
 
 /* Durably stores the versions that the journal lacks, and whose replacing entries it has yet to
  * get. May wait for the engine's disks, and counts these reads in *n_read. Reports missing versions
- * to past_lose. Returns 0 or a negative errno number. */
-int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms,
+ * to period_count_lost. Returns 0 or a negative errno number. */
+int replaced_save(const struct replaced_list *list, struct period *period, uint64_t now_ms,
                   _Atomic uint64_t *n_read);
 
 /* Converts an engine's version to the history's form, borrowing its key and value. Pass a NULL
  * `record` if the value is damaged: this version is then marked as lost, and all others can still
  * be trusted. */
-struct archive_change replaced_change(const struct tiers_kept *version,
-                                      const struct tiers_record *record);
+struct stored_change replaced_change(const struct tiers_kept *version,
+                                     const struct tiers_record *record);
 /* Offers a result of replaced_change to the store of quiet keys. */
-int replaced_keep_quiet(struct past *past, const struct archive_change *version, uint64_t now_ms);
+int replaced_keep_quiet(struct period *period, const struct stored_change *version,
+                        uint64_t now_ms);
 
 #endif

@@ -1,54 +1,55 @@
 /* Builds a history from a backup (restore.h). First creates an empty journal where the node's log
- * begins. Then imports the backup's pieces as closed periods (eras.h). A copy that ends within a
- * period counts as damaged. */
+ * begins. Then imports the backup's pieces as closed periods (period_list.h). A copy that ends
+ * within a period counts as damaged. */
 #include "cluster/history/restore.h"
 
 #include "base/damage_site.h"
 #include "cluster/history/copy_format.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/number_file.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 static int present_make(const struct history_restore *restore,
-                        const struct archive_options *options)
+                        const struct volume_series_options *options)
 {
-    struct archive archive;
-    int error = archive_open(&archive, options);
+    struct volume_series series;
+    int error = volume_series_open(&series, options);
     if (error == 0) {
-        error = archive_restart(&archive, &restore->place);
+        error = volume_series_restart(&series, &restore->place);
     }
-    archive_close(&archive);
+    volume_series_close(&series);
     if (error != 0) {
         return error;
     }
-    return note_write(restore->directory, NOTE_ERASED, restore->erased);
+    return number_file_write(restore->directory, NUMBER_FILE_ERASED, restore->erased);
 }
 
-static int era_join(const struct history_restore *restore, uint64_t number)
+static int closed_period_join(const struct history_restore *restore, uint64_t number)
 {
     char path[PATH_MAX];
-    snprintf(path, sizeof(path), HISTORY_ERA_PATH, restore->directory, (unsigned long long)number);
-    return note_write(path, NOTE_RESUMES, restore->place.revision);
+    snprintf(path, sizeof(path), HISTORY_PERIOD_PATH, restore->directory,
+             (unsigned long long)number);
+    return number_file_write(path, NUMBER_FILE_RESUMES, restore->place.revision);
 }
 
 int history_restore(const struct history_restore *restore, uint8_t command_type)
 {
-    const struct archive_options options = {
+    const struct volume_series_options options = {
         .directory = restore->directory, .bytes_max = UINT64_MAX, .command_type = command_type};
     struct history_import import = {0};
     const void *bytes;
     size_t n;
     int error = present_make(restore, &options), more;
     while (error == 0 && (more = restore->next(restore->context, &bytes, &n)) != 0) {
-        uint64_t era = 0;
+        uint64_t closed = 0;
         if (more < 0) {
             error = more;
         } else {
-            error = history_import_take(&import, &options, &restore->place, bytes, n, &era);
+            error = history_import_take(&import, &options, &restore->place, bytes, n, &closed);
         }
-        if (error == 0 && era != 0 && import.end == restore->revision) {
-            error = era_join(restore, era);
+        if (error == 0 && closed != 0 && import.end == restore->revision) {
+            error = closed_period_join(restore, closed);
         }
     }
     if (error == 0 && import.is_open) {

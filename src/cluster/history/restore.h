@@ -1,4 +1,5 @@
-/* Makes the history of a restored node from the copy in its backup (copy.h). No history runs in that directory. Blocks. */
+/* Makes the history of a restored node from the copy in its backup (copy.h). No history runs in
+ * that directory. Blocks. */
 #ifndef TIERKV_CLUSTER_HISTORY_RESTORE_H
 #define TIERKV_CLUSTER_HISTORY_RESTORE_H
 

@@ -1,4 +1,4 @@
-/* Saves what is still needed of a journal volume before it is deleted (past.h).
+/* Saves what is still needed of a journal volume before it is deleted (period.h).
  *
  * 1. If the volume may have deletes, authors or notes, read all its entries. Its index shows
  *    neither authors, nor a delete whose command has created the key again. Add the deletes to
@@ -11,12 +11,12 @@
  *
  * A damaged entry costs only its own versions. A damaged index ends the work. Both give -EBADMSG.
  */
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #include "base/array.h"
 #include "base/damage_site.h"
 #include "base/key.h"
-#include "cluster/history/ends.h"
+#include "cluster/history/delete_summary.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -32,13 +32,13 @@
 struct fate {
     uint64_t revision; /* The row's own revision */
     uint64_t until;    /* The revision of the key's next change; 0: there is none */
-    struct quiet_sequel sequel;
+    struct quiet_successors successors;
     uint32_t row;
     bool is_rare; /* The version is current, and its authorship is kept even without an author */
 };
 
 struct retiring {
-    struct archive *archive;
+    struct volume_series *journal;
     size_t volume;
     uint64_t begin; /* The revision after which the journal will begin */
     uint64_t oldest_ms;
@@ -69,7 +69,7 @@ static bool has_names(struct command_entry_view entry)
 /* Collects the loaded entry's deletes, and its position if it has an author or a note. */
 static int entry_survey(struct retiring *retiring, struct rows *deletes)
 {
-    const struct entry_reader *reader = &retiring->archive->reader;
+    const struct entry_reader *reader = &retiring->journal->reader;
     struct outcome_reader outcome = reader->outcome;
     struct outcome_change change;
     int status;
@@ -91,12 +91,12 @@ static int entry_survey(struct retiring *retiring, struct rows *deletes)
 
 /* Runs step 1 of this file's head. Damage is no error here: the deletes stay unknown, but versions
  * may still be readable. */
-static int volume_survey(struct past *past, struct retiring *retiring)
+static int volume_survey(struct period *period, struct retiring *retiring)
 {
-    struct entry_reader *reader = &past->archive.reader;
-    const struct volume *volume = &past->archive.volumes[retiring->volume];
+    struct entry_reader *reader = &period->journal.reader;
+    const struct volume *volume = &period->journal.volumes[retiring->volume];
     struct rows deletes = {0};
-    int error = archive_volume_use(&past->archive, retiring->volume);
+    int error = volume_series_file_open(&period->journal, retiring->volume);
     for (uint64_t at = VOLUME_FIRST; !volume->is_plain && at < volume->entries_end && error == 0;
          at = reader->end) {
         error = entry_load(reader, volume, at);
@@ -105,7 +105,7 @@ static int volume_survey(struct past *past, struct retiring *retiring)
         }
     }
     if (error == 0) {
-        error = ends_add(past, volume, &deletes);
+        error = delete_summary_add(period, volume, &deletes);
     }
     rows_free(&deletes);
     return error == -EBADMSG ? 0 : error;
@@ -125,13 +125,13 @@ static bool may_be_named(const struct retiring *retiring, const struct tree_row 
 
 /* ---- Successors ---- */
 
-static int tree_open(struct archive *archive, size_t i, const struct tree_row *from,
+static int tree_open(struct volume_series *journal, size_t i, const struct tree_row *from,
                      struct tree_cursor *cursor)
 {
-    const int error = archive_volume_use(archive, i);
-    cursor->tree = &archive->volumes[i].tree;
-    cursor->fd = archive->volumes[i].fd;
-    cursor->volume = archive->volumes[i].number;
+    const int error = volume_series_file_open(journal, i);
+    cursor->tree = &journal->volumes[i].tree;
+    cursor->fd = journal->volumes[i].fd;
+    cursor->volume = journal->volumes[i].number;
     if (error != 0) {
         return error;
     }
@@ -141,7 +141,7 @@ static int tree_open(struct archive *archive, size_t i, const struct tree_row *f
 static int rows_load(struct retiring *retiring)
 {
     struct tree_cursor cursor;
-    int error = tree_open(retiring->archive, retiring->volume,
+    int error = tree_open(retiring->journal, retiring->volume,
                           &(struct tree_row){.key = (const unsigned char *)""}, &cursor);
     while (error == 0 && (error = rows_add(&retiring->rows, &cursor.row)) == 0) {
         error = tree_next(&cursor);
@@ -165,27 +165,27 @@ static bool is_delete(const struct tree_row *row)
     return row->command % 2 != 0;
 }
 
-static void sequel_note(struct quiet_sequel *sequel, const struct tree_row *row)
+static void summarize_change(struct quiet_successors *successors, const struct tree_row *row)
 {
-    sequel->last = row->revision > sequel->last ? row->revision : sequel->last;
-    sequel->is_deleted |= is_delete(row);
+    successors->last = row->revision > successors->last ? row->revision : successors->last;
+    successors->is_deleted |= is_delete(row);
 }
 
 static void successor_note(struct fate *fate, const struct tree_row *row)
 {
     fate->until = fate->until == 0 || row->revision < fate->until ? row->revision : fate->until;
-    sequel_note(&fate->sequel, row);
-    fate->sequel.n++;
+    summarize_change(&fate->successors, row);
+    fate->successors.n++;
 }
 
 /* Finds the successors in a later finished volume, by merging the two sorted indexes. */
-static int volume_follow(struct retiring *retiring, size_t volume)
+static int find_successors_in_volume(struct retiring *retiring, size_t volume)
 {
-    assert(volume > retiring->volume && volume < retiring->archive->n_volumes);
+    assert(volume > retiring->volume && volume < retiring->journal->n_volumes);
     struct tree_cursor cursor;
     struct tree_row first;
     rows_get(&retiring->rows, 0, &first);
-    int error = tree_open(retiring->archive, volume, &first, &cursor);
+    int error = tree_open(retiring->journal, volume, &first, &cursor);
     for (size_t i = 0; error == 0 && i < retiring->rows.n;) {
         const int order = order_of(&retiring->rows, i, &cursor.row);
         if (order == 0) {
@@ -196,7 +196,7 @@ static int volume_follow(struct retiring *retiring, size_t volume)
             error = tree_next(&cursor);
         }
     }
-    archive_volume_leave(retiring->archive, volume);
+    volume_series_file_release(retiring->journal, volume);
     return error == -ENOENT ? 0 : error;
 }
 
@@ -211,9 +211,9 @@ static bool is_older(const struct rows *rows, size_t i)
 
 /* Finds the successors in the volume being written. Its rows are not sorted by key, so they are
  * matched through a hash table. */
-static int writer_follow(struct retiring *retiring)
+static int find_successors_in_writer(struct retiring *retiring)
 {
-    const struct rows *rows = &retiring->rows, *newest = &retiring->archive->writer.rows;
+    const struct rows *rows = &retiring->rows, *newest = &retiring->journal->writer.rows;
     size_t mask = 1;
     while (mask < 2 * rows->n) {
         mask = 2 * mask + 1;
@@ -294,16 +294,16 @@ static size_t fates_complete(struct retiring *retiring)
         struct tree_row row;
         rows_get(&retiring->rows, i, &row);
         if (is_older(&retiring->rows, i)) {
-            fate = (struct fate){.until = newer.revision, .sequel = newer.sequel};
-            fate.sequel.n++;
+            fate = (struct fate){.until = newer.revision, .successors = newer.successors};
+            fate.successors.n++;
         }
-        sequel_note(&fate.sequel, &row);
+        summarize_change(&fate.successors, &row);
         fate.revision = row.revision;
         fate.row = (uint32_t)i;
         newer = fate;
         const bool stays = fate.until == 0 && !is_delete(&row)
                                ? fate.is_rare || may_be_named(retiring, &row)
-                               : fate.until > retiring->begin || fate.sequel.n < QUIET_VERSIONS;
+                               : fate.until > retiring->begin || fate.successors.n < QUIET_VERSIONS;
         if (row.revision <= retiring->begin && stays) {
             retiring->fates[n++] = fate;
         }
@@ -313,70 +313,70 @@ static size_t fates_complete(struct retiring *retiring)
 }
 
 /* The time of the last change in the volume that has this revision. */
-static uint64_t time_of(const struct archive *archive, uint64_t revision)
+static uint64_t time_of(const struct volume_series *journal, uint64_t revision)
 {
-    for (size_t i = 0; i < archive->n_volumes; i++) {
-        if (revision <= archive->volumes[i].last_revision) {
-            return archive->volumes[i].last_ms;
+    for (size_t i = 0; i < journal->n_volumes; i++) {
+        if (revision <= journal->volumes[i].last_revision) {
+            return journal->volumes[i].last_ms;
         }
     }
-    return archive->writer.volume.last_ms;
+    return journal->writer.volume.last_ms;
 }
 
 /* Copies a version to the replaced versions, to the quiet keys, or to both. A delete goes only to
  * the quiet keys, where it ends the key's list of versions. */
-static int version_keep(struct past *past, const struct retiring *retiring,
+static int version_keep(struct period *period, const struct retiring *retiring,
                         const struct tree_row *row, const struct fate *fate)
 {
-    struct archive *archive = &past->archive;
-    const struct volume *volume = &archive->volumes[retiring->volume];
+    struct volume_series *journal = &period->journal;
+    const struct volume *volume = &journal->volumes[retiring->volume];
     const bool deleted = is_delete(row);
     const bool is_replaced = !deleted && fate->until > retiring->begin;
-    const bool is_recent = fate->sequel.n < QUIET_VERSIONS;
-    const uint64_t ended_ms = is_recent ? time_of(archive, fate->until) : 0;
+    const bool is_recent = fate->successors.n < QUIET_VERSIONS;
+    const uint64_t ended_ms = is_recent ? time_of(journal, fate->until) : 0;
     if (!is_replaced && ended_ms <= retiring->oldest_ms) {
         return 0;
     }
-    struct archive_change version = {
-        .key = row->key,
-        .key_len = row->key_len,
-        .revision = row->revision,
-        .until = fate->until != 0 ? fate->until : archive->writer.place.revision + 1};
-    int error = entry_change(&archive->reader, volume, row, &version.entry);
+    struct stored_change version = {.key = row->key,
+                                    .key_len = row->key_len,
+                                    .revision = row->revision,
+                                    .until = fate->until != 0 ? fate->until
+                                                              : journal->writer.place.revision + 1};
+    int error = entry_change(&journal->reader, volume, row, &version.entry);
     if (error != 0) {
         return error;
     }
     if (is_replaced) {
-        error = past_keep_replaced(past, &version);
+        error = period_keep_replaced(period, &version);
         if (error != 0) {
             return error;
         }
     }
     if (ended_ms > retiring->oldest_ms) {
-        return quiet_keep(&past->quiet, &version, &fate->sequel, ended_ms);
+        return quiet_keep(&period->quiet, &version, &fate->successors, ended_ms);
     }
     return 0;
 }
 
-static int origin_keep(struct past *past, const struct retiring *retiring,
-                       const struct tree_row *row, const struct fate *fate)
+static int authorship_keep(struct period *period, const struct retiring *retiring,
+                           const struct tree_row *row, const struct fate *fate)
 {
-    struct archive *archive = &past->archive;
-    struct archive_change version = {
+    struct volume_series *journal = &period->journal;
+    struct stored_change version = {
         .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
     const int error =
-        entry_change(&archive->reader, &archive->volumes[retiring->volume], row, &version.entry);
+        entry_change(&journal->reader, &journal->volumes[retiring->volume], row, &version.entry);
     if (error != 0) {
         return error;
     }
     if (fate->is_rare || version.entry.author_len + version.entry.note_len > 0) {
-        return quiet_keep_origin(&past->origins, &version);
+        return quiet_keep_authorship(&period->authorship, &version);
     }
     return 0;
 }
 
 /* Copies the first n of `fates`. Goes on after a damaged entry, and reports it at the end. */
-static int versions_keep(struct past *past, const struct retiring *retiring, size_t n)
+static int versions_keep(struct period *period, const struct retiring *retiring, size_t n)
 {
     int result = 0;
     for (size_t i = 0; i < n; i++) {
@@ -388,9 +388,9 @@ static int versions_keep(struct past *past, const struct retiring *retiring, siz
         }
         rows_get(&retiring->rows, fate->row, &row);
         if (fate->until == 0 && !is_delete(&row)) {
-            error = origin_keep(past, retiring, &row, fate);
+            error = authorship_keep(period, retiring, &row, fate);
         } else {
-            error = version_keep(past, retiring, &row, fate);
+            error = version_keep(period, retiring, &row, fate);
         }
         if (error == -EBADMSG) {
             result = error;
@@ -406,21 +406,21 @@ static int successors_find(struct retiring *retiring)
     if (retiring->rows.n == 0) {
         return 0;
     }
-    for (size_t i = retiring->volume + 1; i < retiring->archive->n_volumes; i++) {
-        const int error = volume_follow(retiring, i);
+    for (size_t i = retiring->volume + 1; i < retiring->journal->n_volumes; i++) {
+        const int error = find_successors_in_volume(retiring, i);
         if (error != 0) {
             return error;
         }
     }
-    return writer_follow(retiring);
+    return find_successors_in_writer(retiring);
 }
 
-int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldest_ms)
+int period_retire(struct period *period, size_t volume, uint64_t begin, uint64_t oldest_ms)
 {
-    assert(volume < past->archive.n_volumes);
+    assert(volume < period->journal.n_volumes);
     struct retiring retiring = {
-        .archive = &past->archive, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
-    int error = volume_survey(past, &retiring);
+        .journal = &period->journal, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
+    int error = volume_survey(period, &retiring);
     if (error != 0) {
         goto done;
     }
@@ -433,9 +433,9 @@ int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldes
         goto done;
     }
     rare_mark(&retiring);
-    error = versions_keep(past, &retiring, fates_complete(&retiring));
+    error = versions_keep(period, &retiring, fates_complete(&retiring));
 done:
-    archive_volume_leave(&past->archive, volume);
+    volume_series_file_release(&period->journal, volume);
     rows_free(&retiring.rows);
     free(retiring.fates);
     free(retiring.named);

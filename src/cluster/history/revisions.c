@@ -9,9 +9,9 @@
  * and ends at the next revision or volume once that is used up.
  */
 #include "base/array.h"
-#include "cluster/history/found.h"
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
+#include "cluster/history/row_list.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -23,8 +23,8 @@
 #define WORK_ROW    (WORK_MAX / WRITER_ROWS_MAX / 2)
 
 struct walk {
-    struct past *present;
-    struct archive *archive;
+    struct period *present;
+    struct volume_series *journal;
     struct history_changes *changes;
     struct history_revisions *back;
     uint64_t before; /* All revisions from this one on are done */
@@ -50,9 +50,9 @@ static bool is_asked(const struct history_revisions *back, const struct tree_row
 
 /* Collects the requested rows of the volume being written. One row beyond the limit shows that
  * there are more. */
-static int newest_collect(const struct walk *walk, struct found *found)
+static int newest_collect(const struct walk *walk, struct row_list *found)
 {
-    const struct rows *rows = &walk->archive->writer.rows;
+    const struct rows *rows = &walk->journal->writer.rows;
     uint64_t last = 0;
     int error = 0;
     for (size_t i = rows_before(rows, walk->before), n = 0;
@@ -62,18 +62,18 @@ static int newest_collect(const struct walk *walk, struct found *found)
         if (is_asked(walk->back, &row)) {
             n += row.revision != last;
             last = row.revision;
-            error = found_add(found, &row);
+            error = row_list_add(found, &row);
         }
     }
     return error;
 }
 
-static int finished_collect(struct walk *walk, size_t i, struct found *found)
+static int finished_collect(struct walk *walk, size_t i, struct row_list *found)
 {
-    int error = archive_volume_use(walk->archive, i);
+    int error = volume_series_file_open(walk->journal, i);
     for (size_t k = 0; k < walk->back->n_spans && error == 0; k++) {
-        error = found_collect(found, &walk->archive->volumes[i], &walk->back->spans[k], 0,
-                              walk->before);
+        error = row_list_collect(found, &walk->journal->volumes[i], &walk->back->spans[k], 0,
+                                 walk->before);
     }
     return error;
 }
@@ -85,8 +85,8 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
                       struct history_revision *revision)
 {
     struct history_changes *changes = walk->changes;
-    struct entry_reader *reader = &walk->archive->reader;
-    struct archive_change change = {
+    struct entry_reader *reader = &walk->journal->reader;
+    struct stored_change change = {
         .key = row->key, .key_len = row->key_len, .revision = row->revision};
     const bool is_loaded = reader->volume == volume->number && reader->position == row->position;
     int error = entry_change(reader, volume, row, &change.entry);
@@ -96,9 +96,9 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
     walk->work += WORK_CHANGE + (is_loaded ? 0 : reader->entry_bytes);
     if (revision->n == 0) {
         revision->time_ms = change.entry.time_ms;
-        history_origin_copy(&change.entry, &revision->origin);
+        history_authorship_copy(&change.entry, &revision->authorship);
     }
-    if (past_is_erased(walk->present, &change)) {
+    if (period_is_erased(walk->present, &change)) {
         revision->n_left_out--;
         return 0;
     }
@@ -117,7 +117,7 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
 
 /* Adds the revision that these n rows share, with as many of its changes as fit. */
 static int revision_add(struct walk *walk, const struct volume *volume,
-                        const struct found_row *rows, size_t n)
+                        const struct listed_row *rows, size_t n)
 {
     assert(n > 0);
     struct history_revisions *back = walk->back;
@@ -140,7 +140,7 @@ static int revision_add(struct walk *walk, const struct volume *volume,
 }
 
 /* Adds the rows' revisions, the newest first. Sets `next` if the answer cannot take them all. */
-static int rows_take(struct walk *walk, const struct volume *volume, const struct found *found)
+static int rows_take(struct walk *walk, const struct volume *volume, const struct row_list *found)
 {
     int error = 0;
     for (size_t end = found->n, first = end; end > 0 && error == 0; end = first) {
@@ -164,10 +164,10 @@ static int rows_take(struct walk *walk, const struct volume *volume, const struc
  * every query makes progress. */
 static int volume_walk(struct walk *walk, size_t i)
 {
-    struct archive *archive = walk->archive;
-    const bool is_finished = i < archive->n_volumes;
-    const struct volume *volume = is_finished ? &archive->volumes[i] : &archive->writer.volume;
-    struct found found = {0};
+    struct volume_series *journal = walk->journal;
+    const bool is_finished = i < journal->n_volumes;
+    const struct volume *volume = is_finished ? &journal->volumes[i] : &journal->writer.volume;
+    struct row_list found = {0};
     if (volume->tree.revision + 1 >= walk->before) {
         return 0;
     }
@@ -181,32 +181,33 @@ static int volume_walk(struct walk *walk, size_t i)
     } else {
         error = newest_collect(walk, &found);
     }
-    found_sort(&found);
+    row_list_sort(&found);
     if (error == 0) {
         error = rows_take(walk, volume, &found);
     }
     walk->before = volume->tree.revision + 1;
     if (is_finished) {
         walk->work += walk->back->n_spans * WORK_SEEK + found.n * WORK_ROW;
-        archive_volume_leave(archive, i);
+        volume_series_file_release(journal, i);
     }
-    found_free(&found);
-    return volume_doubt(archive_volume(archive, i), error);
+    row_list_free(&found);
+    return volume_doubt(volume_series_at(journal, i), error);
 }
 
-int history_revisions_find(struct past *past, struct history_changes *changes, uint64_t revision)
+int history_revisions_find(struct period *period, struct history_changes *changes,
+                           uint64_t revision)
 {
     struct history_revisions *back = changes->back;
-    struct walk walk = {.present = past,
+    struct walk walk = {.present = period,
                         .changes = changes,
                         .back = back,
                         .before = back->before <= revision ? back->before : revision + 1};
     int error = 0;
-    changes->oldest = past_oldest(past);
-    back->oldest_ms = past_oldest_ms(past);
-    for (; past != NULL; past = past->older) {
-        walk.archive = &past->archive;
-        for (size_t i = walk.archive->n_volumes + 1; i > 0 && error == 0 && back->next == 0; i--) {
+    changes->oldest = period_oldest(period);
+    back->oldest_ms = period_oldest_ms(period);
+    for (; period != NULL; period = period->older) {
+        walk.journal = &period->journal;
+        for (size_t i = walk.journal->n_volumes + 1; i > 0 && error == 0 && back->next == 0; i--) {
             error = volume_walk(&walk, i - 1);
         }
     }

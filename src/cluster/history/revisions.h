@@ -11,7 +11,7 @@
 
 struct history_revision {
     uint64_t revision, time_ms;
-    struct history_origin origin;
+    struct history_authorship authorship;
     size_t first, n; /* The revision's slice of history_changes.changes, in key order */
     size_t n_left_out;
 };

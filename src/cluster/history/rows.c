@@ -118,8 +118,8 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
 
 /* ---- Sorting ---- */
 
-/* A radix sort, by PART_BYTES of the keys at a time. It is stable, so that the changes of one key need
- * no comparison. */
+/* A radix sort, by PART_BYTES of the keys at a time. It is stable, so that the changes of one key
+ * need no comparison. */
 #define PART_BYTES    7
 #define PART_GOES_ON  (PART_BYTES + 1)
 #define INSERTION_MAX 48

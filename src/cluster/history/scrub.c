@@ -13,7 +13,7 @@
 #include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
-#include "cluster/history/eras.h"
+#include "cluster/history/period_list.h"
 #include "cluster/log/format.h"
 
 #include <assert.h>
@@ -32,9 +32,9 @@ struct piece {
     unsigned char *bytes;
 };
 
-static uint64_t end_of(const struct past_volume *at)
+static uint64_t end_of(const struct period_volume *at)
 {
-    return at->i < at->archive->n_volumes ? at->volume->bytes : at->volume->entries_end;
+    return at->i < at->series->n_volumes ? at->volume->bytes : at->volume->entries_end;
 }
 
 /* Reads a piece, bypassing the page cache. Bytes that are not written yet come from memory. The
@@ -109,7 +109,7 @@ static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_
 }
 
 /* Verifies the volume's next piece, and updates its health. Returns the number of bytes read. */
-static uint64_t volume_scrub(const struct past_volume *at)
+static uint64_t volume_scrub(const struct period_volume *at)
 {
     assert(at->volume->scrub_offset != 0 && at->volume->health <= VOLUME_DOUBTED);
     struct volume *volume = at->volume;
@@ -120,7 +120,7 @@ static uint64_t volume_scrub(const struct past_volume *at)
         struct piece piece = {.volume = volume,
                               .offset = from / BLOCK_BYTES * BLOCK_BYTES,
                               .end = number_least(log_round_up(from + needed, BLOCK_BYTES), end)};
-        error = piece_read(&piece, at->archive->folder);
+        error = piece_read(&piece, at->series->folder);
         if (error == 0) {
             error = piece_check(&piece, &offset, &needed);
         }
@@ -131,7 +131,7 @@ static uint64_t volume_scrub(const struct past_volume *at)
     if (volume_is_damage(error)) {
         volume->damage_site = volume_damage_site(error);
         volume->health = VOLUME_DAMAGED;
-        volume->sweep = VOLUME_SUSPECT;
+        volume->rewrite = VOLUME_QUEUED;
     } else if (volume->scrub_offset == 0) {
         volume->health = VOLUME_SOUND;
     }
@@ -152,16 +152,16 @@ uint64_t scrub_due_ms(const struct scrub *scrub, bool has_doubt)
     return UINT64_MAX;
 }
 
-bool scrub_step(struct scrub *scrub, struct past *present, uint64_t now_ms)
+bool scrub_step(struct scrub *scrub, struct period *present, uint64_t now_ms)
 {
     const bool begins =
         scrub->pass_bytes == 0 && scrub->interval_ms != 0 && now_ms >= scrub->pass_at_ms;
-    struct past_volume next = {0};
+    struct period_volume next = {0};
     if (begins) {
-        scrub->pass_bytes = eras_bytes(present) + 1;
+        scrub->pass_bytes = period_list_bytes(present) + 1;
         scrub->pass_at_ms = now_ms + scrub->interval_ms;
     }
-    for (struct past_volume at = {0}; past_volume_next(present, &at);) {
+    for (struct period_volume at = {0}; period_volume_next(present, &at);) {
         struct volume *volume = at.volume;
         volume->scrub_offset += begins && volume->scrub_offset == 0;
         if (volume->scrub_offset != 0 && volume->health <= VOLUME_DOUBTED &&

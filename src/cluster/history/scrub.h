@@ -2,13 +2,13 @@
  * cache. A pass is spread over half of the interval, unless the rate limit forbids that.
  *
  * A volume in which a reader has met damage comes first, at the full rate, even if there is no
- * interval. A volume that fails becomes VOLUME_DAMAGED: see healing.h. Only the history's thread
+ * interval. A volume that fails becomes VOLUME_DAMAGED: see repair.h. Only the history's thread
  * calls these functions.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_SCRUB_H
 #define TIERKV_CLUSTER_HISTORY_SCRUB_H
 
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 /* The scrubber's state. The owner sets interval_ms (0: no passes) and bytes_per_second_max (0: no
  * limit). */
@@ -25,6 +25,6 @@ struct scrub {
 uint64_t scrub_due_ms(const struct scrub *scrub, bool has_doubt);
 /* Verifies one piece of a volume. Returns true if a pass has begun: the owner should then check its
  * other files. */
-bool scrub_step(struct scrub *scrub, struct past *present, uint64_t now_ms);
+bool scrub_step(struct scrub *scrub, struct period *present, uint64_t now_ms);
 
 #endif

@@ -1,4 +1,4 @@
-/* Searches a series of volumes (archive.h), for one key or for a key range.
+/* Searches a series of volumes (volume_series.h), for one key or for a key range.
  *
  * The search for a key begins with the rows in memory, and then goes through the finished volumes
  * from the newest back. It asks each Bloom filter before it reads the tree. The search for a range
@@ -6,19 +6,19 @@
  *
  * Damage fails the search, and makes the scrubber check the volume.
  */
-#include "cluster/history/archive.h"
 #include "cluster/history/filter.h"
-#include "cluster/history/found.h"
+#include "cluster/history/row_list.h"
+#include "cluster/history/volume_series.h"
 
 #include <errno.h>
 #include <string.h>
 
-static int row_visit(struct archive *archive, struct volume *volume, const struct tree_row *row,
-                     archive_visit visit, void *context)
+static int row_visit(struct volume_series *series, struct volume *volume,
+                     const struct tree_row *row, change_visitor visit, void *context)
 {
-    struct archive_change change = {
+    struct stored_change change = {
         .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
-    int error = entry_change(&archive->reader, volume, row, &change.entry);
+    int error = entry_change(&series->reader, volume, row, &change.entry);
     if (error != 0) {
         return volume_doubt(volume, error);
     }
@@ -31,19 +31,19 @@ struct lookup {
     const void *key;
     size_t key_len;
     uint64_t before;
-    archive_visit visit; /* NULL: only the revision of the newest row is wanted */
+    change_visitor visit; /* NULL: only the revision of the newest row is wanted */
     void *context;
     uint64_t revision;
 };
 
-static int lookup_visit(struct archive *archive, struct volume *volume, const struct tree_row *row,
-                        struct lookup *lookup)
+static int lookup_visit(struct volume_series *series, struct volume *volume,
+                        const struct tree_row *row, struct lookup *lookup)
 {
     lookup->revision = row->revision;
     if (lookup->visit == NULL) {
         return 1;
     }
-    return row_visit(archive, volume, row, lookup->visit, lookup->context);
+    return row_visit(series, volume, row, lookup->visit, lookup->context);
 }
 
 /* Asks the volume's Bloom filter. Returns 1 if it may have the key, 0 if not, or a negative errno
@@ -59,7 +59,7 @@ static int volume_may_have(const struct volume *volume, uint64_t hash)
     return filter_has(block, hash);
 }
 
-static int volume_versions(struct archive *archive, struct volume *volume, uint64_t hash,
+static int volume_versions(struct volume_series *series, struct volume *volume, uint64_t hash,
                            struct lookup *lookup)
 {
     const int may_have = volume_may_have(volume, hash);
@@ -70,7 +70,7 @@ static int volume_versions(struct archive *archive, struct volume *volume, uint6
     int error = tree_seek(&cursor, lookup->key, lookup->key_len, lookup->before - 1);
     while (error == 0 && cursor.row.key_len == lookup->key_len &&
            memcmp(cursor.row.key, lookup->key, lookup->key_len) == 0) {
-        error = lookup_visit(archive, volume, &cursor.row, lookup);
+        error = lookup_visit(series, volume, &cursor.row, lookup);
         if (error == 0) {
             error = tree_next(&cursor);
         }
@@ -79,12 +79,12 @@ static int volume_versions(struct archive *archive, struct volume *volume, uint6
 }
 
 /* Visits the key's changes in all volumes, the newest first. */
-static int lookup_run(struct archive *archive, struct lookup *lookup)
+static int lookup_run(struct volume_series *series, struct lookup *lookup)
 {
     const void *key = lookup->key;
     const size_t key_len = lookup->key_len;
     const uint64_t before = lookup->before;
-    struct writer *writer = &archive->writer;
+    struct writer *writer = &series->writer;
     uint64_t hash = filter_hash(key, key_len);
     int error = 0;
     const struct rows *rows = &writer->rows;
@@ -92,48 +92,50 @@ static int lookup_run(struct archive *archive, struct lookup *lookup)
     while (found != SIZE_MAX && error == 0) {
         struct tree_row row;
         rows_get(rows, found, &row);
-        error = lookup_visit(archive, &writer->volume, &row, lookup);
+        error = lookup_visit(series, &writer->volume, &row, lookup);
         if (error == 0) {
             found = rows_find(rows, key, key_len, rows_before(rows, row.revision));
         }
     }
-    for (size_t i = archive->n_volumes; i > 0 && error == 0; i--) {
-        struct volume *volume = &archive->volumes[i - 1];
+    for (size_t i = series->n_volumes; i > 0 && error == 0; i--) {
+        struct volume *volume = &series->volumes[i - 1];
         if (volume->tree.revision + 1 >= before) {
             continue;
         }
         /* Leave an open file open: this may be a callback of another search that uses it. */
         const bool is_in_use = volume->fd >= 0;
-        error = archive_volume_use(archive, i - 1);
+        error = volume_series_file_open(series, i - 1);
         if (error == 0) {
-            error = volume_versions(archive, volume, hash, lookup);
+            error = volume_versions(series, volume, hash, lookup);
         }
         error = volume_doubt(volume, error);
         if (!is_in_use) {
-            archive_volume_leave(archive, i - 1);
+            volume_series_file_release(series, i - 1);
         }
     }
     return error > 0 ? 0 : error;
 }
 
-int archive_versions(struct archive *archive, const void *key, size_t key_len, uint64_t before,
-                     archive_visit visit, void *context)
+int volume_series_versions(struct volume_series *series, const void *key, size_t key_len,
+                           uint64_t before, change_visitor visit, void *context)
 {
-    return lookup_run(archive, &(struct lookup){key, key_len, before, visit, context, 0});
+    return lookup_run(series, &(struct lookup){key, key_len, before, visit, context, 0});
 }
 
-uint64_t archive_revision_before(struct archive *archive, const void *key, size_t key_len,
-                                 uint64_t before)
+uint64_t volume_series_revision_before(struct volume_series *series, const void *key,
+                                       size_t key_len, uint64_t before)
 {
     struct lookup lookup = {.key = key, .key_len = key_len, .before = before};
-    (void)lookup_run(archive, &lookup);
+    (void)lookup_run(series, &lookup);
     return lookup.revision;
 }
 
 /* ---- A range ----
  *
- * A caller takes the changes in portions, and nothing is kept between them. So each portion must find its beginning
- * cheaply. A narrow range sorts its few rows of a volume's tree. A wide one reads the entries in their order. */
+ * A caller takes the changes in portions, and nothing is kept between them. So each portion must
+ * find its beginning cheaply. A narrow range sorts its few rows of a volume's tree. A wide one
+ * reads the entries in their order.
+ */
 
 /* A range is wide if it has more rows than this in a volume. */
 #define NARROW_ROWS_MAX 4096
@@ -143,25 +145,25 @@ uint64_t archive_revision_before(struct archive *archive, const void *key, size_
 #define PASSED_BYTES_PER_CHANGE (8u << 10)
 
 struct walk {
-    struct archive *archive;
+    struct volume_series *series;
     struct volume *volume;
     struct history_span span;
     uint64_t after; /* All changes up to this revision were visited */
-    archive_visit visit;
+    change_visitor visit;
     void *context;
-    struct found found;
+    struct row_list found;
     uint64_t n_visited;
 };
 
-static int found_visit(struct walk *walk)
+static int visit_listed_rows(struct walk *walk)
 {
     int error = 0;
-    found_sort(&walk->found);
+    row_list_sort(&walk->found);
     for (size_t i = 0; i < walk->found.n && error == 0; i++, walk->n_visited++) {
-        error = row_visit(walk->archive, walk->volume, &walk->found.rows[i].row, walk->visit,
+        error = row_visit(walk->series, walk->volume, &walk->found.rows[i].row, walk->visit,
                           walk->context);
     }
-    found_clear(&walk->found);
+    row_list_clear(&walk->found);
     return error;
 }
 
@@ -180,14 +182,14 @@ static int rows_visit(struct walk *walk, const struct rows *rows)
             struct tree_row row;
             rows_get(rows, i - 1, &row);
             if (span_has(&walk->span, &row)) {
-                error = found_add(&walk->found, &row);
+                error = row_list_add(&walk->found, &row);
             }
         }
         if (error != 0) {
             return error;
         }
         if (walk->found.n > 0) {
-            error = found_visit(walk);
+            error = visit_listed_rows(walk);
         }
     }
     return error;
@@ -197,13 +199,13 @@ static int rows_visit(struct walk *walk, const struct rows *rows)
  * has more than `rows_max` rows there. */
 static int tree_visit(struct walk *walk, size_t rows_max)
 {
-    const int error = found_collect_few(&walk->found, walk->volume, &walk->span, walk->after,
-                                        UINT64_MAX, rows_max);
+    const int error = row_list_collect_few(&walk->found, walk->volume, &walk->span, walk->after,
+                                           UINT64_MAX, rows_max);
     if (error != 0) {
-        found_clear(&walk->found);
+        row_list_clear(&walk->found);
         return volume_doubt(walk->volume, error);
     }
-    return found_visit(walk);
+    return visit_listed_rows(walk);
 }
 
 /* Fills volume->starts from the tree. Returns false if the tree cannot be read. */
@@ -235,7 +237,7 @@ static struct volume_start start_after(const struct volume *volume, uint64_t aft
  * become sparse, and at damage: only the tree knows which keys a damaged entry has. */
 static int entries_visit(struct walk *walk)
 {
-    struct entry_reader *reader = &walk->archive->reader;
+    struct entry_reader *reader = &walk->series->reader;
     struct volume *volume = walk->volume;
     struct volume_start at = start_after(volume, walk->after);
     struct rows rows = {0};
@@ -262,7 +264,7 @@ static int entries_visit(struct walk *walk)
     return error;
 }
 
-static int finished_visit(struct walk *walk)
+static int visit_finished_volume(struct walk *walk)
 {
     struct volume *volume = walk->volume;
     int error = tree_visit(walk, NARROW_ROWS_MAX);
@@ -281,30 +283,29 @@ static int finished_visit(struct walk *walk)
     return 0;
 }
 
-int archive_changes(struct archive *archive, const void *from, size_t from_len, const void *to,
-                    size_t to_len, uint64_t after, archive_visit visit, void *context)
+int volume_series_changes(struct volume_series *series, const void *from, size_t from_len,
+                          const void *to, size_t to_len, uint64_t after, change_visitor visit,
+                          void *context)
 {
-    struct walk walk = {.archive = archive,
-                        .span = {from, to, from_len, to_len},
-                        .visit = visit,
-                        .context = context};
+    struct walk walk = {
+        .series = series, .span = {from, to, from_len, to_len}, .visit = visit, .context = context};
     int error = 0;
-    for (size_t i = 0; i <= archive->n_volumes && error == 0; i++) {
-        walk.volume = archive_volume(archive, i);
+    for (size_t i = 0; i <= series->n_volumes && error == 0; i++) {
+        walk.volume = volume_series_at(series, i);
         walk.after = after;
         if (walk.volume->last_revision <= after) {
             continue;
         }
-        if (i == archive->n_volumes) {
-            error = rows_visit(&walk, &archive->writer.rows);
+        if (i == series->n_volumes) {
+            error = rows_visit(&walk, &series->writer.rows);
         } else {
-            error = volume_doubt(walk.volume, archive_volume_use(archive, i));
+            error = volume_doubt(walk.volume, volume_series_file_open(series, i));
             if (error == 0) {
-                error = finished_visit(&walk);
+                error = visit_finished_volume(&walk);
             }
-            archive_volume_leave(archive, i);
+            volume_series_file_release(series, i);
         }
     }
-    found_free(&walk.found);
+    row_list_free(&walk.found);
     return error > 0 ? 0 : error;
 }

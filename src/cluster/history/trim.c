@@ -1,4 +1,4 @@
-/* Keeps one period of the history within its limits: see past_trim in past.h.
+/* Keeps one period of the history within its limits: see period_trim in period.h.
  *
  * 1. Delete the versions of rarely changed keys that are too old.
  * 2. If the disk is short of space, delete something without copying, and stop.
@@ -8,7 +8,7 @@
  *
  * A damaged volume is deleted all the same, and the period is recorded as incomplete.
  */
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #include "base/clock.h"
 #include "base/number.h"
@@ -16,191 +16,192 @@
 #include <assert.h>
 #include <errno.h>
 
-/* The journal keeps at least 1/ARCHIVE_SHARE of the size limit, however large the version stores
+/* The journal keeps at least 1/JOURNAL_SHARE of the size limit, however large the version stores
  * are. */
-#define ARCHIVE_SHARE 4
+#define JOURNAL_SHARE 4
 /* A version that was replaced within this time is never dropped to make room for another. */
 #define RECENT_MS 600000
 
 /* Returns the bytes that will remain beside the journal after a trim. The replaced versions shrink
  * with the journal, so they count only up to their usual size. */
-static uint64_t lasting_bytes(const struct past *past)
+static uint64_t lasting_bytes(const struct period *period)
 {
-    const uint64_t replaced = shelf_bytes(&past->replaced),
-                   usual = past->archive.options.bytes_max / 2;
-    return past->other_bytes + past_kept_bytes(past) + (replaced < usual ? replaced : usual);
+    const uint64_t replaced = version_store_bytes(&period->replaced),
+                   usual = period->journal.options.bytes_max / 2;
+    return period->other_bytes + period_kept_bytes(period) + (replaced < usual ? replaced : usual);
 }
 
 /* Does a step of compacting the stores of quiet keys and of authorship, unless they are being
  * copied. */
-static int sift(struct past *past, uint64_t now_ms, bool hurries)
+static int compact_stores(struct period *period, uint64_t now_ms, bool hurries)
 {
-    if (clock_now_ms() < past->copied_until_ms) {
+    if (clock_now_ms() < period->copied_until_ms) {
         return 0;
     }
-    past->origins.find = past->quiet.find;
-    past->origins.context = past->quiet.context;
-    const int error = quiet_sift(&past->quiet, now_ms, hurries);
+    period->authorship.find = period->quiet.find;
+    period->authorship.context = period->quiet.context;
+    const int error = quiet_compact(&period->quiet, now_ms, hurries);
     if (error != 0) {
         return error;
     }
-    return quiet_sift(&past->origins, now_ms, false);
+    return quiet_compact(&period->authorship, now_ms, false);
 }
 
 /* Saves the needed versions of the n oldest volumes, syncs them, and then deletes the volumes. The
  * last may only be cut. Damage costs versions, but does not keep a volume. */
-static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t oldest_ms)
+static int oldest_retire(struct period *period, size_t n, uint64_t now_ms, uint64_t oldest_ms)
 {
-    assert(n > 0 && n <= past->archive.n_volumes);
-    const struct volume *last = &past->archive.volumes[n - 1];
+    assert(n > 0 && n <= period->journal.n_volumes);
+    const struct volume *last = &period->journal.volumes[n - 1];
     struct volume rest;
-    const bool cuts = last->last_ms >= oldest_ms &&
-                      archive_cut_prepare(&past->archive, n - 1, lasting_bytes(past), &rest);
+    const bool cuts =
+        last->last_ms >= oldest_ms &&
+        volume_series_cut_prepare(&period->journal, n - 1, lasting_bytes(period), &rest);
     const uint64_t begin = cuts ? rest.tree.revision : last->last_revision;
     bool is_damaged = false;
     int error = 0;
     for (size_t i = 0; i < n - cuts; i++) {
-        past->archive.volumes[i].replaced_bytes = 0;
+        period->journal.volumes[i].replaced_bytes = 0;
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = sift(past, now_ms, true);
+        error = compact_stores(period, now_ms, true);
         if (error != 0) {
             break;
         }
-        error = past_retire(past, i, begin, oldest_ms);
+        error = period_retire(period, i, begin, oldest_ms);
         if (error == -EBADMSG) {
             is_damaged = true;
-            past->archive.loss_site = damage_site_take();
+            period->journal.loss_site = damage_site_take();
             error = 0;
         }
     }
-    past->archive.has_lost |= is_damaged;
+    period->journal.has_lost |= is_damaged;
     if (error != 0) {
         return error;
     }
     if (is_damaged) {
-        error = past_lack(past, past_end(past));
+        error = period_mark_incomplete(period, period_end(period));
         if (error != 0) {
             return error;
         }
     }
-    error = shelf_sync(&past->replaced, true);
+    error = version_store_sync(&period->replaced, true);
     if (error != 0) {
         return error;
     }
-    error = shelf_sync(past->origins.kept, false);
+    error = version_store_sync(period->authorship.kept, false);
     if (error != 0) {
         return error;
     }
-    error = past_sync(past);
+    error = period_sync(period);
     if (error != 0) {
         return error;
     }
     rest.replaced_bytes = last->replaced_bytes;
     if (cuts) {
-        error = archive_cut(&past->archive, n - 1, &rest);
+        error = volume_series_cut(&period->journal, n - 1, &rest);
     } else {
-        error = archive_remove_oldest(&past->archive, n);
+        error = volume_series_remove_oldest(&period->journal, n);
     }
     if (error != 0) {
         return error;
     }
-    return shelf_expire(&past->replaced, archive_begin(&past->archive));
+    return version_store_expire(&period->replaced, volume_series_begin(&period->journal));
 }
 
 /* Deletes the oldest volume. The loss is recorded last, because that write needs disk space. */
-int past_give_up_oldest(struct past *past)
+int period_give_up_oldest(struct period *period)
 {
-    int error = archive_remove_oldest(&past->archive, 1);
+    int error = volume_series_remove_oldest(&period->journal, 1);
     if (error != 0) {
         return error;
     }
-    error = shelf_expire(&past->replaced, archive_begin(&past->archive));
+    error = version_store_expire(&period->replaced, volume_series_begin(&period->journal));
     if (error != 0) {
         return error;
     }
-    return past_lack(past, past_end(past));
+    return period_mark_incomplete(period, period_end(period));
 }
 
 /* Frees disk space without copying anything. Drops only one kind of store or one volume, because
  * the shortage may be brief. */
-static int space_make(struct past *past)
+static int space_make(struct period *period)
 {
-    struct archive *archive = &past->archive;
-    if (quiet_bytes(&past->origins) > 0) {
-        return quiet_expire(&past->origins, UINT64_MAX);
+    struct volume_series *journal = &period->journal;
+    if (quiet_bytes(&period->authorship) > 0) {
+        return quiet_expire(&period->authorship, UINT64_MAX);
     }
-    if (quiet_bytes(&past->quiet) > 0) {
-        return quiet_expire(&past->quiet, UINT64_MAX);
+    if (quiet_bytes(&period->quiet) > 0) {
+        return quiet_expire(&period->quiet, UINT64_MAX);
     }
-    if (archive->n_volumes == 0) {
-        const struct history_place place = archive->writer.place;
-        return past_restart(past, &place);
+    if (journal->n_volumes == 0) {
+        const struct history_place place = journal->writer.place;
+        return period_restart(period, &place);
     }
-    return past_give_up_oldest(past);
+    return period_give_up_oldest(period);
 }
 
 /* Returns how many of the journal's finished volumes exceed the limits. */
-static size_t surplus(const struct past *past, uint64_t oldest_ms)
+static size_t surplus(const struct period *period, uint64_t oldest_ms)
 {
-    const uint64_t bytes_max = past->archive.options.bytes_max;
-    const uint64_t shelves =
-        number_least(shelf_bytes(&past->replaced) + past_kept_bytes(past) + past->engine_bytes,
-                     bytes_max - bytes_max / ARCHIVE_SHARE);
-    return archive_surplus(&past->archive, oldest_ms, past->other_bytes + shelves);
+    const uint64_t bytes_max = period->journal.options.bytes_max;
+    const uint64_t stores = number_least(version_store_bytes(&period->replaced) +
+                                             period_kept_bytes(period) + period->engine_bytes,
+                                         bytes_max - bytes_max / JOURNAL_SHARE);
+    return volume_series_surplus(&period->journal, oldest_ms, period->other_bytes + stores);
 }
 
 /* Returns how many volumes to retire together. A version that is replaced within the batch need not
  * be copied. */
-static size_t batch(const struct past *past, uint64_t oldest_ms, uint64_t horizon)
+static size_t batch(const struct period *period, uint64_t oldest_ms, uint64_t report_limit)
 {
-    const struct archive *archive = &past->archive;
-    size_t n = archive_surplus(archive, oldest_ms, lasting_bytes(past));
-    while (n > 1 && archive->volumes[n - 1].last_revision > horizon) {
+    const struct volume_series *journal = &period->journal;
+    size_t n = volume_series_surplus(journal, oldest_ms, lasting_bytes(period));
+    while (n > 1 && journal->volumes[n - 1].last_revision > report_limit) {
         n--;
     }
     return n > 1 ? n : 1;
 }
 
-int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted)
+int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit, uint64_t *ret_wanted)
 {
-    struct archive *archive = &past->archive;
-    const struct archive_options *options = &archive->options;
+    struct volume_series *journal = &period->journal;
+    const struct volume_series_options *options = &journal->options;
     const uint64_t oldest_ms = now_ms > options->age_ms_max ? now_ms - options->age_ms_max : 0;
     *ret_wanted = 0;
-    if (now_ms >= past->aging_ms + RECENT_MS) {
-        past->aged = past->aging;
-        past->aging = past_end(past);
-        past->aging_ms = now_ms;
+    if (now_ms >= period->aging_ms + RECENT_MS) {
+        period->aged = period->aging;
+        period->aging = period_end(period);
+        period->aging_ms = now_ms;
     }
-    int error = quiet_expire(&past->quiet, oldest_ms);
-    const struct archive_room room = archive_room(archive);
+    int error = quiet_expire(&period->quiet, oldest_ms);
+    const struct volume_series_disk_room room = volume_series_disk_room(journal);
     if (error != 0) {
         return error;
     }
-    if (room.is_short && past_bytes(past) > past->least_bytes) {
-        return space_make(past);
+    if (room.is_short && period_bytes(period) > period->least_bytes) {
+        return space_make(period);
     }
     if (room.is_short && room.bytes == 0) {
         return -ENOSPC;
     }
-    error = sift(past, now_ms, false);
+    error = compact_stores(period, now_ms, false);
     if (error != 0) {
         return error;
     }
-    if (archive_is_aged(archive, now_ms)) {
-        error = archive_finish(archive);
+    if (volume_series_is_aged(journal, now_ms)) {
+        error = volume_series_finish(journal);
     }
-    for (size_t n; error == 0 && (n = surplus(past, oldest_ms)) > 0;) {
-        if (archive->volumes[0].last_revision > horizon) {
-            *ret_wanted = archive->volumes[n - 1].last_revision;
+    for (size_t n; error == 0 && (n = surplus(period, oldest_ms)) > 0;) {
+        if (journal->volumes[0].last_revision > report_limit) {
+            *ret_wanted = journal->volumes[n - 1].last_revision;
             break;
         }
-        error = oldest_retire(past, batch(past, oldest_ms, horizon), now_ms, oldest_ms);
+        error = oldest_retire(period, batch(period, oldest_ms, report_limit), now_ms, oldest_ms);
         if (error != 0) {
             return error;
         }
-        error = sift(past, now_ms, false);
+        error = compact_stores(period, now_ms, false);
     }
     return error;
 }

@@ -12,9 +12,9 @@
  */
 #include "base/clock.h"
 #include "base/number.h"
-#include "cluster/history/eras.h"
 #include "cluster/history/history_private.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/number_file.h"
+#include "cluster/history/period_list.h"
 #include "runtime/expiry_time.h"
 #include "runtime/log.h"
 #include "tiers/replaced.h"
@@ -78,15 +78,15 @@ void history_files_close(struct history *history)
     if (history->copy.import.is_open) {
         (void)history_import_drop(&history->copy.import, history->options.directory);
     }
-    eras_close(&history->past);
+    period_list_close(&history->period);
     log_reader_close(history->intake.log_reader);
     history->intake.log_reader = NULL;
-    history->intake.offer = (struct news){0};
+    history->intake.offer = (struct log_offer){0};
 }
 
 /* Publishes the first unsynced entry. Wakes the log's owner once there is none, because a flush may
  * be waiting. */
-static void unsynced_tell(struct history *history)
+static void publish_unsynced(struct history *history)
 {
     if (atomic_exchange(&history->sync.published_index, history->sync.unsynced_index) != 0 &&
         history->sync.unsynced_index == 0) {
@@ -95,7 +95,7 @@ static void unsynced_tell(struct history *history)
 }
 
 /* Publishes or withdraws the request for members' copies of damaged entries. */
-static void holes_tell(struct history *history)
+static void publish_holes(struct history *history)
 {
     const struct patches *patches = &history->erase.state.patches;
     const bool are_wanted = patches->state == PATCHES_WANTED;
@@ -113,37 +113,38 @@ static void holes_tell(struct history *history)
 
 static int damage_survey(struct history *history)
 {
-    struct healing *healing = &history->check.healing;
-    const uint64_t n_losses = healing->n_losses;
-    const int error = healing_survey(healing, &history->past, clock_now_ms());
-    if (healing->n_losses > n_losses) {
+    struct history_repair *repair = &history->check.repair;
+    const uint64_t n_losses = repair->n_losses;
+    const int error = history_repair_survey(repair, &history->period, clock_now_ms());
+    if (repair->n_losses > n_losses) {
         /* Restart running exports: the loss may have renumbered stored versions. */
         history->copy.export_id++;
-        history->upkeep.logged_incomplete_upto = history->past.lacks;
+        history->upkeep.logged_incomplete_upto = history->period.incomplete_upto;
     }
-    atomic_store(&history->status.damaged_files, healing->n_volumes + healing->n_losses);
-    atomic_store(&history->status.damages_total, healing->damages_total);
+    atomic_store(&history->status.damaged_files, repair->n_volumes + repair->n_losses);
+    atomic_store(&history->status.damages_total, repair->damages_total);
     atomic_store(&history->status.scrubbed_bytes_total, history->check.scrub.bytes_total);
-    atomic_store(&history->status.wants_copy, healing->wants_copy);
-    holes_tell(history);
+    atomic_store(&history->status.wants_copy, repair->wants_copy);
+    publish_holes(history);
     return error;
 }
 
 /* Reads the size of the engine's kept versions, and records those that it has dropped as lost. */
 static int engine_follow(struct history *history)
 {
-    struct past *past = &history->past;
+    struct period *period = &history->period;
     struct tiers_kept_status kept;
     tiers_kept_count(history->options.tiers, &kept);
-    past->engine_bytes = kept.bytes;
-    past->n_lost += kept.lost_until > archive_begin(&past->archive)
-                        ? kept.n_lost - history->upkeep.n_engine_losses
-                        : 0;
+    period->engine_bytes = kept.bytes;
+    period->n_lost += kept.lost_until > volume_series_begin(&period->journal)
+                          ? kept.n_lost - history->upkeep.n_engine_losses
+                          : 0;
     history->upkeep.n_engine_losses = kept.n_lost;
-    return past_lack(past, kept.lost_until);
+    return period_mark_incomplete(period, kept.lost_until);
 }
 
-/* Records the damage, the engine's losses and the list of files, after a step that has succeeded. */
+/* Records the damage, the engine's losses and the list of files, after a step that has succeeded.
+ */
 static int accounts_update(struct history *history)
 {
     int error = damage_survey(history);
@@ -157,7 +158,7 @@ static int accounts_update(struct history *history)
     if (!atomic_load(&history->has_inventory)) {
         return 0;
     }
-    return inventory_store(&history->inventory, &history->past);
+    return inventory_store(&history->inventory, &history->period);
 }
 
 static void failure_log(const struct history *history, int error)
@@ -177,24 +178,24 @@ static void failure_log(const struct history *history, int error)
 
 /* Ends a job's step with its result. On success, publishes the history's status. On failure, closes
  * the files until a retry, which goes on from the stored entries if the log still has the rest. */
-void history_settle(struct history *history, int error)
+void history_step_end(struct history *history, int error)
 {
     if (error == 0) {
         error = accounts_update(history);
     }
     if (error == 0) {
-        atomic_store(&history->sync.durable_index, history->past.archive.writer.synced);
-        atomic_store(&history->status.bytes, eras_bytes(&history->past));
-        atomic_store(&history->status.oldest, past_oldest(&history->past));
-        atomic_store(&history->status.oldest_ms, past_oldest_ms(&history->past));
+        atomic_store(&history->sync.durable_index, history->period.journal.writer.synced);
+        atomic_store(&history->status.bytes, period_list_bytes(&history->period));
+        atomic_store(&history->status.oldest, period_oldest(&history->period));
+        atomic_store(&history->status.oldest_ms, period_oldest_ms(&history->period));
         atomic_store(&history->status.erased, history->erase.state.done);
         atomic_store(&history->status.failing, false);
         atomic_store(&history->failure.releases_flushes, false);
-        if (history->past.archive.writer.synced >= history->past.archive.writer.place.index) {
+        if (history->period.journal.writer.synced >= history->period.journal.writer.place.index) {
             history->sync.unsynced_index = 0;
             outcome_queue_clear(&history->sync.outcomes);
         }
-        unsynced_tell(history);
+        publish_unsynced(history);
         return;
     }
     if (history->failure.error != error) {
@@ -216,33 +217,35 @@ void history_settle(struct history *history, int error)
     atomic_store(&history->failure.releases_flushes,
                  lasts || (error == -ENOSPC && history->upkeep.shares_disk));
     atomic_store(&history->status.failing, true);
-    unsynced_tell(history);
+    publish_unsynced(history);
     history->failure.retry_at_ms = now + (lasts && error != -ENOSPC ? RETRY_MS : RETRY_SOON_MS);
     history_files_close(history);
 }
 
-int history_all_forget(struct history *history, const struct history_place *place)
+int history_start_over(struct history *history, const struct history_place *place)
 {
-    const int error = eras_restart(&history->past, place);
+    const int error = period_list_restart(&history->period, place);
     if (error != 0) {
         return error;
     }
-    return erasing_restart(&history->erase.state, &history->past);
+    return erasing_restart(&history->erase.state, &history->period);
 }
 
-int history_wanted_note(struct history *history, uint64_t revision)
+int history_wanted_store(struct history *history, uint64_t revision)
 {
     if (atomic_exchange(&history->copy.wanted_revision, revision) != revision) {
-        return note_write(history->options.directory, NOTE_WANTED, revision);
+        return number_file_write(history->options.directory, NUMBER_FILE_WANTED, revision);
     }
     return 0;
 }
 
-/* The time by which versions age. A wall clock may be far ahead, so the cluster's time limits it. The state learns
- * that time from the log, and after a crash perhaps only later. Until then the newest change stands in for it. */
+/* The time by which versions age. A wall clock may be far ahead, so the cluster's time limits it.
+ * The state learns that time from the log, and after a crash perhaps only later. Until then the
+ * newest change stands in for it. */
 static uint64_t aging_ms(const struct history *history)
 {
-    const uint64_t wall_ms = clock_wall_ms(), end_ms = archive_end_ms(&history->past.archive);
+    const uint64_t wall_ms = clock_wall_ms(),
+                   end_ms = volume_series_end_ms(&history->period.journal);
     if (expiry_time_at_most(UINT64_MAX) != UINT64_MAX || end_ms == 0) {
         return expiry_time_at_most(wall_ms);
     }
@@ -250,79 +253,79 @@ static uint64_t aging_ms(const struct history *history)
     return wall_ms < reached_ms ? wall_ms : reached_ms;
 }
 
-void history_horizon_raise(struct history *history, uint64_t revision)
+void history_report_limit_raise(struct history *history, uint64_t revision)
 {
-    uint64_t horizon = atomic_load(&history->upkeep.report_limit);
-    while (horizon < revision &&
-           !atomic_compare_exchange_weak(&history->upkeep.report_limit, &horizon, revision)) {
+    uint64_t report_limit = atomic_load(&history->upkeep.report_limit);
+    while (report_limit < revision &&
+           !atomic_compare_exchange_weak(&history->upkeep.report_limit, &report_limit, revision)) {
     }
 }
 
 /* Raises the report limit if a volume beyond it was deleted early. The entries applied so far have
  * not reported that volume's versions, so the history is recorded as incomplete up to now. */
-int history_horizon_follow(struct history *history)
+int history_report_limit_follow(struct history *history)
 {
-    const uint64_t begin = archive_begin(&history->past.archive);
+    const uint64_t begin = volume_series_begin(&history->period.journal);
     struct tiers_position applied;
     if (begin <= atomic_load(&history->upkeep.report_limit)) {
         return 0;
     }
-    history_horizon_raise(history, begin);
+    history_report_limit_raise(history, begin);
     tiers_position_applied(history->options.tiers, &applied);
-    return past_lack(&history->past, applied.revision);
+    return period_mark_incomplete(&history->period, applied.revision);
 }
 
-bool history_raise_is_agreed(const struct history *history)
+bool history_pending_limit_holds(const struct history *history)
 {
     return history->upkeep.pending_limit != 0 &&
-           history->past.archive.writer.place.index >= history->upkeep.pending_index;
+           history->period.journal.writer.place.index >= history->upkeep.pending_index;
 }
 
 static bool shares_disk(const struct history *history)
 {
     struct stat own, log;
-    return fstat(history->past.archive.folder, &own) == 0 &&
+    return fstat(history->period.journal.folder, &own) == 0 &&
            stat(history->options.log_directory, &log) == 0 && own.st_dev == log.st_dev;
 }
 
 /* Warns of lost replaced versions, at most once in RETRY_MS. Trims call this again and again, so
  * every loss is counted in some line. */
-static void losses_tell(struct history *history)
+static void log_losses(struct history *history)
 {
-    if ((history->past.n_lost > 0 ||
-         history->past.lacks > history->upkeep.logged_incomplete_upto) &&
+    if ((history->period.n_lost > 0 ||
+         history->period.incomplete_upto > history->upkeep.logged_incomplete_upto) &&
         clock_now_ms() >= history->upkeep.warn_at_ms) {
         log_warning("the history lacks replaced versions: they were too many, or a disk is "
                     "full or fails",
-                    LOG_U64("versions", history->past.n_lost),
-                    LOG_U64("oldest", past_oldest(&history->past)));
+                    LOG_U64("versions", history->period.n_lost),
+                    LOG_U64("oldest", period_oldest(&history->period)));
         history->upkeep.warn_at_ms = clock_now_ms() + RETRY_MS;
-        history->upkeep.logged_incomplete_upto = history->past.lacks;
-        history->past.n_lost = 0;
+        history->upkeep.logged_incomplete_upto = history->period.incomplete_upto;
+        history->period.n_lost = 0;
     }
 }
 
 /* Records at a stop up to which revision the engine keeps versions. If they are gone at the next
  * opening, records their loss: a state from another node lacks them. */
-int history_kept_note(struct history *history, bool stops)
+int history_kept_record(struct history *history, bool stops)
 {
     const char *directory = history->options.directory;
     struct tiers_kept_status kept;
     uint64_t noted = 0;
     tiers_kept_count(history->options.tiers, &kept);
-    int error = note_read(directory, NOTE_KEPT, past_end(&history->past), &noted);
+    int error = number_file_read(directory, NUMBER_FILE_KEPT, period_end(&history->period), &noted);
     if (error != 0) {
         return error;
     }
     if (kept.n == 0) {
-        error = past_lack(&history->past, noted);
+        error = period_mark_incomplete(&history->period, noted);
     }
     if (error != 0) {
         return error;
     }
     const uint64_t until = stops && kept.n > 0 ? kept.until_max : 0;
     if (until != noted) {
-        return note_write(directory, NOTE_KEPT, until);
+        return number_file_write(directory, NUMBER_FILE_KEPT, until);
     }
     return 0;
 }
@@ -332,17 +335,17 @@ static void shortage_note(struct history *history)
 {
     if (history->upkeep.shortage_ms == 0 ||
         clock_now_ms() - history->upkeep.shortage_ms > OWN_DISK_CALM_MS) {
-        history->upkeep.bytes_at_shortage = eras_bytes(&history->past);
+        history->upkeep.bytes_at_shortage = period_list_bytes(&history->period);
         log_warning("the history's disk is short of space: old versions go before their time",
                     LOG_TEXT("directory", history->options.directory),
-                    LOG_U64("oldest", past_oldest(&history->past)));
+                    LOG_U64("oldest", period_oldest(&history->period)));
     }
     history->upkeep.shortage_ms = clock_now_ms();
-    history->past.least_bytes =
+    history->period.least_bytes =
         !history->upkeep.shares_disk &&
-                history->upkeep.bytes_at_shortage > OWN_DISK_YIELD_BYTES + PAST_LEAST_BYTES
+                history->upkeep.bytes_at_shortage > OWN_DISK_YIELD_BYTES + PERIOD_LEAST_BYTES
             ? history->upkeep.bytes_at_shortage - OWN_DISK_YIELD_BYTES
-            : PAST_LEAST_BYTES;
+            : PERIOD_LEAST_BYTES;
 }
 
 /* Deletes what exceeds the limits, as far as the report limit allows. Raises that limit if more
@@ -350,20 +353,20 @@ static void shortage_note(struct history *history)
 int history_trim(struct history *history)
 {
     uint64_t wanted = 0;
-    if (history_raise_is_agreed(history)) {
+    if (history_pending_limit_holds(history)) {
         history->upkeep.confirmed_limit = history->upkeep.pending_limit;
         history->upkeep.pending_limit = 0;
     }
     values_close(history);
     history->upkeep.n_uncached_keys = 0;
     history->upkeep.trim_at_ms = clock_now_ms() + TRIM_MS;
-    history->past.archive.reusable_bytes =
+    history->period.journal.reusable_bytes =
         history->upkeep.shares_disk ? tiers_reusable_bytes(history->options.tiers, TIERS_TIER_WARM)
                                     : 0;
-    history->past.quiet.find = key_find;
-    history->past.quiet.context = history;
-    losses_tell(history);
-    const struct archive_room room = archive_room(&history->past.archive);
+    history->period.quiet.find = key_find;
+    history->period.quiet.context = history;
+    log_losses(history);
+    const struct volume_series_disk_room room = volume_series_disk_room(&history->period.journal);
     if (room.is_short) {
         shortage_note(history);
     }
@@ -374,18 +377,18 @@ int history_trim(struct history *history)
      * failure. */
     int error = 0;
     if (history->sync.unsynced_index != 0 && room.bytes == 0) {
-        error = archive_sync(&history->past.archive);
+        error = volume_series_sync(&history->period.journal);
     }
     if (error == 0) {
-        error =
-            eras_trim(&history->past, aging_ms(history), history->upkeep.confirmed_limit, &wanted);
+        error = period_list_trim(&history->period, aging_ms(history),
+                                 history->upkeep.confirmed_limit, &wanted);
     }
-    history->upkeep.bytes_after_trim = past_bytes(&history->past);
-    const int followed = history_horizon_follow(history);
+    history->upkeep.bytes_after_trim = period_bytes(&history->period);
+    const int followed = history_report_limit_follow(history);
     if (error == 0) {
         error = followed;
     }
-    history_horizon_raise(history, wanted);
+    history_report_limit_raise(history, wanted);
     if (wanted != 0 && history->upkeep.pending_limit == 0) {
         history->upkeep.pending_limit = wanted;
         history->upkeep.pending_index = atomic_load(&history->intake.applying_index);
@@ -397,9 +400,10 @@ int history_trim(struct history *history)
  * the present one without a beginning. */
 const struct history_place *history_end_of(const struct history *history)
 {
-    const struct past *past = &history->past;
-    return &(past->archive.writer.place.index == 0 && past->older != NULL ? past->older : past)
-                ->archive.writer.place;
+    const struct period *period = &history->period;
+    return &(period->journal.writer.place.index == 0 && period->older != NULL ? period->older
+                                                                              : period)
+                ->journal.writer.place;
 }
 
 bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint64_t id_before)
@@ -410,15 +414,15 @@ bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint
 }
 
 /* Opens the periods, deletes a partly received copy, and reads the stored numbers. */
-static int stored_state_load(struct history *history, const struct archive_options *options,
+static int stored_state_load(struct history *history, const struct volume_series_options *options,
                              uint64_t *ret_wanted)
 {
-    int error = healing_open(&history->check.healing, &history->past, options);
-    history->past.tiers = history->options.tiers;
+    int error = history_repair_open(&history->check.repair, &history->period, options);
+    history->period.tiers = history->options.tiers;
     if (error != 0) {
         return error;
     }
-    error = history_kept_note(history, false);
+    error = history_kept_record(history, false);
     if (error != 0) {
         return error;
     }
@@ -426,11 +430,11 @@ static int stored_state_load(struct history *history, const struct archive_optio
     if (error != 0) {
         return error;
     }
-    error = erasing_open(&history->erase.state, &history->past);
+    error = erasing_open(&history->erase.state, &history->period);
     if (error != 0) {
         return error;
     }
-    return note_read(options->directory, NOTE_WANTED, 0, ret_wanted);
+    return number_file_read(options->directory, NUMBER_FILE_WANTED, 0, ret_wanted);
 }
 
 /* Opens the log, deletes another cluster's history, sets the first report limit, and trims. */
@@ -444,13 +448,13 @@ static int intake_prepare(struct history *history)
     }
     if (history_is_foreign(history, options->cluster_id, options->cluster_id_before)) {
         /* Start at index 0. The log's owner will say where to begin. */
-        error = history_all_forget(history, &(struct history_place){0});
+        error = history_start_over(history, &(struct history_place){0});
         if (error != 0) {
             return error;
         }
     }
     if (atomic_load(&history->upkeep.report_limit) == UINT64_MAX) {
-        const uint64_t begin = archive_begin(&history->past.archive);
+        const uint64_t begin = volume_series_begin(&history->period.journal);
         history->upkeep.pending_limit = 0;
         history->upkeep.confirmed_limit = number_least(history->upkeep.confirmed_limit, begin);
         atomic_store(&history->upkeep.report_limit, begin);
@@ -462,26 +466,26 @@ static int intake_prepare(struct history *history)
 void history_files_open(struct history *history)
 {
     const struct history_options *options = &history->options;
-    const struct archive_options archive_options = {.directory = options->directory,
-                                                    .bytes_max = options->bytes_max,
-                                                    .age_ms_max = options->age_ms_max,
-                                                    .free_bytes_min = options->free_bytes_min,
-                                                    .log_free_bytes_min =
-                                                        options->log_free_bytes_min,
-                                                    .command_type = options->command_type,
-                                                    .erasures = &history->erase.state.waiting,
-                                                    .inventory = &history->inventory};
+    const struct volume_series_options volume_series_options = {
+        .directory = options->directory,
+        .bytes_max = options->bytes_max,
+        .age_ms_max = options->age_ms_max,
+        .free_bytes_min = options->free_bytes_min,
+        .log_free_bytes_min = options->log_free_bytes_min,
+        .command_type = options->command_type,
+        .erasures = &history->erase.state.waiting,
+        .inventory = &history->inventory};
     uint64_t wanted = 0;
     /* Drop entries that were offered while the files were closed. */
-    history->intake.offer = (struct news){0};
-    int error = stored_state_load(history, &archive_options, &wanted);
+    history->intake.offer = (struct log_offer){0};
+    int error = stored_state_load(history, &volume_series_options, &wanted);
     atomic_store(&history->copy.wanted_revision, wanted);
     history->copy.export_id = clock_wall_ms() ^ clock_now_ns() << 20;
-    history->upkeep.logged_incomplete_upto = history->past.lacks;
+    history->upkeep.logged_incomplete_upto = history->period.incomplete_upto;
     history->upkeep.shares_disk = shares_disk(history);
     if (!history->upkeep.shares_disk) {
-        history->past.archive.options.free_bytes_min = OWN_DISK_FREE_BYTES;
-        history->past.archive.options.log_free_bytes_min = 0;
+        history->period.journal.options.free_bytes_min = OWN_DISK_FREE_BYTES;
+        history->period.journal.options.log_free_bytes_min = 0;
     }
     if (error == 0) {
         error = intake_prepare(history);
@@ -490,5 +494,5 @@ void history_files_open(struct history *history)
         log_info("history written again", LOG_TEXT("directory", options->directory));
     }
     history->failure.error = error == 0 ? 0 : history->failure.error;
-    history_settle(history, error);
+    history_step_end(history, error);
 }

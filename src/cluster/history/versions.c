@@ -2,7 +2,7 @@
  * thread. */
 #include "base/array.h"
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 #define SKIPPED_BYTES_MAX (64u << 20)
 
 /* Appends a version to the answer. Returns 1 if the answer is full. */
-static int version_add(void *context, const struct archive_change *change)
+static int version_add(void *context, const struct stored_change *change)
 {
     struct history_query *query = context;
     struct history_versions *found = &query->versions;
@@ -52,33 +52,33 @@ static int version_add(void *context, const struct archive_change *change)
                                         .claims = change->entry.put.claims,
                                         .value_len = op->value_len,
                                         .value = value};
-    history_origin_copy(&change->entry, &version->origin);
+    history_authorship_copy(&change->entry, &version->authorship);
     return 0;
 }
 
-int history_versions_find(struct past *past, struct history_query *query)
+int history_versions_find(struct period *period, struct history_query *query)
 {
-    query->versions.oldest = past_oldest(past);
-    query->versions.oldest_ms = past_oldest_ms(past);
-    const int error = past_versions(past, query->key, query->key_len, query->before, query->gaps,
-                                    version_add, query);
+    query->versions.oldest = period_oldest(period);
+    query->versions.oldest_ms = period_oldest_ms(period);
+    const int error = period_versions(period, query->key, query->key_len, query->before,
+                                      query->gaps, version_add, query);
     if (volume_is_damage(error) && query->versions.n > 0) {
         /* Return the versions before the damage; only the next page fails. */
         query->versions.more = true;
     } else if (error < 0) {
         return error;
     }
-    if (error == PAST_LOST && query->versions.n == 0 && query->versions.oldest <= query->before) {
+    if (error == PERIOD_LOST && query->versions.n == 0 && query->versions.oldest <= query->before) {
         /* Report the revision as too old, or the key would count as absent. */
         query->versions.oldest = query->before + 1;
         query->versions.oldest_ms = 0;
     }
-    if (error == PAST_ERASED && query->versions.oldest <= past_erased(past)) {
-        query->versions.oldest = past_erased(past) + 1;
+    if (error == PERIOD_ERASED && query->versions.oldest <= period_erased(period)) {
+        query->versions.oldest = period_erased(period) + 1;
         query->versions.oldest_ms = 0;
     }
     if (query->gaps) {
-        return history_origins_add(past, query);
+        return history_authorship_add(period, query);
     }
     return 0;
 }

@@ -6,7 +6,7 @@
 #include "tiers/tiers.h"
 
 /* Who has made a change, and why. Each text may be empty. */
-struct history_origin {
+struct history_authorship {
     char author[64], note[200]; /* Given by the client, and not verified */
     char user[128];             /* Authenticated by the node that took the write */
     size_t author_len, note_len, user_len;
@@ -20,7 +20,7 @@ struct history_version {
     uint64_t created, version; /* The key's create revision and version; 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
-    struct history_origin origin;
+    struct history_authorship authorship;
     size_t value_len;
     void *value; /* From malloc. NULL: no values were asked for */
 };
@@ -35,7 +35,8 @@ struct history_versions {
     /* Only with history_query.gaps: the revision, time and authorship of a later version, which the
      * engine may have. Revision 0: there is none. */
     struct history_version later;
-    /* Only with history_query.asks_engine: the revision of the key's present version. 0: absent, or not known */
+    /* Only with history_query.asks_engine: the revision of the key's present version. 0: absent, or
+     * not known */
     uint64_t present;
 };
 

@@ -27,7 +27,7 @@
 /* The size of the first read for an entry. */
 #define ENTRY_BYTES (64u << 10)
 /* How many blocks at the end of a damaged volume are searched for its index. */
-#define DIRECTORY_LOOKS 16
+#define INDEX_SEARCH_BLOCKS 16
 
 /* ---- The last block ---- */
 
@@ -111,7 +111,7 @@ int volume_open(int folder, uint64_t number, struct volume *ret_volume)
     return 0;
 }
 
-int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *ret_index)
+int volume_header_read(int folder, const char *name, uint64_t number, uint64_t *ret_index)
 {
     unsigned char first[VOLUME_FIRST + 1];
     struct log_origin origin;
@@ -128,11 +128,11 @@ int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *
 
 /* Looks for a valid index block near the file's end; a volume that was never finished has none.
  * Returns 0, -EBADMSG if there is none, or the error of a read. */
-static int directory_find(int fd, uint64_t number, uint64_t blocks)
+static int find_index_block(int fd, uint64_t number, uint64_t blocks)
 {
     unsigned char block[BLOCK_BYTES];
     int result = -EBADMSG;
-    for (uint64_t i = 1; i < blocks && i <= DIRECTORY_LOOKS && result != 0; i++) {
+    for (uint64_t i = 1; i < blocks && i <= INDEX_SEARCH_BLOCKS && result != 0; i++) {
         const int error = block_read(fd, number, blocks - i, block);
         result = error != -EBADMSG ? error : result;
     }
@@ -153,7 +153,7 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
     if (n < 0) {
         return -errno;
     }
-    const int error = directory_find(fd, number, (uint64_t)bytes / BLOCK_BYTES);
+    const int error = find_index_block(fd, number, (uint64_t)bytes / BLOCK_BYTES);
     if (error != 0) {
         return error;
     }
@@ -180,7 +180,7 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
                                   .tree.revision = little_endian_get(origin.contents, 8),
                                   .filter_blocks = 1,
                                   .unsaved_offset = UINT64_MAX,
-                                  .sweep = VOLUME_SUSPECT,
+                                  .rewrite = VOLUME_QUEUED,
                                   .health = VOLUME_DAMAGED};
     return 0;
 }
@@ -368,7 +368,7 @@ static uint64_t revision_before(const struct entry_reader *reader)
 
 /* Tries each multiple of 8 as the start of an entry. In the journal, accepts only an entry with an
  * outcome, because nothing else tells its revision. */
-int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_shelf,
+int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_version_store,
                     uint64_t *position, uint64_t *ret_revision)
 {
     unsigned char bytes[BLOCK_BYTES + LOG_HEADER_BYTES];
@@ -383,19 +383,19 @@ int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bo
             }
             const int error = entry_load(reader, volume, at + i);
             if (volume_is_damage(error) ||
-                (error == 0 && !is_shelf && reader->stored_outcome.bytes == 0)) {
+                (error == 0 && !is_version_store && reader->stored_outcome.bytes == 0)) {
                 continue;
             }
             *position = at + i;
             *ret_revision = 0;
-            if (error == 0 && !is_shelf) {
+            if (error == 0 && !is_version_store) {
                 *ret_revision = revision_before(reader);
             }
             return error;
         }
     }
     *position = volume->entries_end;
-    *ret_revision = is_shelf ? 0 : volume->last_revision;
+    *ret_revision = is_version_store ? 0 : volume->last_revision;
     return 0;
 }
 

@@ -50,18 +50,18 @@ struct volume {
     const unsigned char *unsaved; /* The bytes from unsaved_offset on, which are still in memory */
     uint64_t unsaved_offset;
     /* Whether the volume is queued for a rewrite: see erasing.h. */
-    enum { VOLUME_CLEAN, VOLUME_SUSPECT, VOLUME_SWEEPING } sweep;
+    enum { VOLUME_CLEAN, VOLUME_QUEUED, VOLUME_REWRITING } rewrite;
 
     /* One starting point for each equal part of a finished volume's entries. search.c computes them
      * on demand. Not stored. */
     bool has_starts;
     struct volume_start starts[VOLUME_STARTS];
 
-    /* The state of the volume's repair (healing.h). None of these fields is stored. */
+    /* The state of the volume's repair (repair.h). None of these fields is stored. */
     enum { VOLUME_SOUND, VOLUME_DOUBTED, VOLUME_DAMAGED, VOLUME_LOST } health;
-    bool is_told;    /* The damage was logged and counted */
-    bool is_patched; /* The current patches (patches.h) are for this volume */
-    uint64_t lost;   /* The last damaged revision that no member could supply; or 0 */
+    bool is_reported; /* The damage was logged and counted */
+    bool is_patched;  /* The current patches (patches.h) are for this volume */
+    uint64_t lost;    /* The last damaged revision that no member could supply; or 0 */
     /* 1 + the scrubber's offset; 0: the volume is not queued for scrubbing. */
     uint64_t scrub_offset;
     struct damage_site damage_site; /* The check that has found the damage, for the log */
@@ -97,8 +97,8 @@ static inline int volume_doubt(struct volume *volume, int error)
 #define VOLUME_NAME   "%016llu" VOLUME_SUFFIX
 /* Names of drafts that will replace a volume: a copy of its end, and a copy without erased values
  * or damage. */
-#define VOLUME_DRAFT "draft" VOLUME_SUFFIX
-#define VOLUME_SWEPT "swept" VOLUME_SUFFIX
+#define VOLUME_DRAFT         "draft" VOLUME_SUFFIX
+#define VOLUME_REWRITE_DRAFT "swept" VOLUME_SUFFIX
 /* The offset of a volume's first entry. */
 #define VOLUME_FIRST BLOCK_BYTES
 
@@ -111,7 +111,7 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
                         struct volume *ret_volume);
 /* Reads the log index before the first entry from the header of the file `name`. Returns -EBADMSG
  * if that is no header of volume `number`. */
-int volume_origin_read(int folder, const char *name, uint64_t number, uint64_t *ret_index);
+int volume_header_read(int folder, const char *name, uint64_t number, uint64_t *ret_index);
 /* Writes the last block, and syncs the file. 0 or a negative errno number. */
 int volume_seal(const struct volume *volume, struct block_writer *writer);
 
@@ -157,9 +157,9 @@ static inline uint64_t entry_revision(const struct entry_reader *reader, uint64_
 }
 
 /* Advances *position from a damaged entry to the next sound one, or to the end. Sets *ret_revision
- * to the last revision before the new position, or to 0 in a version store (shelf.h). Returns 0 or
- * a negative errno number. */
-int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_shelf,
+ * to the last revision before the new position, or to 0 in a version store (version_store.h).
+ * Returns 0 or a negative errno number. */
+int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_version_store,
                     uint64_t *position, uint64_t *ret_revision);
 
 struct entry_change {

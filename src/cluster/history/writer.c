@@ -117,7 +117,7 @@ static int save(struct writer *writer, bool all)
 
 /* Updates the cluster's id if the command sets it. The id tells which cluster a history belongs to.
  */
-static void cluster_follow(struct history_place *place, const struct outline_item *item)
+static void track_cluster_id(struct history_place *place, const struct outline_item *item)
 {
     uint64_t id = item->type != COMMAND_WRITE ? command_id_decode(item->key) : 0;
     if (item->type == COMMAND_CLUSTER_INIT && place->cluster_id == 0) {
@@ -130,8 +130,8 @@ static void cluster_follow(struct history_place *place, const struct outline_ite
 
 /* Adds a row for each key of an entry that has only plain puts. Each command takes the next
  * revision. */
-static int puts_follow(struct rows *rows, const struct outline *outline, uint64_t before,
-                       uint64_t position)
+static int index_puts(struct rows *rows, const struct outline *outline, uint64_t before,
+                      uint64_t position)
 {
     int error = 0;
     for (const struct outline_item *item = NULL;
@@ -151,7 +151,7 @@ static bool is_out_of_memory(int error)
     return error == TIERS_NO_MEMORY || error == -ENOMEM;
 }
 
-static int outcome_follow(struct rows *rows, struct outcome_reader outcome, uint64_t position)
+static int index_outcome(struct rows *rows, struct outcome_reader outcome, uint64_t position)
 {
     struct outcome_change change;
     int error = 0;
@@ -175,13 +175,13 @@ int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct
         if (reader->is_puts) {
             return DAMAGE_FOUND(-EBADMSG);
         }
-        return outcome_follow(rows, reader->outcome, reader->position);
+        return index_outcome(rows, reader->outcome, reader->position);
     }
     struct outline_buffer buffer = {0};
     const struct outline *outline = outline_make(&buffer, reader->entry);
     int error = -ENOMEM;
     if (outline != NULL) {
-        error = puts_follow(rows, outline, before, reader->position);
+        error = index_puts(rows, outline, before, reader->position);
     }
     free(buffer.bytes);
     return error;
@@ -204,9 +204,9 @@ static int entry_outline(struct writer *writer, const struct log_entry *entry,
 
 /* Adds the rows for the entry at `position`, and updates the revision and the volume's times.
  * `outline` and `outcome` may be NULL. */
-static int entry_follow(struct writer *writer, const struct log_entry *entry,
-                        const struct outline *outline, const void *outcome, size_t outcome_bytes,
-                        uint64_t position)
+static int index_entry(struct writer *writer, const struct log_entry *entry,
+                       const struct outline *outline, const void *outcome, size_t outcome_bytes,
+                       uint64_t position)
 {
     struct volume *volume = &writer->volume;
     struct rows *rows = &writer->rows;
@@ -223,19 +223,19 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry,
     volume->first_ms = volume->first_ms != 0 ? volume->first_ms : outline->first_ms;
     volume->last_ms = number_most(volume->last_ms, outline->last_ms);
     if (!outline->needs_outcome) {
-        error = puts_follow(rows, outline, writer->place.revision, position);
+        error = index_puts(rows, outline, writer->place.revision, position);
         writer->place.revision += outline->n_commands;
         return error;
     }
     for (const struct outline_item *item = NULL; (item = outline_next(outline, item)) != NULL;) {
-        cluster_follow(&writer->place, item);
+        track_cluster_id(&writer->place, item);
     }
     struct outcome_reader changes;
     const size_t first = rows->n;
     error = outcome_open(outcome, outcome_bytes, &changes);
     if (error != 0) {
         error = is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
-    } else if ((error = outcome_follow(rows, changes, position)) == 0) {
+    } else if ((error = index_outcome(rows, changes, position)) == 0) {
         writer->place.revision = changes.revision;
     }
     volume->is_plain &= !outline->has_names;
@@ -294,7 +294,7 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
         const struct log_entry before = {
             .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
         int error =
-            entry_follow(writer, entry, outline, outcome, outcome_bytes, volume->entries_end);
+            index_entry(writer, entry, outline, outcome, outcome_bytes, volume->entries_end);
         if (error != 0) {
             return error;
         }
@@ -315,7 +315,7 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
     return 0;
 }
 
-int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t revision)
+int writer_add_lost(struct writer *writer, const struct row_list *rows, uint64_t revision)
 {
     static const unsigned char zeros[LOG_HEADER_BYTES];
     int error = 0;
@@ -370,12 +370,12 @@ static int volume_attach(struct writer *writer, uint64_t number, int flags)
     return flags == 0 || file_sync(writer->folder) == 0 ? 0 : -errno;
 }
 
-#define ORIGIN_WORDS 3 /* The header holds the revision, the cluster id, and the previous id */
+#define HEADER_WORDS 3 /* The header holds the revision, the cluster id, and the previous id */
 
 int writer_begin(struct writer *writer, uint64_t number)
 {
     const struct history_place *place = &writer->place;
-    const uint64_t words[ORIGIN_WORDS] = {htole64(place->revision), htole64(place->cluster_id),
+    const uint64_t words[HEADER_WORDS] = {htole64(place->revision), htole64(place->cluster_id),
                                           htole64(place->cluster_id_before)};
     struct log_origin origin = {.index = place->index, .contents = words, .bytes = sizeof(words)};
     int error = volume_attach(writer, number, O_CREAT | O_TRUNC);
@@ -404,9 +404,9 @@ int writer_restart(struct writer *writer, uint64_t number, const struct history_
     return writer_begin(writer, number);
 }
 
-static int origin_follow(struct writer *writer, const struct log_origin *origin)
+static int load_header(struct writer *writer, const struct log_origin *origin)
 {
-    uint64_t words[ORIGIN_WORDS];
+    uint64_t words[HEADER_WORDS];
     if (origin->bytes != sizeof(words)) {
         return DAMAGE_FOUND(-EBADMSG);
     }
@@ -438,8 +438,8 @@ static int entries_resume(struct writer *writer, const unsigned char *bytes, siz
             outcome_bytes = group.entry.bytes;
             continue;
         }
-        error = entry_follow(writer, &group.entry, NULL, outcome, outcome_bytes,
-                             writer->volume.entries_end + *at);
+        error = index_entry(writer, &group.entry, NULL, outcome, outcome_bytes,
+                            writer->volume.entries_end + *at);
         outcome = NULL;
         writer->place.index = group.index;
         *at = next;
@@ -524,7 +524,7 @@ int writer_read(struct writer *writer, uint64_t number)
         error = DAMAGE_FOUND(-EBADMSG);
         goto done;
     }
-    error = origin_follow(writer, &origin);
+    error = load_header(writer, &origin);
     if (error != 0) {
         goto done;
     }
@@ -566,7 +566,8 @@ int writer_resume(struct writer *writer, uint64_t number)
     return writer_sync(writer);
 }
 
-/* Begins a volume with `bytes`, the last entries of `volume`, and checks that all of them are valid. */
+/* Begins a volume with `bytes`, the last entries of `volume`, and checks that all of them are
+ * valid. */
 static int entries_copy(struct writer *writer, const struct volume *volume,
                         const unsigned char *bytes, size_t n, struct history_place place)
 {
@@ -650,7 +651,7 @@ static int filter_put(const struct rows *rows, size_t n_keys, struct block_write
     return error;
 }
 
-static int directory_put(struct writer *writer, struct block_writer *blocks)
+static int write_index(struct writer *writer, struct block_writer *blocks)
 {
     struct volume *volume = &writer->volume;
     size_t n_keys;
@@ -682,7 +683,7 @@ int writer_finish(struct writer *writer, struct volume *ret_volume)
     if (error != 0) {
         return error;
     }
-    error = directory_put(writer, &blocks);
+    error = write_index(writer, &blocks);
     if (error == 0) {
         error = volume_seal(volume, &blocks);
     }

@@ -10,8 +10,8 @@
 #ifndef TIERKV_CLUSTER_HISTORY_WRITER_H
 #define TIERKV_CLUSTER_HISTORY_WRITER_H
 
-#include "cluster/history/found.h"
 #include "cluster/history/place.h"
+#include "cluster/history/row_list.h"
 #include "cluster/history/rows.h"
 #include "cluster/history/volume.h"
 #include "cluster/log/log.h"
@@ -55,13 +55,13 @@ int writer_resume(struct writer *writer, uint64_t number);
 /* Like writer_resume, but changes no file. Nothing may be added afterwards. */
 int writer_read(struct writer *writer, uint64_t number);
 
-/* Adds the entry `index`, which follows the last one. -EBADMSG: it is damaged. -ENODATA: it needs an
- * outcome (command/outcome.h), and `outcome` is NULL. `outline` may be NULL. */
+/* Adds the entry `index`, which follows the last one. -EBADMSG: it is damaged. -ENODATA: it needs
+ * an outcome (command/outcome.h), and `outcome` is NULL. `outline` may be NULL. */
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
                const struct outline *outline, const void *outcome, size_t outcome_bytes);
 /* Adds rows whose entries are lost, sorted by revision, and advances to `revision`. Reading these
  * rows reports damage. The volume must be finished before it is opened again. */
-int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t revision);
+int writer_add_lost(struct writer *writer, const struct row_list *rows, uint64_t revision);
 /* Copies the entries of a finished volume, from `position` on, to a new volume with the same
  * number. `place` is the state before these entries; its index is ignored. */
 int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,

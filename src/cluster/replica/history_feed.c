@@ -302,7 +302,7 @@ void history_feed_begin(struct replica *replica, raft_index index)
     if (feed->history != NULL) {
         keeping_begin(replica);
         feed->applying = index;
-        const uint64_t horizon = history_horizon(feed->history, index);
+        const uint64_t horizon = history_report_limit(feed->history, index);
         tiers_apply_observe_replaced(replica->tiers,
                                      state_import(replica->state)->is_running ? 0 : horizon,
                                      replaced, replica);

@@ -5,7 +5,7 @@
 #include "base/file.h"
 #include "base/worker.h"
 #include "cluster/history/folder.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/number_file.h"
 #include "runtime/log.h"
 
 #include <stdatomic.h>
@@ -49,8 +49,8 @@ int history_left_open(const char *directory, struct history_left **ret_left)
         free(left);
         return -1;
     }
-    uint64_t erased = 0; /* Stays 0 if note_read fails */
-    (void)note_read(directory, NOTE_ERASED, 0, &erased);
+    uint64_t erased = 0; /* Stays 0 if number_file_read fails */
+    (void)number_file_read(directory, NUMBER_FILE_ERASED, 0, &erased);
     left->removal.run = removal_run;
     left->worker = worker;
     left->directory = directory;

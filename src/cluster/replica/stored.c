@@ -3,7 +3,7 @@
 #include "cluster/replica/replica.h"
 
 #include "base/file.h"
-#include "cluster/history/archive.h"
+#include "cluster/history/volume_series.h"
 #include "cluster/peer/identity.h"
 
 #include <raft.h>
@@ -25,7 +25,7 @@ int replica_stored_read(const char *identity_path, const char *name, const char 
         }
     }
     if (history_directory != NULL) {
-        place = archive_stored_place(history_directory, RAFT_COMMAND);
+        place = volume_series_stored_place(history_directory, RAFT_COMMAND);
     }
     *ret_stored =
         (struct replica_stored){.cluster_id = identity.cluster_id,

@@ -47,7 +47,7 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
                                       .value = memcpy(value, row->value.at, value_len)};
     if (found->later.revision == row->mod_revision) {
         all[0].time_ms = found->later.time_ms;
-        all[0].origin = found->later.origin;
+        all[0].authorship = found->later.authorship;
     }
     free(found->versions);
     found->versions = all;

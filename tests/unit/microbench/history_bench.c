@@ -7,7 +7,7 @@
  *
  * Usage: history_bench FOLDER [CHANGES]
  */
-#include "cluster/history/archive.h"
+#include "cluster/history/volume_series.h"
 #include "state/command/command.h"
 #include "tierbench/base/clock.h"
 
@@ -67,7 +67,7 @@ static size_t entry_make(unsigned char *ret_entry)
     return (size_t)(writer.next - ret_entry);
 }
 
-static int seen(void *context, const struct archive_change *change)
+static int seen(void *context, const struct stored_change *change)
 {
     (void)change;
     ++*(size_t *)context;
@@ -81,7 +81,7 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static int queries_run(struct archive *archive, uint64_t before, const char *name)
+static int queries_run(struct volume_series *series, uint64_t before, const char *name)
 {
     static uint64_t took_us[QUERIES];
     size_t found = 0;
@@ -90,7 +90,7 @@ static int queries_run(struct archive *archive, uint64_t before, const char *nam
         char key[32];
         size_t key_len = key_text(key);
         uint64_t began = clock_now_ns();
-        error = archive_versions(archive, key, key_len, before, seen, &found);
+        error = volume_series_versions(series, key, key_len, before, seen, &found);
         took_us[i] = (clock_now_ns() - began) / 1000;
     }
     qsort(took_us, QUERIES, sizeof(took_us[0]), compare);
@@ -113,25 +113,25 @@ static void outcome_make(struct outcome *outcome, uint64_t revision)
     (void)outcome_end(outcome, revision);
 }
 
-static int run(struct archive *archive, uint64_t changes)
+static int run(struct volume_series *series, uint64_t changes)
 {
     struct outcome outcome = {0};
     unsigned char *entry = malloc((size_t)COMMANDS * 1024);
     double cpu = 0;
     int error = entry != NULL ? 0 : -1;
-    for (uint64_t index = 1; archive->writer.place.revision < changes && error == 0; index++) {
+    for (uint64_t index = 1; series->writer.place.revision < changes && error == 0; index++) {
         struct log_entry stored = {.type = 1, .payload = entry, .bytes = entry_make(entry)};
-        outcome_make(&outcome, archive->writer.place.revision);
+        outcome_make(&outcome, series->writer.place.revision);
         double began = clock_seconds(CLOCK_PROCESS_CPUTIME_ID);
-        error = archive_add(archive, index, &stored, outcome.bytes, outcome.n);
+        error = volume_series_add(series, index, &stored, outcome.bytes, outcome.n);
         cpu += clock_seconds(CLOCK_PROCESS_CPUTIME_ID) - began;
     }
     free(entry);
     free(outcome.bytes);
-    printf("change_cpu_ns %.0f\nvolumes %zu\n", 1e9 * cpu / (double)changes, archive->n_volumes);
-    uint64_t last = archive->writer.place.revision;
-    error = error == 0 ? queries_run(archive, last > BACK ? last - BACK : 1, "back") : error;
-    return error == 0 ? queries_run(archive, UINT64_MAX, "last") : error;
+    printf("change_cpu_ns %.0f\nvolumes %zu\n", 1e9 * cpu / (double)changes, series->n_volumes);
+    uint64_t last = series->writer.place.revision;
+    error = error == 0 ? queries_run(series, last > BACK ? last - BACK : 1, "back") : error;
+    return error == 0 ? queries_run(series, UINT64_MAX, "last") : error;
 }
 
 int main(int argc, char **argv)
@@ -141,14 +141,14 @@ int main(int argc, char **argv)
         return 2;
     }
     uint64_t changes = argc > 2 ? strtoull(argv[2], NULL, 10) : 2 * BACK;
-    const struct archive_options options = {.directory = argv[1],
-                                            .bytes_max = UINT64_C(1) << 40,
-                                            .age_ms_max = UINT64_MAX,
-                                            .command_type = 1};
-    struct archive archive;
-    int error = archive_open(&archive, &options);
-    error = error == 0 ? run(&archive, changes) : error;
-    archive_close(&archive);
+    const struct volume_series_options options = {.directory = argv[1],
+                                                  .bytes_max = UINT64_C(1) << 40,
+                                                  .age_ms_max = UINT64_MAX,
+                                                  .command_type = 1};
+    struct volume_series series;
+    int error = volume_series_open(&series, &options);
+    error = error == 0 ? run(&series, changes) : error;
+    volume_series_close(&series);
     if (error != 0) {
         fprintf(stderr, "history_bench: %s\n", strerror(-error));
     }

@@ -326,7 +326,7 @@ static void claims(struct coder *coder, struct tiers_claims *found)
     word(coder, &found->lock_token);
 }
 
-static void origin(struct coder *coder, struct history_origin *found)
+static void origin(struct coder *coder, struct history_authorship *found)
 {
     size_t n = sizeof(found->source.bytes);
     string_within(coder, found->author, &found->author_len, sizeof(found->author));
@@ -346,7 +346,7 @@ static void version(struct coder *coder, struct history_version *found, bool wit
     word(coder, &found->flags);
     word(coder, &found->expires_ms);
     claims(coder, &found->claims);
-    origin(coder, &found->origin);
+    origin(coder, &found->authorship);
     if (!with_value) {
         found->value_len = size(coder, found->value_len, UINT32_MAX);
         return;
@@ -490,7 +490,7 @@ static void revisions_answer(struct coder *coder, struct history_revisions *back
         struct history_revision *found = &back->revisions[i];
         word(coder, &found->revision);
         word(coder, &found->time_ms);
-        origin(coder, &found->origin);
+        origin(coder, &found->authorship);
         found->first = size(coder, found->first, n_changes);
         found->n = size(coder, found->n, n_changes - found->first);
         found->n_left_out = size(coder, found->n_left_out, UINT32_MAX);

@@ -47,21 +47,21 @@ static void go_on(unsigned n_entries, struct keeper *other)
 
 static int piece_take(const struct history_copy *copy)
 {
-    struct past *past = &receiver->past;
-    uint64_t era;
-    const int error = history_import_take(&import, &receiver->options, &past->archive.writer.place,
-                                          copy->bytes, copy->n, &era);
-    return error == 0 && era != 0 ? eras_adopt(past, era) : error;
+    struct period *period = &receiver->period;
+    uint64_t closed;
+    const int error = history_import_take(
+        &import, &receiver->options, &period->journal.writer.place, copy->bytes, copy->n, &closed);
+    return error == 0 && closed != 0 ? period_list_adopt(period, closed) : error;
 }
 
 /* So many entries are written after each of the first pieces. */
 static void copy_all(unsigned n_between)
 {
-    struct history_copy copy = {.upto = past_end(&receiver->past)};
+    struct history_copy copy = {.upto = period_end(&receiver->period)};
     for (unsigned n = 0; !copy.is_last; n++) {
         assert_true(n < 10000);
         copy.bytes_max = random_below(&story.random, 20000);
-        assert_int_equal(history_export(&source->past, 1, &copy), 0);
+        assert_int_equal(history_export(&source->period, 1, &copy), 0);
         assert_int_equal(piece_take(&copy), 0);
         free(copy.bytes);
         go_on(n < 20 ? n_between : 0, receiver);
@@ -75,10 +75,10 @@ static void receiver_join(const char *name, uint64_t bytes_max)
     keeper_skip(receiver);
 }
 
-static size_t eras_count(const struct past *past)
+static size_t period_list_count(const struct period *period)
 {
     size_t n = 0;
-    while ((past = past->older) != NULL) {
+    while ((period = period->older) != NULL) {
         n++;
     }
     return n;
@@ -87,7 +87,7 @@ static size_t eras_count(const struct past *past)
 static void the_beginning_outlasts_any_number_of_replaced_nodes(void **unused)
 {
     keeper_open(source, &story, "0", LARGE);
-    for (char name[2] = "a"; *name <= 'a' + PAST_ERAS_MAX; ++*name) {
+    for (char name[2] = "a"; *name <= 'a' + CLOSED_PERIODS_MAX; ++*name) {
         go_on(10, NULL);
         if (*name > 'a') {
             keeper_close(receiver);
@@ -99,8 +99,8 @@ static void the_beginning_outlasts_any_number_of_replaced_nodes(void **unused)
         receiver = former;
     }
     keeper_reopen(source);
-    assert_int_equal(past_oldest(&source->past), 1);
-    assert_int_equal(eras_count(&source->past), 1);
+    assert_int_equal(period_oldest(&source->period), 1);
+    assert_int_equal(period_list_count(&source->period), 1);
     keeper_check(source);
 }
 
@@ -108,25 +108,25 @@ static void a_copy_has_what_its_source_has_while_that_gives_changes_up(void **un
 {
     keeper_open(source, &story, "source", SMALL);
     go_on(250, NULL);
-    assert_true(past_oldest(&source->past) > 1);
+    assert_true(period_oldest(&source->period) > 1);
     receiver_join("receiver", LARGE);
     copy_all(3);
-    assert_true(past_oldest(&receiver->past) <= past_oldest(&source->past));
-    assert_true(quiet_bytes(&receiver->past.older->quiet) > 0);
+    assert_true(period_oldest(&receiver->period) <= period_oldest(&source->period));
+    assert_true(quiet_bytes(&receiver->period.older->quiet) > 0);
     keeper_check(receiver);
 }
 
 static size_t deleted_count(struct keeper *keeper)
 {
     struct history_changes changes = {.deletes_only = true};
-    assert_int_equal(history_changes_find(&keeper->past, &changes, UINT64_MAX), 0);
-    assert_int_equal(changes.upto, archive_begin(&source->past.archive));
+    assert_int_equal(history_changes_find(&keeper->period, &changes, UINT64_MAX), 0);
+    assert_int_equal(changes.upto, volume_series_begin(&source->period.journal));
     const size_t n = changes.n;
     history_changes_free(&changes);
     return n;
 }
 
-static void a_copy_has_the_deletes_and_origins_from_before_its_changes(void **unused)
+static void a_copy_has_the_deletes_and_authorship_from_before_its_changes(void **unused)
 {
     const struct command_op put = {.type = COMMAND_OP_PUT, .key = "once/0", .key_len = 6};
     struct history_query query = {
@@ -135,14 +135,14 @@ static void a_copy_has_the_deletes_and_origins_from_before_its_changes(void **un
     go_on(1, NULL);
     story_tell(&story, COMMAND_WRITE, &put, 1, 1);
     const uint64_t time_ms = story.changes[story.n_changes - 1].time_ms;
-    while (archive_begin(&source->past.archive) == 0) {
+    while (volume_series_begin(&source->period.journal) == 0) {
         go_on(50, NULL);
     }
     receiver_join("receiver", LARGE);
     copy_all(0);
     assert_true(deleted_count(source) > 0);
     assert_int_equal(deleted_count(receiver), deleted_count(source));
-    assert_int_equal(history_versions_find(&receiver->past, &query), 0);
+    assert_int_equal(history_versions_find(&receiver->period, &query), 0);
     assert_int_equal(query.versions.later.time_ms, time_ms);
     history_versions_free(&query.versions);
 }
@@ -155,10 +155,10 @@ static void a_copy_fills_a_gap_and_replaces_what_it_covers(void **unused)
         go_on(15, receiver);
         go_on(15, NULL);
         keeper_skip(receiver);
-        assert_true(past_oldest(&receiver->past) > 1);
+        assert_true(period_oldest(&receiver->period) > 1);
         copy_all(0);
-        assert_int_equal(past_oldest(&receiver->past), 1);
-        assert_int_equal(eras_count(&receiver->past), 1);
+        assert_int_equal(period_oldest(&receiver->period), 1);
+        assert_int_equal(period_list_count(&receiver->period), 1);
     }
     go_on(15, receiver);
     keeper_check(receiver);
@@ -175,8 +175,8 @@ static void a_gap_of_the_source_is_admitted_by_the_receiver(void **unused)
     go_on(15, NULL);
     receiver_join("receiver", LARGE);
     copy_all(0);
-    assert_int_equal(past_oldest(&receiver->past), past_oldest(&source->past));
-    assert_int_equal(eras_count(&receiver->past), 2);
+    assert_int_equal(period_oldest(&receiver->period), period_oldest(&source->period));
+    assert_int_equal(period_list_count(&receiver->period), 2);
     keeper_check(receiver);
 }
 
@@ -187,7 +187,7 @@ static void a_receiver_with_a_lower_limit_keeps_to_it(void **unused)
     receiver_join("receiver", SMALL);
     copy_all(0);
     go_on(5, receiver);
-    assert_in_range(eras_bytes(&receiver->past), SMALL / 4, SMALL + SMALL / 4);
+    assert_in_range(period_list_bytes(&receiver->period), SMALL / 4, SMALL + SMALL / 4);
     keeper_check(receiver);
 }
 
@@ -196,15 +196,15 @@ static void a_piece_that_is_damaged_does_no_harm(void **unused)
     keeper_open(source, &story, "source", LARGE);
     go_on(5, NULL);
     receiver_join("receiver", LARGE);
-    struct history_copy copy = {.upto = past_end(&source->past), .bytes_max = LARGE};
-    assert_int_equal(history_export(&source->past, 1, &copy), 0);
+    struct history_copy copy = {.upto = period_end(&source->period), .bytes_max = LARGE};
+    assert_int_equal(history_export(&source->period, 1, &copy), 0);
     assert_true(copy.is_last);
     const size_t n = copy.n;
     for (unsigned i = 0; i < 20; i++) {
         copy.n = 1 + random_below(&story.random, n - 1);
         const int error = piece_take(&copy);
         assert_true(error == 0 || error == -EBADMSG);
-        assert_null(receiver->past.older);
+        assert_null(receiver->period.older);
     }
     copy.n = n;
     copy.bytes[8]++;
@@ -212,7 +212,7 @@ static void a_piece_that_is_damaged_does_no_harm(void **unused)
     copy.bytes[8]--;
     assert_int_equal(piece_take(&copy), 0);
     free(copy.bytes);
-    assert_int_equal(past_oldest(&receiver->past), 1);
+    assert_int_equal(period_oldest(&receiver->period), 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
@@ -222,7 +222,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_beginning_outlasts_any_number_of_replaced_nodes),
         TEST(a_copy_has_what_its_source_has_while_that_gives_changes_up),
-        TEST(a_copy_has_the_deletes_and_origins_from_before_its_changes),
+        TEST(a_copy_has_the_deletes_and_authorship_from_before_its_changes),
         TEST(a_copy_fills_a_gap_and_replaces_what_it_covers),
         TEST(a_gap_of_the_source_is_admitted_by_the_receiver),
         TEST(a_receiver_with_a_lower_limit_keeps_to_it),

@@ -2,9 +2,9 @@
  * has called durable stays, what it has removed stays away, and it has each version that it promises. */
 #include "lib/test.h"
 
-#include "cluster/history/eras.h"
-#include "cluster/history/healing.h"
 #include "cluster/history/history.h"
+#include "cluster/history/period_list.h"
+#include "cluster/history/repair.h"
 #include "cluster/history/replaced.h"
 #include "lib/faults/crash_points.h"
 #include "lib/random.h"
@@ -13,7 +13,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-/* A letter is an entry, and a revision: a put of that key. B is busy, and its large values crowd the shelf of the
+/* A letter is an entry, and a revision: a put of that key. B is busy, and its large values crowd the version store of the
  * quiet keys, which then moves. Entries before the colon are older than the history's age.
  *   .  sync    |  finish the volume    ~  trim    <  trim all volumes    !  begin anew
  *   /  cut the oldest volume    _  go on after a gap */
@@ -27,20 +27,20 @@ static const char script[] = "ab|ac|:Bb.c|~aaB<c.BaB<~Bcb|/b._c.!";
 /* What the history has said. It outlasts the processes. */
 static struct promise {
     uint64_t durable, begin;
-    uint64_t era_begin;          /* Of the archive before the gap; 0: that is yet to come */
-    bool forgets, has_forgotten; /* All versions, as it begins anew */
-    bool has_moved;              /* The quiet shelf */
+    uint64_t closed_period_begin; /* Of the journal before the gap; 0: that is yet to come */
+    bool forgets, has_forgotten;  /* All versions, as it begins anew */
+    bool has_moved;               /* The quiet version store */
     bool has_cut;
 } * promised;
 
-static struct past past;
+static struct period period;
 static struct inventory inventory;
 static char keys[sizeof(script) + 1]; /* By revision */
 static uint64_t last_old;
 
 static uint64_t present(void)
 {
-    return past.archive.writer.place.revision;
+    return period.journal.writer.place.revision;
 }
 
 static struct command_op put_of(uint64_t revision)
@@ -67,7 +67,7 @@ static uint64_t neighbour(uint64_t revision, int step)
 
 /* ---- Checking ---- */
 
-static int version_note(void *context, const struct archive_change *version)
+static int version_note(void *context, const struct stored_change *version)
 {
     const struct command_op *op = &version->entry.op;
     const struct command_op put = put_of(version->revision);
@@ -78,33 +78,36 @@ static int version_note(void *context, const struct archive_change *version)
     return is_right ? 0 : -1;
 }
 
-static bool has_origin(uint64_t revision)
+static bool has_authorship(uint64_t revision)
 {
     struct history_query query = {.key = &keys[revision], .key_len = 1, .before = revision + 1};
-    return history_origins_add(&past, &query) == 0 && query.versions.later.revision == revision;
+    return history_authorship_add(&period, &query) == 0 &&
+           query.versions.later.revision == revision;
 }
 
 static bool knows_deletes(void)
 {
     struct history_changes changes = {.deletes_only = true};
-    return history_changes_find(&past, &changes, UINT64_MAX) == 0 &&
-           changes.upto >=
-               (promised->era_begin != 0 ? promised->era_begin : archive_begin(&past.archive));
+    return history_changes_find(&period, &changes, UINT64_MAX) == 0 &&
+           changes.upto >= (promised->closed_period_begin != 0
+                                ? promised->closed_period_begin
+                                : volume_series_begin(&period.journal));
 }
 
 static bool version_is_as_promised(uint64_t revision)
 {
-    const uint64_t begin = archive_begin(&past.archive), until = neighbour(revision, 1);
+    const uint64_t begin = volume_series_begin(&period.journal), until = neighbour(revision, 1);
     uint64_t found = 0, replaced = 0, place = UINT64_MAX;
-    MUST(past_versions(&past, &keys[revision], 1, present() + 1, true, version_note, &found) == 0);
-    MUST(shelf_find(&past.replaced, &keys[revision], 1, revision + 1, &place, version_note,
-                    &replaced) >= 0);
+    MUST(period_versions(&period, &keys[revision], 1, present() + 1, true, version_note, &found) ==
+         0);
+    MUST(version_store_find(&period.replaced, &keys[revision], 1, revision + 1, &place,
+                            version_note, &replaced) >= 0);
     if (promised->forgets) {
         return !promised->has_forgotten || found == 0;
     }
-    MUST((found >> revision & 1) != 0 || promised->era_begin == 0 ||
-         revision <= promised->era_begin);
-    MUST((found >> revision & 1) != 0 || until != 0 || has_origin(revision));
+    MUST((found >> revision & 1) != 0 || promised->closed_period_begin == 0 ||
+         revision <= promised->closed_period_begin);
+    MUST((found >> revision & 1) != 0 || until != 0 || has_authorship(revision));
     const bool is_quiet = keys[revision] != BUSY && until > last_old;
     MUST((found >> revision & 1) != 0 || (revision <= begin && !is_quiet));
     MUST((replaced >> revision & 1) != 0 || revision > begin || until <= begin);
@@ -113,8 +116,8 @@ static bool version_is_as_promised(uint64_t revision)
 
 static bool promises_hold(void)
 {
-    MUST(present() >= promised->durable && present() == past.archive.writer.place.index);
-    MUST(archive_begin(&past.archive) >= promised->begin && !past.archive.has_lost);
+    MUST(present() >= promised->durable && present() == period.journal.writer.place.index);
+    MUST(volume_series_begin(&period.journal) >= promised->begin && !period.journal.has_lost);
     MUST(promised->forgets || knows_deletes());
     for (uint64_t revision = 1; revision <= present(); revision++) {
         MUST(version_is_as_promised(revision));
@@ -124,9 +127,9 @@ static bool promises_hold(void)
 
 static void promises_note(void)
 {
-    promised->durable = past.archive.writer.synced;
-    promised->begin = archive_begin(&past.archive);
-    promised->has_moved |= past.quiet.kept == &past.quiet.shelves[1];
+    promised->durable = period.journal.writer.synced;
+    promised->begin = volume_series_begin(&period.journal);
+    promised->has_moved |= period.quiet.kept == &period.quiet.stores[1];
 }
 
 /* ---- Working, as the history's thread does ---- */
@@ -150,7 +153,7 @@ static int replaced_keep(uint64_t revision, uint64_t before)
     struct replaced_list list = {0};
     _Atomic uint64_t n_read = 0;
     const int error = replaced_add(&list, NULL, revision, by, before, record, false)
-                          ? replaced_save(&list, &past, NOW_MS, &n_read)
+                          ? replaced_save(&list, &period, NOW_MS, &n_read)
                           : -1;
     replaced_clear(&list);
     tiers_record_release(by);
@@ -171,59 +174,61 @@ static int entry_add(uint64_t revision)
     const struct log_entry entry = {
         .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
     command_entry_end(&writer);
-    return error == 0 ? archive_add_puts(&past.archive, &entry) : error;
+    return error == 0 ? volume_series_add_puts(&period.journal, &entry) : error;
 }
 
 /* As if the volume had been written under a higher limit. */
 static int oldest_cut(void)
 {
-    const uint64_t usual = past.archive.writer.bytes_max;
+    const uint64_t usual = period.journal.writer.bytes_max;
     uint64_t wanted;
-    int error = shelf_sync(&past.replaced, true); /* Or that would take what the cut frees */
-    past.archive.writer.bytes_max = BUSY_BYTES / 8;
-    past.other_bytes = past.archive.options.bytes_max - past_bytes(&past) + 1;
-    error = error == 0 ? past_trim(&past, NOW_MS, UINT64_MAX, &wanted) : error;
-    past.archive.writer.bytes_max = usual;
-    past.other_bytes = 0;
-    promised->has_cut |= past.archive.n_volumes > 0;
+    int error =
+        version_store_sync(&period.replaced, true); /* Or that would take what the cut frees */
+    period.journal.writer.bytes_max = BUSY_BYTES / 8;
+    period.other_bytes = period.journal.options.bytes_max - period_bytes(&period) + 1;
+    error = error == 0 ? period_trim(&period, NOW_MS, UINT64_MAX, &wanted) : error;
+    period.journal.writer.bytes_max = usual;
+    period.other_bytes = 0;
+    promised->has_cut |= period.journal.n_volumes > 0;
     return error;
 }
 
-/* As if other pasts had taken all room. */
+/* As if other periods had taken all room. */
 static int all_trim(void)
 {
     uint64_t wanted;
-    int error = past.archive.writer.rows.n > 0 ? archive_finish(&past.archive) : 0;
-    past.other_bytes = past.archive.options.bytes_max;
-    error = error == 0 ? past_trim(&past, NOW_MS, UINT64_MAX, &wanted) : error;
-    past.other_bytes = 0;
+    int error = period.journal.writer.rows.n > 0 ? volume_series_finish(&period.journal) : 0;
+    period.other_bytes = period.journal.options.bytes_max;
+    error = error == 0 ? period_trim(&period, NOW_MS, UINT64_MAX, &wanted) : error;
+    period.other_bytes = 0;
     return error;
 }
 
 static int step_take(char step)
 {
-    const struct history_place place = past.archive.writer.place;
+    const struct history_place place = period.journal.writer.place;
     uint64_t wanted;
     switch (step) {
     case ':':
         return 0;
     case '.':
-        return archive_sync(&past.archive);
+        return volume_series_sync(&period.journal);
     case '|':
-        return past.archive.writer.rows.n > 0 ? archive_finish(&past.archive) : 0;
+        return period.journal.writer.rows.n > 0 ? volume_series_finish(&period.journal) : 0;
     case '~':
-        return past_trim(&past, NOW_MS, UINT64_MAX, &wanted);
+        return period_trim(&period, NOW_MS, UINT64_MAX, &wanted);
     case '<':
         return all_trim();
     case '/':
         return oldest_cut();
     case '_':
-        promised->era_begin =
-            promised->era_begin != 0 ? promised->era_begin : archive_begin(&past.archive);
-        return eras_skip(&past, &place);
+        promised->closed_period_begin = promised->closed_period_begin != 0
+                                            ? promised->closed_period_begin
+                                            : volume_series_begin(&period.journal);
+        return period_list_skip(&period, &place);
     case '!':
         promised->forgets = true;
-        const int error = eras_restart(&past, &place);
+        const int error = period_list_restart(&period, &place);
         promised->has_forgotten = error == 0;
         return error;
     default:
@@ -234,19 +239,19 @@ static int step_take(char step)
 /* Opens the history, checks it, and follows the script from its last entry on, for so many steps. */
 static bool live(size_t n_steps)
 {
-    const struct archive_options options = {.directory = crash_story_path("history"),
-                                            .bytes_max = 384 << 10,
-                                            .age_ms_max = AGE_MS,
-                                            .command_type = 1,
-                                            .inventory = &inventory};
-    struct healing healing = {0};
-    bool good = healing_open(&healing, &past, &options) == 0 && healing.damages_total == 0;
-    if (good && present() == 0 && past.older != NULL) {
-        good = past_restart(&past, &past.older->archive.writer.place) == 0;
+    const struct volume_series_options options = {.directory = crash_story_path("history"),
+                                                  .bytes_max = 384 << 10,
+                                                  .age_ms_max = AGE_MS,
+                                                  .command_type = 1,
+                                                  .inventory = &inventory};
+    struct history_repair repair = {0};
+    bool good = history_repair_open(&repair, &period, &options) == 0 && repair.damages_total == 0;
+    if (good && present() == 0 && period.older != NULL) {
+        good = period_restart(&period, &period.older->journal.writer.place) == 0;
     }
     good = good && promises_hold();
     const char *step = script;
-    past.quiet.find = key_find;
+    period.quiet.find = key_find;
     for (uint64_t n = 0; good && n < present(); step++) {
         n += isalpha((unsigned char)*step) != 0;
     }
@@ -255,10 +260,10 @@ static bool live(size_t n_steps)
         if (n == n_steps || *step == '\0') {
             break;
         }
-        good = step_take(*step++) == 0 && inventory_store(&inventory, &past) == 0;
+        good = step_take(*step++) == 0 && inventory_store(&inventory, &period) == 0;
     }
     good = good && (n_steps == 0 || promises_hold());
-    eras_close(&past);
+    period_list_close(&period);
     return good;
 }
 

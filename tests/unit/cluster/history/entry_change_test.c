@@ -3,7 +3,7 @@
 #include "lib/test.h"
 
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 #include "unit/cluster/history/story.h"
 
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #define STEPS_MAX 16
 
 static struct story story;
-static struct past past;
+static struct period period;
 static char keys[KEYS][40];
 static struct command_op ops[KEYS];
 
@@ -22,13 +22,13 @@ static void begin(void)
 {
     static char directory[TEMP_FOLDER_PATH_BYTES + 16];
     snprintf(directory, sizeof(directory), "%s/history", temp_folder);
-    const struct archive_options options = {.directory = directory,
-                                            .bytes_max = 64 << 20,
-                                            .age_ms_max = UINT64_MAX,
-                                            .command_type = STORY_COMMAND_TYPE};
+    const struct volume_series_options options = {.directory = directory,
+                                                  .bytes_max = 64 << 20,
+                                                  .age_ms_max = UINT64_MAX,
+                                                  .command_type = STORY_COMMAND_TYPE};
     story_open(&story, false, false);
     story_go_on(&story);
-    assert_int_equal(past_open(&past, &options), 0);
+    assert_int_equal(period_open(&period, &options), 0);
     for (unsigned key = 0; key < KEYS; key++) {
         story_key(key, keys[key]);
     }
@@ -36,7 +36,7 @@ static void begin(void)
 
 static void end(void)
 {
-    past_close(&past);
+    period_close(&period);
     story_close(&story);
 }
 
@@ -53,9 +53,9 @@ static struct command_op op_of(enum command_op_type type, size_t key)
 static void entry_add(enum command_type type, size_t n, size_t each)
 {
     story_tell(&story, type, ops, n, each);
-    for (uint64_t i = past.archive.writer.place.index + 1; i <= story.last; i++) {
-        assert_int_equal(archive_add(&past.archive, i, &story.entries[i], story.outcomes[i].payload,
-                                     story.outcomes[i].bytes),
+    for (uint64_t i = period.journal.writer.place.index + 1; i <= story.last; i++) {
+        assert_int_equal(volume_series_add(&period.journal, i, &story.entries[i],
+                                           story.outcomes[i].payload, story.outcomes[i].bytes),
                          0);
     }
 }
@@ -97,14 +97,14 @@ static void a_watcher_and_a_retirement_go_through_each_entry_a_few_times(void **
     struct history_changes found = {.bytes_max = SIZE_MAX};
     begin();
     changes_of_all_kinds_add();
-    assert_int_equal(history_changes_find(&past, &found, UINT64_MAX), 0);
+    assert_int_equal(history_changes_find(&period, &found, UINT64_MAX), 0);
     assert_true(found.n > 5 * KEYS);
-    assert_in_range(past.archive.reader.n_steps, 0, STEPS_MAX * found.n);
+    assert_in_range(period.journal.reader.n_steps, 0, STEPS_MAX * found.n);
 
-    past.archive.reader.n_steps = 0;
-    assert_int_equal(archive_finish(&past.archive), 0);
-    assert_int_equal(past_retire(&past, 0, past.archive.writer.place.revision, 0), 0);
-    assert_in_range(past.archive.reader.n_steps, 4 * KEYS, STEPS_MAX * found.n);
+    period.journal.reader.n_steps = 0;
+    assert_int_equal(volume_series_finish(&period.journal), 0);
+    assert_int_equal(period_retire(&period, 0, period.journal.writer.place.revision, 0), 0);
+    assert_in_range(period.journal.reader.n_steps, 4 * KEYS, STEPS_MAX * found.n);
     history_changes_free(&found);
     end();
 }
@@ -118,15 +118,16 @@ static void the_versions_before_a_command_are_read_entry_by_entry(void **unused)
         }
         entry_add(COMMAND_WRITE, 1, KEYS / 2);
     }
-    struct history_changes found = {
-        .after = past.archive.writer.place.revision, .bytes_max = SIZE_MAX, .with_previous = true};
+    struct history_changes found = {.after = period.journal.writer.place.revision,
+                                    .bytes_max = SIZE_MAX,
+                                    .with_previous = true};
     all_change(COMMAND_WRITE, COMMAND_OP_DELETE, 1);
-    assert_int_equal(history_changes_find(&past, &found, UINT64_MAX), 0);
+    assert_int_equal(history_changes_find(&period, &found, UINT64_MAX), 0);
     assert_int_equal(found.n, KEYS);
     for (size_t key = 0; key < KEYS; key++) {
         assert_int_equal(found.changes[key].previous->revision, found.after - 1 + key % 2);
     }
-    assert_int_equal(past.archive.reader.n_loads, 3);
+    assert_int_equal(period.journal.reader.n_loads, 3);
     history_changes_free(&found);
     end();
 }
@@ -134,7 +135,7 @@ static void the_versions_before_a_command_are_read_entry_by_entry(void **unused)
 static void the_table_of_a_command_tells_what_a_search_of_it_does(void **unused)
 {
     struct entry_reader alone = {.decompressor = command_decompressor_new()};
-    const struct writer *writer = &past.archive.writer;
+    const struct writer *writer = &period.journal.writer;
     begin();
     changes_of_all_kinds_add();
     for (size_t i = 0; i < writer->rows.n; i++) {
@@ -143,7 +144,7 @@ static void the_table_of_a_command_tells_what_a_search_of_it_does(void **unused)
         rows_get(&writer->rows, i, &row);
         alone.n_asks = 0;
         assert_int_equal(entry_change(&alone, &writer->volume, &row, &wanted), 0);
-        assert_int_equal(entry_change(&past.archive.reader, &writer->volume, &row, &change), 0);
+        assert_int_equal(entry_change(&period.journal.reader, &writer->volume, &row, &change), 0);
         assert_int_equal(change.op.type, wanted.op.type);
         assert_int_equal(change.op.value_len, wanted.op.value_len);
         assert_int_equal(change.number, wanted.number);
@@ -151,7 +152,7 @@ static void the_table_of_a_command_tells_what_a_search_of_it_does(void **unused)
         assert_int_equal(change.put.created, wanted.put.created);
         assert_int_equal(change.put.version, wanted.put.version);
     }
-    assert_true(alone.n_keys == 0 && past.archive.reader.n_keys > 0);
+    assert_true(alone.n_keys == 0 && period.journal.reader.n_keys > 0);
     entry_reader_close(&alone);
     end();
 }
@@ -163,10 +164,10 @@ static void only_deletes_and_names_make_a_retirement_read_the_whole_volume(void 
     begin();
     all_change(COMMAND_WRITE, COMMAND_OP_PUT, 1);
     for (size_t i = 0; i < 4; i++) {
-        assert_int_equal(archive_finish(&past.archive), 0);
+        assert_int_equal(volume_series_finish(&period.journal), 0);
         ops[0] = op_of(firsts[i], 0);
         entry_add(COMMAND_TXN, 1, 2);
-        assert_int_equal(past.archive.writer.volume.is_plain, i == 0);
+        assert_int_equal(period.journal.writer.volume.is_plain, i == 0);
     }
     end();
 }

@@ -4,7 +4,7 @@
 #include "base/file.h"
 #include "base/key.h"
 #include "cluster/history/copy_format.h"
-#include "cluster/history/healing.h"
+#include "cluster/history/repair.h"
 #include "unit/cluster/history/keeper.h"
 
 #include <errno.h>
@@ -47,12 +47,12 @@ static void go_on(unsigned n_entries)
 static void erase(const char *from, const char *to)
 {
     const struct history_span keys = {from, to, strlen(from), strlen(to)};
-    erasures_add(&keeper.erasing.waiting, ++serial, past_end(&keeper.past), story.last, &keys);
+    erasures_add(&keeper.erasing.waiting, ++serial, period_end(&keeper.period), story.last, &keys);
     for (unsigned key = 0; key < STORY_KEYS; key++) {
         char text[40];
         story_key(key, text);
         if (strcmp(text, from) >= 0 && (*to == '\0' || strcmp(text, to) < 0)) {
-            keeper.erased[key] = past_end(&keeper.past);
+            keeper.erased[key] = period_end(&keeper.period);
         }
     }
 }
@@ -60,9 +60,9 @@ static void erase(const char *from, const char *to)
 /* An entry at a time. Writes go on during the first steps. */
 static void finish(unsigned n_busy)
 {
-    for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.past); n++) {
+    for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.period); n++) {
         assert_true(n < 100000);
-        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, 0), 0);
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.period, 0), 0);
         go_on(n % 8 == 0 && n / 8 < n_busy);
     }
     assert_int_equal(keeper.erasing.done, serial);
@@ -71,10 +71,10 @@ static void finish(unsigned n_busy)
 /* ---- Searching the files ---- */
 
 /* Decompressed, whether or not a directory names the entry. */
-static size_t volume_count(struct archive *archive, size_t i)
+static size_t volume_count(struct volume_series *series, size_t i)
 {
-    const struct volume *volume = archive_volume(archive, i);
-    struct entry_reader *reader = &archive->reader;
+    const struct volume *volume = volume_series_at(series, i);
+    struct entry_reader *reader = &series->reader;
     static const struct tiers_record *erased[STORY_CHANGES_MAX];
     size_t n_erased = 0, n = 0;
     for (size_t k = 0; k < story.n_changes; k++) {
@@ -83,7 +83,7 @@ static size_t volume_count(struct archive *archive, size_t i)
             erased[n_erased++] = story.changes[k].record;
         }
     }
-    assert_int_equal(archive_volume_use(archive, i), 0);
+    assert_int_equal(volume_series_file_open(series, i), 0);
     for (uint64_t position = VOLUME_FIRST; position < volume->entries_end; position = reader->end) {
         assert_int_equal(entry_load(reader, volume, position), 0);
         struct command_entry_view entry = reader->entry;
@@ -107,11 +107,11 @@ static size_t volume_count(struct archive *archive, size_t i)
 static size_t erased_count(void)
 {
     size_t n = 0;
-    for (struct past *past = &keeper.past; past != NULL; past = past->older) {
+    for (struct period *period = &keeper.period; period != NULL; period = period->older) {
         for (enum history_part part = 0; part < HISTORY_PARTS; part++) {
-            struct archive *archive = past_part(past, part);
-            for (size_t i = 0; archive != NULL && i <= archive->n_volumes; i++) {
-                n += volume_count(archive, i);
+            struct volume_series *series = period_part(period, part);
+            for (size_t i = 0; series != NULL && i <= series->n_volumes; i++) {
+                n += volume_count(series, i);
             }
         }
     }
@@ -121,8 +121,8 @@ static size_t erased_count(void)
 static bool newest_has(const char *text)
 {
     static char bytes[1 << 20];
-    assert_int_equal(archive_sync(&keeper.past.archive), 0);
-    const ssize_t n = file_read(keeper.past.archive.writer.volume.fd, bytes, sizeof(bytes), 0);
+    assert_int_equal(volume_series_sync(&keeper.period.journal), 0);
+    const ssize_t n = file_read(keeper.period.journal.writer.volume.fd, bytes, sizeof(bytes), 0);
     assert_in_range(n, VOLUME_FIRST, sizeof(bytes) - 1);
     return memmem(bytes, (size_t)n, text, strlen(text)) != NULL;
 }
@@ -133,7 +133,8 @@ static void erased_versions_are_hidden_at_once_and_leave_all_files(void **unused
 {
     keeper_open(&keeper, &story, "history", 512 << 10);
     go_on(200);
-    assert_true(shelf_bytes(&keeper.past.replaced) > 0 && quiet_bytes(&keeper.past.quiet) > 0);
+    assert_true(version_store_bytes(&keeper.period.replaced) > 0 &&
+                quiet_bytes(&keeper.period.quiet) > 0);
     erase("app0/", "app1/b");
     keeper_check(&keeper);
     assert_true(erased_count() > 0);
@@ -144,7 +145,7 @@ static void erased_versions_are_hidden_at_once_and_leave_all_files(void **unused
     keeper_check(&keeper);
 }
 
-static void an_erasure_reaches_the_eras_and_begins_again_after_a_start(void **unused)
+static void an_erasure_reaches_the_closed_periods_and_begins_again_after_a_start(void **unused)
 {
     keeper_open(&keeper, &story, "history", 64 << 20);
     go_on(30);
@@ -153,7 +154,7 @@ static void an_erasure_reaches_the_eras_and_begins_again_after_a_start(void **un
     go_on(3);
     erase("app1/", "");
     for (unsigned i = 0; i < 10; i++) {
-        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, 0), 0);
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.period, 0), 0);
     }
     keeper_reopen(&keeper);
     go_on(2);
@@ -193,11 +194,11 @@ static void erasures_that_were_missed_take_all_keys_and_oldest_says_so(void **un
     serial = 5;
     erase("none", "nonf");
     for (unsigned key = 0; key < STORY_KEYS; key++) {
-        keeper.erased[key] = past_end(&keeper.past);
+        keeper.erased[key] = period_end(&keeper.period);
     }
     finish(0);
     assert_int_equal(erased_count(), 0);
-    assert_int_equal(past_oldest(&keeper.past), past_end(&keeper.past) + 1);
+    assert_int_equal(period_oldest(&keeper.period), period_end(&keeper.period) + 1);
     go_on(10);
     keeper_check(&keeper);
 }
@@ -215,25 +216,25 @@ static void a_copy_beside_erasures_holds_no_erased_value(void **unused)
     }
     keeper_open(&keeper, &story, "history", 64 << 20);
     keeper_skip(&keeper);
-    erasures_add(&source.erasing.waiting, 1, past_end(&source.past), story.last, &first);
+    erasures_add(&source.erasing.waiting, 1, period_end(&source.period), story.last, &first);
     erase(first.from, first.to);
     finish(0);
     keeper.erasing.is_held = true;
-    struct history_copy copy = {.upto = past_end(&keeper.past), .bytes_max = 20000};
-    for (uint64_t n = 0, era; !copy.is_last; n++) {
+    struct history_copy copy = {.upto = period_end(&keeper.period), .bytes_max = 20000};
+    for (uint64_t n = 0, closed; !copy.is_last; n++) {
         assert_true(n < 10000);
-        assert_int_equal(history_export(&source.past, 1, &copy), 0);
+        assert_int_equal(history_export(&source.period, 1, &copy), 0);
         assert_int_equal(history_import_take(&import, &keeper.options,
-                                             &keeper.past.archive.writer.place, copy.bytes, copy.n,
-                                             &era),
+                                             &keeper.period.journal.writer.place, copy.bytes,
+                                             copy.n, &closed),
                          0);
-        assert_int_equal(era != 0 ? eras_adopt(&keeper.past, era) : 0, 0);
+        assert_int_equal(closed != 0 ? period_list_adopt(&keeper.period, closed) : 0, 0);
         free(copy.bytes);
     }
     keeper_close(&source);
     assert_int_equal(erased_count(), 0);
     erase("app1/", "app1/b");
-    assert_false(erasing_is_due(&keeper.erasing, &keeper.past));
+    assert_false(erasing_is_due(&keeper.erasing, &keeper.period));
     keeper.erasing.is_held = false;
     finish(0);
     assert_int_equal(erased_count(), 0);
@@ -261,7 +262,7 @@ static void sorted_erasures_cover_the_same_keys(void **unused)
 
 static int draft_refuse(void *context, const struct file_op *op)
 {
-    return op->kind == FILE_OPEN && strcmp(op->name, VOLUME_SWEPT) == 0 ? ENOSPC : 0;
+    return op->kind == FILE_OPEN && strcmp(op->name, VOLUME_REWRITE_DRAFT) == 0 ? ENOSPC : 0;
 }
 
 static void a_full_disk_delays_the_erasure_and_costs_no_other_version(void **unused)
@@ -270,15 +271,16 @@ static void a_full_disk_delays_the_erasure_and_costs_no_other_version(void **unu
     keeper_open(&keeper, &story, "history", 512 << 10);
     go_on(60);
     erase("app0/", "app1/");
-    const uint64_t oldest = past_oldest(&keeper.past);
+    const uint64_t oldest = period_oldest(&keeper.period);
     file_faults_set(&faults);
     for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, UINT64_MAX), ERASING_NO_ROOM);
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.period, UINT64_MAX),
+                         ERASING_NO_ROOM);
     }
     keeper_check(&keeper);
     file_faults_set(NULL);
     finish(0);
-    assert_int_equal(past_oldest(&keeper.past), oldest);
+    assert_int_equal(period_oldest(&keeper.period), oldest);
     assert_int_equal(erased_count(), 0);
     go_on(10);
     keeper_check(&keeper);
@@ -292,7 +294,7 @@ static struct inventory inventory;
 
 static void move(const char *from, const char *to)
 {
-    assert_int_equal(file_rename(keeper.past.archive.folder, from, to), 0);
+    assert_int_equal(file_rename(keeper.period.journal.folder, from, to), 0);
 }
 
 static int later_refuse(void *n_left, const struct file_op *op)
@@ -306,16 +308,16 @@ static int files_open(void)
     erasing_close(&keeper.erasing);
     erasures_drop(&keeper.erasing.waiting, UINT64_MAX);
     keeper.erasing = (struct erasing){0};
-    eras_close(&keeper.past);
-    return healing_open(&(struct healing){0}, &keeper.past, &keeper.options);
+    period_list_close(&keeper.period);
+    return history_repair_open(&(struct history_repair){0}, &keeper.period, &keeper.options);
 }
 
 /* As a new process, to which the state tells its erasures. */
 static void start(void)
 {
     assert_int_equal(files_open(), 0);
-    assert_int_equal(erasing_open(&keeper.erasing, &keeper.past), 0);
-    assert_int_equal(inventory_store(&inventory, &keeper.past), 0);
+    assert_int_equal(erasing_open(&keeper.erasing, &keeper.period), 0);
+    assert_int_equal(inventory_store(&inventory, &keeper.period), 0);
     for (uint64_t i = 0; i < serial; i++) {
         erasures_add(&keeper.erasing.waiting, i + 1, missed_revision, 0, &missed[i]);
     }
@@ -338,7 +340,7 @@ static void all_put(void)
     keeper_follow(&keeper);
 }
 
-/* An era, and the volumes 2 to 5. */
+/* A closed period, and the volumes 2 to 5. */
 static void volumes_fill(void)
 {
     keeper_open(&keeper, &story, "history", 64 << 20);
@@ -346,9 +348,9 @@ static void volumes_fill(void)
     keeper_skip(&keeper);
     for (unsigned i = 0; i < 3; i++) {
         all_put();
-        assert_int_equal(archive_finish(&keeper.past.archive), 0);
+        assert_int_equal(volume_series_finish(&keeper.period.journal), 0);
     }
-    missed_revision = past_end(&keeper.past);
+    missed_revision = period_end(&keeper.period);
     keeper.options.inventory = &inventory;
     start();
 }
@@ -372,7 +374,7 @@ static void puts_check(void)
                                       .n_max = 1,
                                       .bytes_max = 1};
         if (keeper.erased[change->key] == 0) {
-            assert_int_equal(history_versions_find(&keeper.past, &query), 0);
+            assert_int_equal(history_versions_find(&keeper.period, &query), 0);
             assert_int_equal(query.versions.n, 1);
             assert_int_equal(query.versions.versions->revision, change->revision);
             history_versions_free(&query.versions);
@@ -402,7 +404,7 @@ static void files_that_return_lose_only_what_was_erased_meanwhile(void **unused)
     finish(0);
     assert_int_equal(erased_count(), 0);
     start();
-    assert_false(erasing_is_due(&keeper.erasing, &keeper.past));
+    assert_false(erasing_is_due(&keeper.erasing, &keeper.period));
     puts_check();
 }
 
@@ -426,7 +428,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(erased_versions_are_hidden_at_once_and_leave_all_files),
-        TEST(an_erasure_reaches_the_eras_and_begins_again_after_a_start),
+        TEST(an_erasure_reaches_the_closed_periods_and_begins_again_after_a_start),
         TEST(a_transaction_that_has_failed_loses_its_value_too),
         TEST(erasures_that_were_missed_take_all_keys_and_oldest_says_so),
         TEST(a_copy_beside_erasures_holds_no_erased_value),

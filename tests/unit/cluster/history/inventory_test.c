@@ -2,9 +2,9 @@
 #include "lib/test.h"
 
 #include "base/file.h"
-#include "cluster/history/ends.h"
-#include "cluster/history/healing.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/delete_summary.h"
+#include "cluster/history/number_file.h"
+#include "cluster/history/repair.h"
 #include "unit/cluster/history/keeper.h"
 
 #include <glob.h>
@@ -17,7 +17,7 @@
 
 static struct story story;
 static struct keeper own;
-static struct healing healing;
+static struct history_repair repair;
 static struct inventory inventory;
 
 static const char *path_of(const char *name)
@@ -30,32 +30,33 @@ static const char *path_of(const char *name)
 /* Returns the number of findings. */
 static uint64_t restart(void)
 {
-    healing = (struct healing){0};
-    eras_close(&own.past);
-    assert_int_equal(healing_open(&healing, &own.past, &own.options), 0);
-    assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
-    assert_int_equal(inventory_store(&inventory, &own.past), 0);
-    return healing.damages_total;
+    repair = (struct history_repair){0};
+    period_list_close(&own.period);
+    assert_int_equal(history_repair_open(&repair, &own.period, &own.options), 0);
+    assert_int_equal(history_repair_survey(&repair, &own.period, 0), 0);
+    assert_int_equal(inventory_store(&inventory, &own.period), 0);
+    return repair.damages_total;
 }
 
-/* Three finished volumes and an empty one, in the archive and on two shelves. */
-static void past_fill(void)
+/* Three finished volumes and an empty one, in the journal and on two stores. */
+static void period_fill(void)
 {
-    const struct archive_change version = {
+    const struct stored_change version = {
         .key = "k", .key_len = 1, .revision = 1, .until = 2, .entry.op.type = COMMAND_OP_PUT};
-    struct shelf *shelves[] = {&own.past.replaced, own.past.origins.kept};
+    struct version_store *stores[] = {&own.period.replaced, own.period.authorship.kept};
     for (unsigned n = 0; n < 3; n++) {
-        for (const uint64_t end = past_end(&own.past); past_end(&own.past) == end;) {
+        for (const uint64_t end = period_end(&own.period); period_end(&own.period) == end;) {
             story_go_on(&story);
             keeper_follow(&own);
         }
-        assert_int_equal(archive_finish(&own.past.archive), 0);
+        assert_int_equal(volume_series_finish(&own.period.journal), 0);
         for (size_t i = 0; i < 2; i++) {
-            assert_int_equal(shelf_add(shelves[i], &version, STORY_TIME_MS, 0), 0);
-            assert_int_equal(shelf_sync(shelves[i], true), 0);
+            assert_int_equal(version_store_add(stores[i], &version, STORY_TIME_MS, 0), 0);
+            assert_int_equal(version_store_sync(stores[i], true), 0);
         }
     }
-    assert_int_equal(ends_add(&own.past, own.past.archive.volumes, &(struct rows){0}), 0);
+    assert_int_equal(delete_summary_add(&own.period, own.period.journal.volumes, &(struct rows){0}),
+                     0);
 }
 
 static int all_open(void **state)
@@ -63,12 +64,12 @@ static int all_open(void **state)
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
     keeper_open(&own, &story, "own", 64 << 20);
-    past_fill();
+    period_fill();
     keeper_skip(&own);
-    past_fill();
+    period_fill();
     own.options.inventory = &inventory; /* So far as an earlier release */
     assert_int_equal(restart(), 0);
-    assert_int_equal(past_oldest(&own.past), 1);
+    assert_int_equal(period_oldest(&own.period), 1);
     return result;
 }
 
@@ -104,9 +105,9 @@ static void any_missing_file_is_one_finding_and_wants_a_copy(void **state)
         assert_int_equal(all_open(state), 0);
         files_remove(cases[i].pattern);
         assert_int_equal(restart(), 1);
-        assert_true(healing.wants_copy && healing.n_losses == 1);
+        assert_true(repair.wants_copy && repair.n_losses == 1);
         assert_int_equal(restart(), 0);
-        assert_int_equal(past_oldest(&own.past) == 1, cases[i].keeps_oldest);
+        assert_int_equal(period_oldest(&own.period) == 1, cases[i].keeps_oldest);
         keeper_follow(&own);
         keeper_check(&own);
         assert_int_equal(all_close(state), 0);
@@ -122,7 +123,7 @@ static void changes_expect(void)
                                       .before = change->revision + 1,
                                       .n_max = 1,
                                       .bytes_max = 1};
-        assert_int_equal(history_versions_find(&own.past, &query), 0);
+        assert_int_equal(history_versions_find(&own.period, &query), 0);
         assert_int_equal(query.versions.n, 1);
         assert_int_equal(query.versions.versions->revision, change->revision);
         history_versions_free(&query.versions);
@@ -159,32 +160,32 @@ static void neither_an_interrupted_split_nor_a_trim_costs_the_volume_before_a_ga
 {
     static const struct file_faults faults = {.before = publishing_refuse};
     move("0000000000000003.history", "away");
-    eras_close(&own.past);
+    period_list_close(&own.period);
     file_faults_set(&faults);
-    assert_int_equal(healing_open(&healing, &own.past, &own.options), -EIO);
+    assert_int_equal(history_repair_open(&repair, &own.period, &own.options), -EIO);
     file_faults_set(NULL);
     assert_int_equal(restart(), 1);
-    assert_int_equal(eras_trim(&own.past, STORY_TIME_MS, UINT64_MAX, &(uint64_t){0}), 0);
+    assert_int_equal(period_list_trim(&own.period, STORY_TIME_MS, UINT64_MAX, &(uint64_t){0}), 0);
     move("away", "0000000000000003.history");
     assert_int_equal(restart(), 0);
     changes_expect();
 }
 
-static int item_count(void *n, const struct shelf_item *item)
+static int item_count(void *n, const struct version_store_item *item)
 {
     *(size_t *)n += item->stamp == STORY_TIME_MS;
     return 0;
 }
 
-/* Of the versions that past_fill has added. */
+/* Of the versions that period_fill has added. */
 static size_t shelved(void)
 {
     size_t n = 0;
-    assert_int_equal(shelf_walk(&own.past.replaced, &(uint64_t){0}, item_count, &n), 0);
+    assert_int_equal(version_store_walk(&own.period.replaced, &(uint64_t){0}, item_count, &n), 0);
     return n;
 }
 
-static void a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back(void **unused)
+static void a_version_store_keeps_its_other_volumes_and_takes_the_missing_one_back(void **unused)
 {
     for (unsigned number = 1; number <= 4; number++) {
         char name[64];
@@ -208,7 +209,8 @@ static void a_volume_that_has_missed_too_many_erasures_is_not_taken_back(void **
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         move(names[i], "away");
         assert_int_equal(restart(), 1);
-        assert_int_equal(note_write(own.directory, NOTE_ERASED, (i + 1) * ERASURES_MAX), 0);
+        assert_int_equal(
+            number_file_write(own.directory, NUMBER_FILE_ERASED, (i + 1) * ERASURES_MAX), 0);
         move("away", names[i]);
         assert_int_equal(restart(), 0);
         assert_int_equal(access(path_of(names[i]), F_OK), -1);
@@ -218,36 +220,36 @@ static void a_volume_that_has_missed_too_many_erasures_is_not_taken_back(void **
     assert_int_equal(access(own.directory, F_OK), -1);
 }
 
-static void a_missing_era_wants_a_copy(void **unused)
+static void a_missing_closed_period_wants_a_copy(void **unused)
 {
     assert_int_equal(history_folder_remove(path_of(ERA)), 0);
-    assert_true(restart() > 0 && healing.wants_copy);
+    assert_true(restart() > 0 && repair.wants_copy);
 }
 
 static void the_log_may_bring_the_newest_volumes_again(void **unused)
 {
     files_remove("*[45].history");
-    assert_true(restart() == 1 && healing.has_cut && !healing.wants_copy);
+    assert_true(restart() == 1 && repair.has_cut && !repair.wants_copy);
     keeper_follow(&own);
-    assert_int_equal(past_oldest(&own.past), 1);
+    assert_int_equal(period_oldest(&own.period), 1);
     keeper_check(&own);
 }
 
-static void a_restored_era_without_its_end_does_not_reach_the_present(void **unused)
+static void a_restored_closed_period_without_its_end_does_not_reach_the_present(void **unused)
 {
-    const uint64_t begin = archive_begin(&own.past.archive);
-    assert_int_equal(note_write(path_of(ERA), NOTE_RESUMES, begin), 0);
+    const uint64_t begin = volume_series_begin(&own.period.journal);
+    assert_int_equal(number_file_write(path_of(ERA), NUMBER_FILE_RESUMES, begin), 0);
     files_remove(ERA "*[34].history");
     assert_int_equal(restart(), 1);
     assert_int_equal(restart(), 0);
-    assert_int_equal(past_oldest(&own.past), begin + 1);
+    assert_int_equal(period_oldest(&own.period), begin + 1);
 }
 
 static void a_damaged_inventory_costs_no_version(void **unused)
 {
     assert_int_equal(truncate(path_of(HISTORY_INVENTORY_NAME), sizeof(struct inventory_row) + 16),
                      0);
-    assert_true(restart() == 1 && !healing.wants_copy);
+    assert_true(restart() == 1 && !repair.wants_copy);
     assert_int_equal(restart(), 0);
 }
 
@@ -261,22 +263,23 @@ static void files_go_on_a_full_disk_and_are_not_missed(void **unused)
     static const struct file_faults faults = {.before = room_refuse};
     for (unsigned i = 0; i < 2; i++) {
         file_faults_set(&faults);
-        assert_int_equal(
-            i == 0 ? archive_remove_oldest(&own.past.archive, 2) : ends_remove(&own.past), 0);
-        assert_int_equal(inventory_store(&inventory, &own.past), 0);
+        assert_int_equal(i == 0 ? volume_series_remove_oldest(&own.period.journal, 2)
+                                : delete_summary_remove(&own.period),
+                         0);
+        assert_int_equal(inventory_store(&inventory, &own.period), 0);
         file_faults_set(NULL);
         assert_int_equal(restart(), 0);
     }
-    assert_true(own.past.archive.n_volumes == 1 && own.past.ends_bytes == 0);
+    assert_true(own.period.journal.n_volumes == 1 && own.period.delete_summary_bytes == 0);
 }
 
 static void changes_add(void)
 {
-    for (const uint64_t end = past_end(&own.past); past_end(&own.past) < end + 3;) {
+    for (const uint64_t end = period_end(&own.period); period_end(&own.period) < end + 3;) {
         story_go_on(&story);
         keeper_follow(&own);
     }
-    assert_int_equal(archive_sync(&own.past.archive), 0);
+    assert_int_equal(volume_series_sync(&own.period.journal), 0);
 }
 
 static void put_back(const char *name)
@@ -298,53 +301,54 @@ static void the_newest_volume_returns_beside_later_ones(void **state)
         if (skips) {
             keeper_skip(&own);
         }
-        past_fill();
+        period_fill();
         assert_int_equal(restart(), 0);
         assert_int_equal(restart(), 0);
         put_back("0000000000000005.history");
-        assert_true(skips || past_oldest(&own.past) == 1);
+        assert_true(skips || period_oldest(&own.period) == 1);
         keeper_check(&own);
         changes_expect();
         assert_int_equal(all_close(state), 0);
     }
 }
 
-static void the_newest_volume_of_a_shelf_returns_beside_later_ones(void **state)
+static void the_newest_volume_of_a_version_store_returns_beside_later_ones(void **state)
 {
-    const struct archive_change version = {.key = "k", .key_len = 1, .revision = 1, .until = 2};
+    const struct stored_change version = {.key = "k", .key_len = 1, .revision = 1, .until = 2};
     for (int is_only = 0; is_only < 2; is_only++) {
         assert_int_equal(all_open(state), 0);
-        assert_int_equal(archive_remove_oldest(&own.past.replaced.archive, is_only ? 3 : 0), 0);
-        assert_int_equal(shelf_add(&own.past.replaced, &version, STORY_TIME_MS, 0), 0);
-        assert_int_equal(past_sync(&own.past), 0);
+        assert_int_equal(volume_series_remove_oldest(&own.period.replaced.series, is_only ? 3 : 0),
+                         0);
+        assert_int_equal(version_store_add(&own.period.replaced, &version, STORY_TIME_MS, 0), 0);
+        assert_int_equal(period_sync(&own.period), 0);
         assert_int_equal(restart(), 0);
         move("replaced/0000000000000004.history", "away");
         assert_int_equal(restart(), 1);
-        past_fill();
+        period_fill();
         put_back("replaced/0000000000000004.history");
         assert_int_equal(shelved(), is_only ? 4 : 7);
         assert_int_equal(all_close(state), 0);
     }
 }
 
-static void an_era_that_has_missed_too_many_erasures_is_not_taken_back(void **unused)
+static void a_closed_period_that_has_missed_too_many_erasures_is_not_taken_back(void **unused)
 {
     move(ERA, "away");
     assert_true(restart() > 0);
     keeper_skip(&own);
-    assert_int_equal(note_write(own.directory, NOTE_ERASED, ERASURES_MAX), 0);
+    assert_int_equal(number_file_write(own.directory, NUMBER_FILE_ERASED, ERASURES_MAX), 0);
     put_back(ERA);
     assert_int_equal(access(path_of(ERA), F_OK), -1);
 }
 
 static void a_history_that_begins_anew_takes_nothing_back(void **unused)
 {
-    const struct history_place place = own.past.archive.writer.place;
+    const struct history_place place = own.period.journal.writer.place;
     move("0000000000000003.history", "away");
     assert_int_equal(restart(), 1);
-    assert_int_equal(eras_restart(&own.past, &place), 0);
+    assert_int_equal(period_list_restart(&own.period, &place), 0);
     put_back("0000000000000003.history");
-    assert_true(own.past.older == NULL && own.past.archive.n_volumes == 0);
+    assert_true(own.period.older == NULL && own.period.journal.n_volumes == 0);
 }
 
 static void a_gap_costs_no_other_volume_without_an_inventory(void **unused)
@@ -367,9 +371,9 @@ static void a_gap_costs_no_other_volume_on_a_full_disk(void **unused)
 {
     static const struct file_faults faults = {.before = names_refuse};
     move("0000000000000003.history", "away");
-    eras_close(&own.past);
+    period_list_close(&own.period);
     file_faults_set(&faults);
-    assert_int_equal(healing_open(&healing, &own.past, &own.options), -ENOSPC);
+    assert_int_equal(history_repair_open(&repair, &own.period, &own.options), -ENOSPC);
     file_faults_set(NULL);
     assert_int_equal(restart(), 1);
     put_back("0000000000000003.history");
@@ -385,17 +389,18 @@ static void a_start_finishes_an_interrupted_removal(void **unused)
 {
     static const struct file_faults faults = {.before = oldest_refuse};
     file_faults_set(&faults);
-    assert_int_equal(archive_remove_oldest(&own.past.archive, 2), -EIO);
+    assert_int_equal(volume_series_remove_oldest(&own.period.journal, 2), -EIO);
     file_faults_set(NULL);
     assert_int_equal(restart(), 0);
-    assert_true(own.past.archive.n_volumes == 1 && own.past.lacks == 0 &&
-                own.past.older->older == NULL);
+    assert_true(own.period.journal.n_volumes == 1 && own.period.incomplete_upto == 0 &&
+                own.period.older->older == NULL);
 }
 
 /* After the rename, a start removes the volumes before the draft. Here the rename finds no draft. */
 static void a_cut_withdraws_the_inventory_before_its_rename(void **unused)
 {
-    assert_int_equal(archive_cut(&own.past.archive, 1, &own.past.archive.volumes[1]), -ENOENT);
+    assert_int_equal(volume_series_cut(&own.period.journal, 1, &own.period.journal.volumes[1]),
+                     -ENOENT);
     assert_int_equal(access(path_of(HISTORY_INVENTORY_NAME), F_OK), -1);
 }
 
@@ -414,16 +419,16 @@ int main(void)
         cmocka_unit_test(any_missing_file_is_one_finding_and_wants_a_copy),
         TEST(a_volume_that_is_away_for_one_start_costs_no_change),
         TEST(neither_an_interrupted_split_nor_a_trim_costs_the_volume_before_a_gap),
-        TEST(a_shelf_keeps_its_other_volumes_and_takes_the_missing_one_back),
+        TEST(a_version_store_keeps_its_other_volumes_and_takes_the_missing_one_back),
         TEST(a_volume_that_has_missed_too_many_erasures_is_not_taken_back),
-        TEST(a_missing_era_wants_a_copy),
+        TEST(a_missing_closed_period_wants_a_copy),
         TEST(the_log_may_bring_the_newest_volumes_again),
-        TEST(a_restored_era_without_its_end_does_not_reach_the_present),
+        TEST(a_restored_closed_period_without_its_end_does_not_reach_the_present),
         TEST(a_damaged_inventory_costs_no_version),
         TEST(files_go_on_a_full_disk_and_are_not_missed),
         cmocka_unit_test(the_newest_volume_returns_beside_later_ones),
-        cmocka_unit_test(the_newest_volume_of_a_shelf_returns_beside_later_ones),
-        TEST(an_era_that_has_missed_too_many_erasures_is_not_taken_back),
+        cmocka_unit_test(the_newest_volume_of_a_version_store_returns_beside_later_ones),
+        TEST(a_closed_period_that_has_missed_too_many_erasures_is_not_taken_back),
         TEST(a_history_that_begins_anew_takes_nothing_back),
         TEST(a_gap_costs_no_other_volume_without_an_inventory),
         TEST(a_gap_costs_no_other_volume_on_a_full_disk),

@@ -10,8 +10,8 @@
 
 static void files_open(struct keeper *keeper)
 {
-    assert_int_equal(eras_open(&keeper->past, &keeper->options), 0);
-    assert_int_equal(erasing_open(&keeper->erasing, &keeper->past), 0);
+    assert_int_equal(period_list_open(&keeper->period, &keeper->options), 0);
+    assert_int_equal(erasing_open(&keeper->erasing, &keeper->period), 0);
 }
 
 void keeper_open(struct keeper *keeper, const struct story *story, const char *name,
@@ -31,14 +31,14 @@ void keeper_close(struct keeper *keeper)
 {
     erasing_close(&keeper->erasing);
     erasures_drop(&keeper->erasing.waiting, UINT64_MAX);
-    eras_close(&keeper->past);
+    period_list_close(&keeper->period);
 }
 
 void keeper_reopen(struct keeper *keeper)
 {
-    assert_int_equal(archive_sync(&keeper->past.archive), 0);
+    assert_int_equal(volume_series_sync(&keeper->period.journal), 0);
     erasing_close(&keeper->erasing);
-    eras_close(&keeper->past);
+    period_list_close(&keeper->period);
     files_open(keeper);
 }
 
@@ -62,35 +62,36 @@ static void replaced_keep(struct keeper *keeper, uint64_t index)
                              ? neighbour(story, i, -1)
                              : SIZE_MAX;
         if (k == SIZE_MAX || story->changes[k].record->tombstone ||
-            story->changes[k].revision > archive_begin(&keeper->past.archive)) {
+            story->changes[k].revision > volume_series_begin(&keeper->period.journal)) {
             continue;
         }
         const struct tiers_record *record = story->changes[k].record;
-        const struct archive_change version = {.key = tiers_record_key(record),
-                                               .key_len = record->key_len,
-                                               .revision = story->changes[k].revision,
-                                               .until = story->changes[i].revision,
-                                               .entry.op = {.type = COMMAND_OP_PUT,
-                                                            .value = tiers_record_value(record),
-                                                            .value_len = record->value_len}};
-        assert_int_equal(past_keep_replaced(&keeper->past, &version), 0);
+        const struct stored_change version = {.key = tiers_record_key(record),
+                                              .key_len = record->key_len,
+                                              .revision = story->changes[k].revision,
+                                              .until = story->changes[i].revision,
+                                              .entry.op = {.type = COMMAND_OP_PUT,
+                                                           .value = tiers_record_value(record),
+                                                           .value_len = record->value_len}};
+        assert_int_equal(period_keep_replaced(&keeper->period, &version), 0);
     }
 }
 
 void keeper_follow(struct keeper *keeper)
 {
     const struct story *story = keeper->story;
-    struct archive *archive = &keeper->past.archive;
+    struct volume_series *series = &keeper->period.journal;
     uint64_t wanted;
-    for (uint64_t index = archive->writer.place.index + 1; index <= story->last; index++) {
+    for (uint64_t index = series->writer.place.index + 1; index <= story->last; index++) {
         const struct log_entry *outcome = &story->outcomes[index];
         replaced_keep(keeper, index);
-        assert_int_equal(archive_add(archive, index, &story->entries[index],
-                                     outcome->bytes > 0 ? outcome->payload : NULL, outcome->bytes),
+        assert_int_equal(volume_series_add(series, index, &story->entries[index],
+                                           outcome->bytes > 0 ? outcome->payload : NULL,
+                                           outcome->bytes),
                          0);
     }
-    assert_int_equal(past_sync(&keeper->past), 0);
-    assert_int_equal(eras_trim(&keeper->past, STORY_TIME_MS, UINT64_MAX, &wanted), 0);
+    assert_int_equal(period_sync(&keeper->period), 0);
+    assert_int_equal(period_list_trim(&keeper->period, STORY_TIME_MS, UINT64_MAX, &wanted), 0);
 }
 
 void keeper_skip(struct keeper *keeper)
@@ -98,7 +99,7 @@ void keeper_skip(struct keeper *keeper)
     struct tiers_position position;
     tiers_position_applied(keeper->story->tiers, &position);
     const struct history_place place = {.index = position.index, .revision = position.revision};
-    assert_int_equal(eras_skip(&keeper->past, &place), 0);
+    assert_int_equal(period_list_skip(&keeper->period, &place), 0);
 }
 
 /* ---- Checks ---- */
@@ -135,7 +136,7 @@ static void former_check(struct keeper *keeper, size_t change, uint64_t oldest)
                                   .before = revision,
                                   .n_max = 1,
                                   .bytes_max = 1};
-    assert_int_equal(history_versions_find(&keeper->past, &query), 0);
+    assert_int_equal(history_versions_find(&keeper->period, &query), 0);
     const struct history_version *found = query.versions.versions;
     if (keeper_has_erased(keeper, former)) {
         assert_int_equal(query.versions.n, 0);
@@ -167,12 +168,12 @@ static void changes_check(struct keeper *keeper, unsigned key, uint64_t after)
 {
     static struct history_changes changes;
     const struct story *story = keeper->story;
-    const uint64_t end = past_end(&keeper->past);
+    const uint64_t end = period_end(&keeper->period);
     for (size_t next = change_after(story, key, after); next != SIZE_MAX;) {
         changes = (struct history_changes){.after = after, .bytes_max = 2000};
         changes.from_len = story_key(key, (char *)changes.from);
         changes.to_len = story_key(key, (char *)changes.to) + 1;
-        assert_int_equal(history_changes_find(&keeper->past, &changes, end), 0);
+        assert_int_equal(history_changes_find(&keeper->period, &changes, end), 0);
         if (changes.n == 0) {
             assert_true(keeper_has_erased(keeper, next) && changes.upto == after);
             assert_true(changes.oldest > story->changes[next].revision);
@@ -193,7 +194,7 @@ static void changes_check(struct keeper *keeper, unsigned key, uint64_t after)
 
 void keeper_check(struct keeper *keeper)
 {
-    const uint64_t oldest = past_oldest(&keeper->past);
+    const uint64_t oldest = period_oldest(&keeper->period);
     for (size_t i = 0; i < keeper->story->n_changes; i++) {
         former_check(keeper, i, oldest);
     }

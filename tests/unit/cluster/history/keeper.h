@@ -4,15 +4,15 @@
 
 #include "lib/temp_folder.h"
 
-#include "cluster/history/eras.h"
 #include "cluster/history/erasing.h"
+#include "cluster/history/period_list.h"
 #include "unit/cluster/history/story.h"
 
 struct keeper {
     const struct story *story;
-    struct past past;
+    struct period period;
     struct erasing erasing;
-    struct archive_options options;
+    struct volume_series_options options;
     char directory[TEMP_FOLDER_PATH_BYTES + 16];
     /* By key: its versions that were replaced by this revision are erased */
     uint64_t erased[STORY_KEYS];

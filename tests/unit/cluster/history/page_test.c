@@ -23,7 +23,7 @@ static struct {
 } keys[STORY_KEYS]; /* In their order */
 /* What the pages have met. */
 static struct {
-    size_t cuts, shelved, erased, absent, of_eras;
+    size_t cuts, shelved, erased, absent, of_closed_periods;
 } seen;
 
 static int texts_compare(const void *a, const void *b)
@@ -54,7 +54,7 @@ static int all_close(void **state)
 static void ask(const char *from, const char *to, uint64_t after, uint64_t upto, size_t keys_max,
                 size_t bytes_max, enum history_detail detail)
 {
-    keeper.past.page_ms = is_disk_slow ? 0 : UINT32_MAX;
+    keeper.period.page_ms = is_disk_slow ? 0 : UINT32_MAX;
     history_changes_free(&answer);
     answer = (struct history_changes){.from_len = strlen(from),
                                       .to_len = strlen(to),
@@ -65,7 +65,7 @@ static void ask(const char *from, const char *to, uint64_t after, uint64_t upto,
                                       .detail = detail};
     memcpy(answer.from, from, answer.from_len);
     memcpy(answer.to, to, answer.to_len);
-    assert_int_equal(history_changes_find(&keeper.past, &answer, upto), 0);
+    assert_int_equal(history_changes_find(&keeper.period, &answer, upto), 0);
     assert_true(answer.is_by_key && answer.upto == upto && answer.n <= keys_max);
 }
 
@@ -112,13 +112,13 @@ static void change_check(const struct history_change *change, unsigned key)
     } else {
         assert_null(previous->value);
     }
-    seen.shelved += previous->revision <= archive_begin(&keeper.past.archive);
+    seen.shelved += previous->revision <= volume_series_begin(&keeper.period.journal);
 }
 
 static void page_check(void)
 {
     struct random *random = &story.random;
-    const uint64_t begin = past_oldest(&keeper.past) - 1, end = past_end(&keeper.past);
+    const uint64_t begin = period_oldest(&keeper.period) - 1, end = period_end(&keeper.period);
     if (begin >= end) {
         return;
     }
@@ -151,7 +151,7 @@ static void page_check(void)
         assert_true(n == 1 || value_bytes <= answer.bytes_max);
     }
     assert_true(n == answer.n && !answer.is_cut);
-    seen.of_eras += after < archive_begin(&keeper.past.archive);
+    seen.of_closed_periods += after < volume_series_begin(&keeper.period.journal);
 }
 
 static void go_on(unsigned n_entries)
@@ -173,20 +173,20 @@ static void pages_are_those_of_the_model(void **state)
         go_on(100);
     }
     keeper_reopen(&keeper);
-    erasures_add(&keeper.erasing.waiting, 1, past_end(&keeper.past), story.last, &erased);
+    erasures_add(&keeper.erasing.waiting, 1, period_end(&keeper.period), story.last, &erased);
     for (unsigned i = 0; i < STORY_KEYS; i++) {
-        keeper.erased[keys[i].number] = keys[i].text[3] == '1' ? past_end(&keeper.past) : 0;
+        keeper.erased[keys[i].number] = keys[i].text[3] == '1' ? period_end(&keeper.period) : 0;
     }
     go_on(20);
-    for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.past); n++) {
+    for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.period); n++) {
         assert_true(n < 100000);
-        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, 0), 0);
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.period, 0), 0);
     }
     go_on(20);
     assert_true(seen.cuts > 0 && seen.shelved > 0 && seen.erased > 0 && seen.absent > 0);
 }
 
-static void pages_pass_through_eras_that_touch(void **state)
+static void pages_pass_through_closed_periods_that_touch(void **state)
 {
     keeper_open(&keeper, &story, "history", 64u << 20);
     for (unsigned i = 0; i < 3; i++) {
@@ -194,7 +194,7 @@ static void pages_pass_through_eras_that_touch(void **state)
         keeper_skip(&keeper);
     }
     go_on(30);
-    assert_true(seen.of_eras > 0);
+    assert_true(seen.of_closed_periods > 0);
 }
 
 /* ---- The work ---- */
@@ -207,7 +207,7 @@ static void a_page_reads_each_entry_once_and_no_other(void **state)
 {
     static char texts[ENTRY_KEYS][40];
     static struct command_op ops[ENTRY_KEYS];
-    const struct entry_reader *reader = &keeper.past.archive.reader;
+    const struct entry_reader *reader = &keeper.period.journal.reader;
     keeper_open(&keeper, &story, "history", 64u << 20);
     story_go_on(&story); /* Raises the cluster's version */
     for (unsigned entry = 0; entry < ENTRIES; entry++) {
@@ -221,9 +221,9 @@ static void a_page_reads_each_entry_once_and_no_other(void **state)
         }
         story_tell(&story, COMMAND_WRITE, ops, 1, ENTRY_KEYS);
         keeper_follow(&keeper);
-        assert_int_equal(entry == 1 ? archive_finish(&keeper.past.archive) : 0, 0);
+        assert_int_equal(entry == 1 ? volume_series_finish(&keeper.period.journal) : 0, 0);
     }
-    const uint64_t good = past_end(&keeper.past);
+    const uint64_t good = period_end(&keeper.period);
     ops[0] = (struct command_op){.type = COMMAND_OP_DELETE_RANGE,
                                  .key = "many/",
                                  .key_len = 5,
@@ -275,20 +275,20 @@ static void all_put(char letter)
 /* Replaces all keys. Returns the revision before that. */
 static uint64_t all_keep(void)
 {
-    struct archive *archive = &keeper.past.archive;
+    struct volume_series *series = &keeper.period.journal;
     keeper_open(&keeper, &story, "history", 64u << 20);
     story_go_on(&story);
     all_put('a');
     keeper_skip(&keeper);
-    const uint64_t good = past_end(&keeper.past);
-    keeper.past.tiers = story.tiers;
+    const uint64_t good = period_end(&keeper.period);
+    keeper.period.tiers = story.tiers;
     tiers_keep_begin(story.tiers);
     tiers_keep_limit(story.tiers, 1u << 20);
     tiers_apply_observe_replaced(story.tiers, good, version_keep, NULL);
     all_put('b');
     const struct log_entry *outcome = &story.outcomes[story.last];
-    assert_int_equal(archive_add(archive, story.last, &story.entries[story.last], outcome->payload,
-                                 outcome->bytes),
+    assert_int_equal(volume_series_add(series, story.last, &story.entries[story.last],
+                                       outcome->payload, outcome->bytes),
                      0);
     return good;
 }
@@ -323,18 +323,18 @@ static bool all_are_released(void)
     return status.n == status.n_releasing;
 }
 
-static void a_version_is_shelved_once_although_a_stop_prevents_its_release(void **state)
+static void a_version_is_stored_once_although_a_stop_prevents_its_release(void **state)
 {
-    const struct history_place *shelved = &keeper.past.replaced.archive.writer.place;
+    const struct history_place *shelved = &keeper.period.replaced.series.writer.place;
     struct kept_fetch fetch = {0};
     (void)all_keep();
     for (size_t i = 0; i < 1000 && shelved->revision == 0; i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.past), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period), 0);
     }
     assert_false(all_are_released());
     kept_fetch_close(&fetch);
     for (size_t i = 0; i < 1000 && !all_are_released(); i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.past), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period), 0);
     }
     kept_fetch_close(&fetch);
     assert_int_equal(shelved->revision, STORY_KEYS);
@@ -344,13 +344,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(pages_are_those_of_the_model, all_open, all_close),
-        cmocka_unit_test_setup_teardown(pages_pass_through_eras_that_touch, all_open, all_close),
+        cmocka_unit_test_setup_teardown(pages_pass_through_closed_periods_that_touch, all_open,
+                                        all_close),
         cmocka_unit_test_setup_teardown(a_page_reads_each_entry_once_and_no_other, all_open,
                                         all_close),
         cmocka_unit_test_setup_teardown(a_page_has_the_versions_that_the_engine_keeps, all_open,
                                         all_close),
         cmocka_unit_test_setup_teardown(
-            a_version_is_shelved_once_although_a_stop_prevents_its_release, all_open, all_close),
+            a_version_is_stored_once_although_a_stop_prevents_its_release, all_open, all_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Which versions of quiet keys keep their place. */
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #include "lib/random.h"
 #include "lib/temp_folder.h"
@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 #define PRESENT 100000
-#define SPAN    1000 /* Of the archive, in revisions */
+#define SPAN    1000 /* Of the journal, in revisions */
 #define LIMIT   ((uint64_t)512 << 10)
 #define AGE_MS  ((uint64_t)3600 * 1000)
 #define KEYS    40000
 
-static struct past past;
+static struct period period;
 static char folder[TEMP_FOLDER_PATH_BYTES];
 static struct tiers_meta keys[KEYS]; /* The engine; a key is its number */
 static size_t n_keys, value_bytes;
@@ -34,18 +34,19 @@ static bool key_find(void *context, const void *key, size_t key_len, struct tier
 
 static void start(void)
 {
-    const struct archive_options options = {
+    const struct volume_series_options options = {
         .directory = folder, .bytes_max = bytes_max, .age_ms_max = AGE_MS, .command_type = 1};
-    assert_int_equal(past_open(&past, &options), 0);
+    assert_int_equal(period_open(&period, &options), 0);
     assert_int_equal(
-        archive_restart(&past.archive, &(struct history_place){.revision = PRESENT - SPAN}), 0);
-    past.archive.writer.place.revision = PRESENT;
-    past.quiet.find = key_find;
+        volume_series_restart(&period.journal, &(struct history_place){.revision = PRESENT - SPAN}),
+        0);
+    period.journal.writer.place.revision = PRESENT;
+    period.quiet.find = key_find;
 }
 
 static void restart(void)
 {
-    past_close(&past);
+    period_close(&period);
     start();
 }
 
@@ -62,7 +63,7 @@ static int set_up(void **state)
 
 static int tear_down(void **state)
 {
-    past_close(&past);
+    period_close(&period);
     temp_folder_remove(folder);
     return 0;
 }
@@ -73,7 +74,7 @@ static void offer(size_t key, const char *value)
     const struct tiers_meta *meta = &keys[key];
     char text[4096];
     random_text(key, text, sizeof(text) < value_bytes ? sizeof(text) : value_bytes);
-    const struct archive_change version = {
+    const struct stored_change version = {
         .key = &key,
         .key_len = sizeof(key),
         .revision = meta->version - 1,
@@ -82,8 +83,8 @@ static void offer(size_t key, const char *value)
                          .value = value != NULL ? value : text,
                          .value_len = value_bytes},
                   .put = {.created = meta->create_revision, .version = meta->version - 1}}};
-    const struct quiet_sequel sequel = {.last = meta->mod_revision, .n = 1};
-    assert_int_equal(quiet_keep(&past.quiet, &version, &sequel, now_ms), 0);
+    const struct quiet_successors successors = {.last = meta->mod_revision, .n = 1};
+    assert_int_equal(quiet_keep(&period.quiet, &version, &successors, now_ms), 0);
 }
 
 static struct tiers_meta settled(uint64_t writes)
@@ -105,11 +106,11 @@ static size_t add(struct tiers_meta meta)
     return n_keys++;
 }
 
-static void sift(void)
+static void compact_stores(void)
 {
     now_ms += 6000;
-    past.archive.writer.place.revision++;
-    assert_int_equal(quiet_sift(&past.quiet, now_ms, false), 0);
+    period.journal.writer.place.revision++;
+    assert_int_equal(quiet_compact(&period.quiet, now_ms, false), 0);
 }
 
 /* Offers twice what there is room for. Returns the first key. */
@@ -120,14 +121,14 @@ static size_t flood(struct tiers_meta meta)
         for (size_t i = 0; i < 80; i++) {
             add(meta);
         }
-        sift();
-        assert_in_range(quiet_bytes(&past.quiet), 0, LIMIT + LIMIT / 8);
+        compact_stores();
+        assert_in_range(quiet_bytes(&period.quiet), 0, LIMIT + LIMIT / 8);
     }
-    assert_true(quiet_bytes(&past.quiet) > LIMIT - LIMIT / 8);
+    assert_true(quiet_bytes(&period.quiet) > LIMIT - LIMIT / 8);
     return first;
 }
 
-static int version_count(void *context, const struct archive_change *version)
+static int version_count(void *context, const struct stored_change *version)
 {
     (void)version;
     ++*(size_t *)context;
@@ -137,8 +138,9 @@ static int version_count(void *context, const struct archive_change *version)
 static size_t versions_of(size_t key)
 {
     size_t n = 0;
-    assert_int_equal(past_sync(&past), 0);
-    assert_int_equal(past_versions(&past, &key, sizeof(key), PRESENT, true, version_count, &n), 0);
+    assert_int_equal(period_sync(&period), 0);
+    assert_int_equal(period_versions(&period, &key, sizeof(key), PRESENT, true, version_count, &n),
+                     0);
     return n;
 }
 
@@ -170,8 +172,8 @@ static void keys_that_have_become_busy_give_their_room_up(void **state)
     for (size_t key = first; key < n_keys; key++) {
         keys[key] = settled(QUIET_VERSIONS + 1);
     }
-    past.archive.writer.place.revision++;
-    assert_int_equal(quiet_sift(&past.quiet, now_ms, true), 0);
+    period.journal.writer.place.revision++;
+    assert_int_equal(quiet_compact(&period.quiet, now_ms, true), 0);
     assert_int_equal(versions_of(first), 0);
     assert_int_equal(versions_of(flood(settled(40))), 1);
     assert_int_equal(versions_of(stays), 1);
@@ -201,7 +203,7 @@ static void a_burst_gets_all_the_room_of_busier_keys(void **state)
     for (size_t i = 0; i < n - n / 10; i++) {
         add(settled(2));
     }
-    sift();
+    compact_stores();
     assert_int_equal(versions_of(n_keys - 1), 1);
 }
 
@@ -215,8 +217,8 @@ static void a_few_busier_keys_stay_beside_many_quieter_ones(void **state)
 
 static void writes_before_the_age_do_not_count(void **state)
 {
-    past.archive.writer.volume.first_ms = 1;
-    past.archive.writer.volume.last_ms = AGE_MS;
+    period.journal.writer.volume.first_ms = 1;
+    period.journal.writer.volume.last_ms = AGE_MS;
     const size_t old = flood(settled(300));
     flood((struct tiers_meta){
         .create_revision = PRESENT - SPAN, .mod_revision = PRESENT - SPAN + 20, .version = 20});
@@ -244,12 +246,12 @@ static void moved_versions_expire_in_time(void **state)
     const size_t young = add(settled(2));
     flood(settled(40));
     flood(settled(20));
-    assert_int_equal(quiet_expire(&past.quiet, AGE_MS), 0);
+    assert_int_equal(quiet_expire(&period.quiet, AGE_MS), 0);
     assert_int_equal(versions_of(old), 0);
     assert_int_equal(versions_of(young), 1);
 }
 
-/* Twice, for both directions between the shelves. Key 0 has versions on both sides of the cut. */
+/* Twice, for both directions between the stores. Key 0 has versions on both sides of the cut. */
 static void a_move_goes_on_after_a_start(void **state)
 {
     bytes_max = 64 * LIMIT;
@@ -257,44 +259,44 @@ static void a_move_goes_on_after_a_start(void **state)
     value_bytes = 256;
     add(settled(2));
     for (size_t round = 0; round < 2; round++) {
-        while (quiet_bytes(&past.quiet) < 7 * LIMIT) {
+        while (quiet_bytes(&period.quiet) < 7 * LIMIT) {
             keys[add(settled(2))] = settled(100);
         }
         keys[0].version++;
         offer(0, NULL);
-        for (size_t i = 0; shelf_bytes(past.quiet.next) == 0; i++) {
+        for (size_t i = 0; version_store_bytes(period.quiet.next) == 0; i++) {
             assert_true(i < 100);
-            sift();
+            compact_stores();
         }
         restart();
-        assert_int_equal(past.quiet.phase, QUIET_MOVES);
+        assert_int_equal(period.quiet.phase, QUIET_MOVES);
         keys[0].version++;
         offer(0, NULL);
         for (size_t i = 0; i < 5; i++) {
             assert_int_equal(versions_of(0), keys[0].version - 1);
-            sift();
+            compact_stores();
         }
-        assert_true(quiet_bytes(&past.quiet) < LIMIT);
+        assert_true(quiet_bytes(&period.quiet) < LIMIT);
     }
 }
 
-/* Under steady writes a shelf is always overfull again soon, and each move copies all of it. */
-static void a_large_shelf_takes_quieter_versions_while_it_rests(void **state)
+/* Under steady writes a version store is always overfull again soon, and each move copies all of it. */
+static void a_large_version_store_takes_quieter_versions_while_it_rests(void **state)
 {
     bytes_max = 64 * LIMIT;
     restart();
     value_bytes = 256;
     for (uint64_t writes = 200; writes >= 50; writes /= 2) {
-        while (quiet_bytes(&past.quiet) < (writes == 200 ? 7 : 10) * LIMIT) {
+        while (quiet_bytes(&period.quiet) < (writes == 200 ? 7 : 10) * LIMIT) {
             add(settled(writes));
         }
-        sift();
-        assert_true((past.quiet.phase == QUIET_RESTS) == (writes != 200));
+        compact_stores();
+        assert_true((period.quiet.phase == QUIET_RESTS) == (writes != 200));
         assert_int_equal(versions_of(n_keys - 1), 1);
-        for (size_t i = 0; past.quiet.phase != QUIET_RESTS || quiet_bytes(&past.quiet) > 9 * LIMIT;
-             i++) {
+        for (size_t i = 0;
+             period.quiet.phase != QUIET_RESTS || quiet_bytes(&period.quiet) > 9 * LIMIT; i++) {
             assert_true(i < 200);
-            sift();
+            compact_stores();
         }
     }
 }
@@ -304,8 +306,8 @@ static void damage_costs_the_rest_of_its_volume(void **state)
     char path[TEMP_FOLDER_PATH_BYTES + 64];
     flood(settled(40));
     const size_t last = add(settled(2));
-    snprintf(path, sizeof(path), "%s/" VOLUME_NAME, past.quiet.kept->directory,
-             (unsigned long long)past.quiet.kept->archive.volumes[0].number);
+    snprintf(path, sizeof(path), "%s/" VOLUME_NAME, period.quiet.kept->directory,
+             (unsigned long long)period.quiet.kept->series.volumes[0].number);
     const int fd = open(path, O_WRONLY);
     assert_int_equal(pwrite(fd, "damage", 6, 10000), 6);
     close(fd);
@@ -314,15 +316,15 @@ static void damage_costs_the_rest_of_its_volume(void **state)
     assert_int_equal(versions_of(last), 1);
 }
 
-/* ---- Origins ---- */
+/* ---- Authorship ---- */
 
-static size_t origin_add(uint64_t writes, const char *author)
+static size_t authorship_add(uint64_t writes, const char *author)
 {
     const size_t key = n_keys++;
     char user[100];
     random_text(key, user, sizeof(user));
     keys[key] = settled(writes);
-    const struct archive_change version = {
+    const struct stored_change version = {
         .key = &key,
         .key_len = sizeof(key),
         .revision = writes,
@@ -331,49 +333,50 @@ static size_t origin_add(uint64_t writes, const char *author)
                   .author_len = strlen(author),
                   .signature = {.user = user, .user_len = sizeof(user)},
                   .put = {.created = 1, .version = writes}}};
-    assert_int_equal(quiet_keep_origin(&past.origins, &version), 0);
+    assert_int_equal(quiet_keep_authorship(&period.authorship, &version), 0);
     return key;
 }
 
 /* Offers twice what there is room for. Returns the first key. */
-static size_t origins_flood(uint64_t writes, const char *author)
+static size_t authorship_flood(uint64_t writes, const char *author)
 {
     const size_t first = n_keys;
-    past.origins.find = key_find;
+    period.authorship.find = key_find;
     for (size_t round = 0; round < 4; round++) {
         for (size_t i = 0; i < 600; i++) {
-            origin_add(writes, author);
+            authorship_add(writes, author);
         }
         now_ms += 6000;
-        past.archive.writer.place.revision++;
-        assert_int_equal(quiet_sift(&past.origins, now_ms, false), 0);
-        assert_in_range(quiet_bytes(&past.origins), 0, LIMIT / 4 + LIMIT / 8);
+        period.journal.writer.place.revision++;
+        assert_int_equal(quiet_compact(&period.authorship, now_ms, false), 0);
+        assert_in_range(quiet_bytes(&period.authorship), 0, LIMIT / 4 + LIMIT / 8);
     }
     return first;
 }
 
-static bool has_origin(size_t key)
+static bool has_authorship(size_t key)
 {
     uint64_t place = UINT64_MAX;
     size_t n = 0;
-    assert_int_equal(
-        shelf_find(past.origins.kept, &key, sizeof(key), PRESENT, &place, version_count, &n), 0);
+    assert_int_equal(version_store_find(period.authorship.kept, &key, sizeof(key), PRESENT, &place,
+                                        version_count, &n),
+                     0);
     return n > 0;
 }
 
-static void origins_with_a_name_come_first_and_those_of_deleted_keys_last(void **state)
+static void authorship_with_a_name_come_first_and_those_of_deleted_keys_last(void **state)
 {
-    const size_t nameless = origins_flood(1, "");
-    assert_true(has_origin(nameless));
-    const size_t first = origins_flood(1, "ann");
-    assert_true(has_origin(first + 100));
-    assert_false(has_origin(nameless + 500));
+    const size_t nameless = authorship_flood(1, "");
+    assert_true(has_authorship(nameless));
+    const size_t first = authorship_flood(1, "ann");
+    assert_true(has_authorship(first + 100));
+    assert_false(has_authorship(nameless + 500));
     for (size_t key = first + 1; key < n_keys; key++) {
         keys[key] = (struct tiers_meta){0};
     }
-    const size_t busier = origins_flood(30, "bob");
-    assert_true(has_origin(first));
-    assert_true(has_origin(busier + 700));
+    const size_t busier = authorship_flood(30, "bob");
+    assert_true(has_authorship(first));
+    assert_true(has_authorship(busier + 700));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -391,9 +394,9 @@ int main(void)
         TEST(versions_count_as_they_are_stored),
         TEST(moved_versions_expire_in_time),
         TEST(a_move_goes_on_after_a_start),
-        TEST(a_large_shelf_takes_quieter_versions_while_it_rests),
+        TEST(a_large_version_store_takes_quieter_versions_while_it_rests),
         TEST(damage_costs_the_rest_of_its_volume),
-        TEST(origins_with_a_name_come_first_and_those_of_deleted_keys_last),
+        TEST(authorship_with_a_name_come_first_and_those_of_deleted_keys_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

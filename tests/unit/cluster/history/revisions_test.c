@@ -4,7 +4,7 @@
 
 #include "base/key.h"
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 #include "unit/cluster/history/story.h"
 
 #include <stdio.h>
@@ -13,7 +13,7 @@
 #define VOLUMES 140
 
 static struct story story;
-static struct past past;
+static struct period period;
 
 static int set_up(void **state)
 {
@@ -21,19 +21,20 @@ static int set_up(void **state)
     temp_folder_set_up(state);
     story_open(&story, false, false);
     snprintf(directory, sizeof(directory), "%s/history", temp_folder);
-    const struct archive_options options = {.directory = directory,
-                                            .bytes_max = 1u << 30,
-                                            .age_ms_max = UINT64_MAX,
-                                            .command_type = STORY_COMMAND_TYPE};
-    assert_int_equal(past_open(&past, &options), 0);
+    const struct volume_series_options options = {.directory = directory,
+                                                  .bytes_max = 1u << 30,
+                                                  .age_ms_max = UINT64_MAX,
+                                                  .command_type = STORY_COMMAND_TYPE};
+    assert_int_equal(period_open(&period, &options), 0);
     for (uint64_t index = 1; index <= 3 * VOLUMES + 30; index++) {
         story_go_on(&story);
         const struct log_entry *outcome = &story.outcomes[index];
-        assert_int_equal(archive_add(&past.archive, index, &story.entries[index],
-                                     outcome->bytes > 0 ? outcome->payload : NULL, outcome->bytes),
+        assert_int_equal(volume_series_add(&period.journal, index, &story.entries[index],
+                                           outcome->bytes > 0 ? outcome->payload : NULL,
+                                           outcome->bytes),
                          0);
-        if (index % 3 == 0 && past.archive.n_volumes < VOLUMES) {
-            assert_int_equal(archive_finish(&past.archive), 0);
+        if (index % 3 == 0 && period.journal.n_volumes < VOLUMES) {
+            assert_int_equal(volume_series_finish(&period.journal), 0);
         }
     }
     return 0;
@@ -41,7 +42,7 @@ static int set_up(void **state)
 
 static int tear_down(void **state)
 {
-    past_close(&past);
+    period_close(&period);
     story_close(&story);
     return temp_folder_tear_down(state);
 }
@@ -55,7 +56,8 @@ static struct history_changes page_of(const struct history_span *spans, size_t n
     *page.back = (struct history_revisions){
         .before = before, .n_max = n_max, .with_values = true, .n_spans = n_spans};
     memcpy(page.back->spans, spans, n_spans * sizeof(*spans));
-    assert_int_equal(history_revisions_find(&past, &page, past.archive.writer.place.revision), 0);
+    assert_int_equal(history_revisions_find(&period, &page, period.journal.writer.place.revision),
+                     0);
     assert_in_range(page.back->n, 0, n_max);
     assert_true(page.back->next < before);
     return page;
@@ -114,18 +116,18 @@ static void pages_have_each_change_of_two_ranges_once_and_no_other(void **state)
 
 static void a_page_of_a_quiet_range_searches_64_volumes_and_reads_no_entry(void **state)
 {
-    past.archive.reader.volume = 0;
+    period.journal.reader.volume = 0;
     struct history_changes page =
         page_of(&(struct history_span){"~a", "~b", 2, 2}, 1, UINT64_MAX, 100);
     size_t searched = 0;
     for (size_t i = 0; i < VOLUMES; i++) {
-        const struct volume *volume = &past.archive.volumes[i];
+        const struct volume *volume = &period.journal.volumes[i];
         searched += volume->last_revision >= page.back->next &&
                     volume->last_revision > volume->tree.revision;
     }
     assert_int_equal(page.back->n, 0);
     assert_int_equal(searched, 64);
-    assert_int_equal(past.archive.reader.volume, 0);
+    assert_int_equal(period.journal.reader.volume, 0);
     history_changes_free(&page);
 }
 

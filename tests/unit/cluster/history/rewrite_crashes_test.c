@@ -3,8 +3,8 @@
 #include "lib/test.h"
 
 #include "cluster/history/copy_format.h"
-#include "cluster/history/eras.h"
 #include "cluster/history/erasing.h"
+#include "cluster/history/period_list.h"
 #include "lib/faults/crash_points.h"
 
 #include <stdio.h>
@@ -17,24 +17,24 @@ static const char keys[] = " sksksks";
 #define COPIED (LAST - 2)
 #define SECRET 's'
 
-static struct past past, source;
+static struct period period, source;
 static struct erasing erasing;
 
-static int files_open(struct past *files, const char *name)
+static int files_open(struct period *files, const char *name)
 {
     static char paths[2][PATH_MAX];
     char *path = paths[files == &source];
     snprintf(path, PATH_MAX, "%s", crash_story_path(name));
-    return eras_open(files, &(struct archive_options){.directory = path,
-                                                      .bytes_max = 1 << 20,
-                                                      .age_ms_max = UINT64_MAX,
-                                                      .command_type = 1,
-                                                      .erasures = &erasing.waiting});
+    return period_list_open(files, &(struct volume_series_options){.directory = path,
+                                                                   .bytes_max = 1 << 20,
+                                                                   .age_ms_max = UINT64_MAX,
+                                                                   .command_type = 1,
+                                                                   .erasures = &erasing.waiting});
 }
 
-static void entries_add(struct past *files, uint64_t upto)
+static void entries_add(struct period *files, uint64_t upto)
 {
-    for (uint64_t revision = past_end(files) + 1; revision <= upto; revision++) {
+    for (uint64_t revision = period_end(files) + 1; revision <= upto; revision++) {
         unsigned char command[128], bytes[256];
         const struct command_op put = {
             COMMAND_OP_PUT, 0, &keys[revision], 1, &revision, 8, 0, 0, 0};
@@ -45,21 +45,21 @@ static void entries_add(struct past *files, uint64_t upto)
         const struct log_entry entry = {
             .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
         command_entry_end(&writer);
-        assert_int_equal(archive_add_puts(&files->archive, &entry), 0);
-        assert_int_equal(revision == 3 ? archive_finish(&files->archive) : 0, 0);
+        assert_int_equal(volume_series_add_puts(&files->journal, &entry), 0);
+        assert_int_equal(revision == 3 ? volume_series_finish(&files->journal) : 0, 0);
     }
-    assert_int_equal(archive_sync(&files->archive), 0);
+    assert_int_equal(volume_series_sync(&files->journal), 0);
 }
 
 static void reset(void *context)
 {
     assert_int_equal(files_open(&source, "source"), 0);
     entries_add(&source, LAST);
-    eras_close(&source);
-    assert_int_equal(files_open(&past, "history"), 0);
-    assert_int_equal(eras_skip(&past, &(struct history_place){COPIED, COPIED, 0, 0}), 0);
-    entries_add(&past, LAST);
-    eras_close(&past);
+    period_list_close(&source);
+    assert_int_equal(files_open(&period, "history"), 0);
+    assert_int_equal(period_list_skip(&period, &(struct history_place){COPIED, COPIED, 0, 0}), 0);
+    entries_add(&period, LAST);
+    period_list_close(&period);
 }
 
 static bool copy_make(void)
@@ -68,35 +68,36 @@ static bool copy_make(void)
     struct history_import import = {0};
     MUST(files_open(&source, "source") == 0);
     while (!copy.is_last) {
-        uint64_t era;
+        uint64_t closed;
         MUST(history_export(&source, 1, &copy) == 0);
-        const int error = history_import_take(&import, &past.archive.options,
-                                              &past.archive.writer.place, copy.bytes, copy.n, &era);
+        const int error =
+            history_import_take(&import, &period.journal.options, &period.journal.writer.place,
+                                copy.bytes, copy.n, &closed);
         free(copy.bytes);
-        MUST(error == 0 && (era == 0 || eras_adopt(&past, era) == 0));
+        MUST(error == 0 && (closed == 0 || period_list_adopt(&period, closed) == 0));
     }
-    eras_close(&source);
+    period_list_close(&source);
     return true;
 }
 
 static bool erase(void)
 {
     erasures_add(&erasing.waiting, 1, LAST, 0, &(struct history_span){"s", "t", 1, 1});
-    for (unsigned n = 0; erasing_is_due(&erasing, &past); n++) {
-        MUST(n < 100 && erasing_step(&erasing, &past, 0) == 0);
+    for (unsigned n = 0; erasing_is_due(&erasing, &period); n++) {
+        MUST(n < 100 && erasing_step(&erasing, &period, 0) == 0);
     }
     return true;
 }
 
 static bool run(void *context)
 {
-    MUST(files_open(&past, "history") == 0 && copy_make() && erase());
-    eras_close(&past);
+    MUST(files_open(&period, "history") == 0 && copy_make() && erase());
+    period_list_close(&period);
     return true;
 }
 
 /* Notes the revisions whose values the files have. */
-static int value_note(void *context, const struct archive_change *change)
+static int value_note(void *context, const struct stored_change *change)
 {
     const struct command_op *op = &change->entry.op;
     const bool is_there = op->value_len == 8 && memcmp(op->value, &change->revision, 8) == 0;
@@ -107,10 +108,10 @@ static int value_note(void *context, const struct archive_change *change)
 static bool values_are_right(void)
 {
     uint64_t found = 0;
-    for (struct past *each = &past; each != NULL; each = each->older) {
-        MUST(archive_changes(&each->archive, "", 0, NULL, 0, 0, value_note, &found) == 0);
+    for (struct period *each = &period; each != NULL; each = each->older) {
+        MUST(volume_series_changes(&each->journal, "", 0, NULL, 0, 0, value_note, &found) == 0);
     }
-    for (uint64_t revision = past_oldest(&past); revision <= LAST; revision++) {
+    for (uint64_t revision = period_oldest(&period); revision <= LAST; revision++) {
         const bool is_there = (found >> revision & 1) != 0;
         MUST(keys[revision] != SECRET || revision == LAST ? is_there
                                                           : !is_there || erasing.done == 0);
@@ -120,11 +121,12 @@ static bool values_are_right(void)
 
 static bool proves(void *context, bool complete)
 {
-    MUST(files_open(&past, "history") == 0 && erasing_open(&erasing, &past) == 0);
-    MUST(past_end(&past) == LAST && past_oldest(&past) == (past.older != NULL ? 1 : COPIED + 1));
-    MUST(!complete || (past.older != NULL && erasing.done == 1));
+    MUST(files_open(&period, "history") == 0 && erasing_open(&erasing, &period) == 0);
+    MUST(period_end(&period) == LAST &&
+         period_oldest(&period) == (period.older != NULL ? 1 : COPIED + 1));
+    MUST(!complete || (period.older != NULL && erasing.done == 1));
     MUST(values_are_right() && erase() && erasing.done == 1 && values_are_right());
-    eras_close(&past);
+    period_list_close(&period);
     return true;
 }
 

@@ -93,11 +93,11 @@ static void a_version_keeps_the_author_that_one_member_knows(void **state)
     struct replica_operation *own = versions(1, 80, "50"), *other = versions(1, 90, "50");
     struct history_version *version = other->history->versions.versions;
     version->time_ms = 5;
-    version->origin = (struct history_origin){.author = "ann", .author_len = 3};
+    version->authorship = (struct history_authorship){.author = "ann", .author_len = 3};
     version->claims.lock_token = 4;
     other = carried(other);
     history_answers_join(own, other);
-    assert_memory_equal(own->history->versions.versions->origin.author, "ann", 3);
+    assert_memory_equal(own->history->versions.versions->authorship.author, "ann", 3);
     assert_int_equal(own->history->versions.versions->claims.lock_token, 4);
     replica_operation_free(own);
     replica_operation_free(other);

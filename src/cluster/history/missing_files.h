@@ -6,36 +6,36 @@
  * is reset to that serial. A start gets the last erasures from the state, so those that the volume
  * has missed are pending again. The volume is deleted if they are no longer known.
  *
- * A gap in the numbers costs no other volume, unless archive_remove_oldest has left it. A version
- * store (shelf.h) keeps its gap. In a journal, the volumes before the gap become a closed period
- * (eras.h). Without disk space for that, the history stays closed.
+ * A gap in the numbers costs no other volume, unless volume_series_remove_oldest has left it. A
+ * version store (version_store.h) keeps its gap. In a journal, the volumes before the gap become a
+ * closed period (period_list.h). Without disk space for that, the history stays closed.
  *
  * NUMBER.era.away marks the missing folder of a closed period in the same way.
  *
  * The history's files must be closed. The functions block, and return 0 or a negative errno number.
  */
-#ifndef TIERKV_CLUSTER_HISTORY_AWAY_H
-#define TIERKV_CLUSTER_HISTORY_AWAY_H
+#ifndef TIERKV_CLUSTER_HISTORY_MISSING_FILES_H
+#define TIERKV_CLUSTER_HISTORY_MISSING_FILES_H
 
 #include "cluster/history/inventory.h"
 
-#define AWAY_SUFFIX     ".away"
-#define AWAY_ERA_SUFFIX ".era" AWAY_SUFFIX
+#define MISSING_SUFFIX        ".away"
+#define MISSING_PERIOD_SUFFIX ".era" MISSING_SUFFIX
 /* The names of marks, as a pattern for base/named_files.h. */
-#define AWAY_NAMES "[0-9]{16}(\\.era)?\\.away(\\.new)?"
+#define MISSING_NAMES "[0-9]{16}(\\.era)?\\.away(\\.new)?"
 
 /* Marks the volumes that the inventory's row lists but that are missing. */
-int away_mark(const char *directory, const struct inventory_row *row);
+int missing_files_mark(const char *directory, const struct inventory_row *row);
 /* Takes back or deletes returned files, marks gaps, and moves the volumes before a gap into closed
  * periods. Call it before each opening. The caller cannot repeat the erasures up to the serial
  * `forgotten`. */
-int away_settle(const char *directory, uint8_t command_type, uint64_t forgotten);
+int missing_files_reconcile(const char *directory, uint8_t command_type, uint64_t forgotten);
 /* Invalidates the marks, so that no file that is missing now is ever taken back. For a history that
  * starts over; its files may be open. */
-int away_disown(const char *directory);
+int missing_files_abandon(const char *directory);
 /* Copies the marks between two numbers to another folder. */
-int away_copy(const char *from, const char *to, uint64_t after, uint64_t before);
+int missing_files_copy_marks(const char *from, const char *to, uint64_t after, uint64_t before);
 /* Whether the volume is marked as missing. Also returns true if the check fails. */
-bool away_is_marked(const char *folder, uint64_t number);
+bool missing_file_is_marked(const char *folder, uint64_t number);
 
 #endif

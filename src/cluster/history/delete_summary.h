@@ -18,33 +18,36 @@
  * Only the history's thread calls these functions. They return 0 or a negative errno number. A
  * damaged file counts as absent.
  */
-#ifndef TIERKV_CLUSTER_HISTORY_ENDS_H
-#define TIERKV_CLUSTER_HISTORY_ENDS_H
+#ifndef TIERKV_CLUSTER_HISTORY_DELETE_SUMMARY_H
+#define TIERKV_CLUSTER_HISTORY_DELETE_SUMMARY_H
 
 #include "cluster/history/changes.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
-#define ENDS_BYTES_MAX (1u << 20)
+#define DELETE_SUMMARY_BYTES_MAX (1u << 20)
 
-/* Reads the size of the file into `ends_bytes`. */
-int ends_open(struct past *past);
+/* Reads the size of the file into `delete_summary_bytes`. */
+int delete_summary_open(struct period *period);
 /* Verifies the file. Returns -EBADMSG if it is damaged. */
-int ends_check(const struct past *past);
+int delete_summary_check(const struct period *period);
 /* Durably deletes the file. */
-int ends_remove(struct past *past);
+int delete_summary_remove(struct period *period);
 /* Durably adds the volume's deletes, which must include those whose command has created the key
  * again. Repeating the call does no harm. */
-int ends_add(struct past *past, const struct volume *volume, const struct rows *deletes);
+int delete_summary_add(struct period *period, const struct volume *volume,
+                       const struct rows *deletes);
 
 /* Reads the file, for a copy of the history. The result may be empty. The caller frees it, even
  * after a failure. */
-int ends_export(const struct past *past, unsigned char **ret_bytes, size_t *ret_n);
+int delete_summary_export(const struct period *period, unsigned char **ret_bytes, size_t *ret_n);
 /* Durably stores an exported summary, without the deletes after `upto`. The period in `directory`
  * must not be open. */
-int ends_import(const char *directory, const unsigned char *bytes, size_t n, uint64_t upto);
+int delete_summary_import(const char *directory, const unsigned char *bytes, size_t n,
+                          uint64_t upto);
 
 /* Answers a query with `deletes_only`, at most up to `revision`. Searches the older periods, too.
  */
-int ends_find(const struct past *past, struct history_changes *changes, uint64_t revision);
+int delete_summary_find(const struct period *period, struct history_changes *changes,
+                        uint64_t revision);
 
 #endif

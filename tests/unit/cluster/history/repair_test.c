@@ -3,7 +3,7 @@
 
 #include "base/file.h"
 #include "cluster/history/copy_format.h"
-#include "cluster/history/healing.h"
+#include "cluster/history/repair.h"
 #include "cluster/history/scrub.h"
 #include "unit/cluster/history/keeper.h"
 
@@ -16,13 +16,13 @@
 
 static struct story story;
 static struct keeper own, other;
-static struct healing healing;
+static struct history_repair repair;
 
 static int all_open(void **state)
 {
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
-    healing = (struct healing){0};
+    repair = (struct history_repair){0};
     return result;
 }
 
@@ -44,49 +44,50 @@ static void begin(uint64_t bytes_max, unsigned n_entries)
         story_go_on(&story);
         keeper_follow(&own);
         keeper_follow(&other);
-        assert_int_equal(i % VOLUME_ENTRIES == 0 ? archive_finish(&own.past.archive) : 0, 0);
-        assert_int_equal(i % 23 == 0 ? archive_finish(&other.past.archive) : 0, 0);
+        assert_int_equal(i % VOLUME_ENTRIES == 0 ? volume_series_finish(&own.period.journal) : 0,
+                         0);
+        assert_int_equal(i % 23 == 0 ? volume_series_finish(&other.period.journal) : 0, 0);
     }
 }
 
-static void flip(struct archive *archive, size_t i, uint64_t offset)
+static void flip(struct volume_series *series, size_t i, uint64_t offset)
 {
     char name[32];
     unsigned char byte;
     snprintf(name, sizeof(name), VOLUME_NAME,
-             (unsigned long long)archive_volume(archive, i)->number);
-    const int fd = file_open(archive->folder, name, O_RDWR, 0);
+             (unsigned long long)volume_series_at(series, i)->number);
+    const int fd = file_open(series->folder, name, O_RDWR, 0);
     assert_int_equal(file_read(fd, &byte, 1, offset), 1);
     byte ^= 4;
     assert_int_equal(file_write(fd, &byte, 1, offset), 0);
     close(fd);
-    archive->reader.volume = 0;
+    series->reader.volume = 0;
 }
 
 /* Damages the entry that has the volume's last change. */
-static void last_change_flip(struct archive *archive, size_t i)
+static void last_change_flip(struct volume_series *series, size_t i)
 {
-    struct found found = {0};
-    assert_int_equal(archive_volume_use(archive, i), 0);
-    assert_int_equal(found_collect(&found, &archive->volumes[i], &(struct history_span){.from = ""},
-                                   0, UINT64_MAX),
+    struct row_list found = {0};
+    assert_int_equal(volume_series_file_open(series, i), 0);
+    assert_int_equal(row_list_collect(&found, &series->volumes[i],
+                                      &(struct history_span){.from = ""}, 0, UINT64_MAX),
                      0);
-    found_sort(&found);
-    flip(archive, i, found.rows[found.n - 1].row.position + 8);
-    found_free(&found);
+    row_list_sort(&found);
+    flip(series, i, found.rows[found.n - 1].row.position + 8);
+    row_list_free(&found);
 }
 
 /* One pass. Returns the number of damaged volumes. */
 static uint64_t scrub_all(void)
 {
     struct scrub scrub = {.interval_ms = 1};
-    assert_true(scrub_step(&scrub, &own.past, 0));
+    assert_true(scrub_step(&scrub, &own.period, 0));
     for (unsigned n = 0; scrub.pass_bytes != 0; n++) {
         assert_true(n < 10000);
-        (void)scrub_step(&scrub, &own.past, 0);
+        (void)scrub_step(&scrub, &own.period, 0);
     }
-    assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
-    return healing.n_volumes;
+    assert_int_equal(history_repair_survey(&repair, &own.period, 0), 0);
+    return repair.n_volumes;
 }
 
 static void patches_fetch(struct keeper *source)
@@ -98,8 +99,8 @@ static void patches_fetch(struct keeper *source)
                                     .cursor = {HISTORY_CURSOR_PATCHES, hole->after}};
         for (unsigned n = 0; !copy.is_last; n++) {
             assert_true(n < 10000);
-            assert_int_equal(history_export(&source->past, 1, &copy), 0);
-            assert_int_equal(patches_take(patches, &own.past.archive, copy.bytes, copy.n), 0);
+            assert_int_equal(history_export(&source->period, 1, &copy), 0);
+            assert_int_equal(patches_take(patches, &own.period.journal, copy.bytes, copy.n), 0);
             free(copy.bytes);
         }
     }
@@ -109,14 +110,14 @@ static void patches_fetch(struct keeper *source)
 /* `source` NULL: no member answers. */
 static void mend(struct keeper *source)
 {
-    for (unsigned n = 0; erasing_is_due(&own.erasing, &own.past); n++) {
+    for (unsigned n = 0; erasing_is_due(&own.erasing, &own.period); n++) {
         assert_true(n < 100000);
-        assert_int_equal(erasing_step(&own.erasing, &own.past, 0), 0);
+        assert_int_equal(erasing_step(&own.erasing, &own.period, 0), 0);
         if (own.erasing.patches.state == PATCHES_WANTED) {
             patches_fetch(source);
         }
     }
-    assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
+    assert_int_equal(history_repair_survey(&repair, &own.period, 0), 0);
 }
 
 /* Returns how many changes cannot be read. The others are right. */
@@ -130,7 +131,7 @@ static size_t unreadable_count(struct keeper *keeper)
                                       .before = change->revision + 1,
                                       .n_max = 1,
                                       .bytes_max = 1};
-        const int error = history_versions_find(&keeper->past, &query);
+        const int error = history_versions_find(&keeper->period, &query);
         n += query.versions.n == 0;
         if (query.versions.n > 0) {
             assert_int_equal(query.versions.versions->revision, change->revision);
@@ -142,33 +143,33 @@ static size_t unreadable_count(struct keeper *keeper)
     return n;
 }
 
-static void damage_anywhere_is_found_and_mended_from_a_member(void **unused)
+static void damage_anywhere_is_found_and_repaired_from_a_member(void **unused)
 {
-    struct archive *archive = &own.past.archive;
+    struct volume_series *series = &own.period.journal;
     begin(64 << 20, 4 * VOLUME_ENTRIES);
     assert_int_equal(scrub_all(), 0);
     for (unsigned round = 0; round < 4; round++) {
-        for (size_t i = 0; i < archive->n_volumes; i++) {
+        for (size_t i = 0; i < series->n_volumes; i++) {
             for (unsigned k = 0; k < 3; k++) {
-                flip(archive, i, 64 + random_below(&story.random, archive->volumes[i].bytes - 64));
+                flip(series, i, 64 + random_below(&story.random, series->volumes[i].bytes - 64));
             }
-            flip(archive, i, archive->volumes[i].bytes - 1 - round);
+            flip(series, i, series->volumes[i].bytes - 1 - round);
         }
-        assert_int_equal(scrub_all(), archive->n_volumes);
+        assert_int_equal(scrub_all(), series->n_volumes);
         mend(&other);
         assert_int_equal(scrub_all(), 0);
     }
-    assert_int_equal(healing.damages_total, 4 * archive->n_volumes);
+    assert_int_equal(repair.damages_total, 4 * series->n_volumes);
     keeper_reopen(&own);
-    assert_int_equal(past_oldest(&own.past), 1);
+    assert_int_equal(period_oldest(&own.period), 1);
     keeper_check(&own);
 }
 
 static void a_member_with_a_damaged_directory_still_gives_patches(void **unused)
 {
     begin(64 << 20, 2 * VOLUME_ENTRIES);
-    last_change_flip(&own.past.archive, 0);
-    flip(&other.past.archive, 0, other.past.archive.volumes[0].tree.root * BLOCK_BYTES);
+    last_change_flip(&own.period.journal, 0);
+    flip(&other.period.journal, 0, other.period.journal.volumes[0].tree.root * BLOCK_BYTES);
     assert_int_equal(scrub_all(), 1);
     mend(&other);
     assert_int_equal(scrub_all(), 0);
@@ -178,11 +179,11 @@ static void a_member_with_a_damaged_directory_still_gives_patches(void **unused)
 static void a_damaged_last_block_costs_nothing_without_a_member(void **unused)
 {
     begin(64 << 20, 3 * VOLUME_ENTRIES);
-    flip(&own.past.archive, 1, own.past.archive.volumes[1].bytes - 1);
+    flip(&own.period.journal, 1, own.period.journal.volumes[1].bytes - 1);
     keeper_reopen(&own);
     mend(NULL);
     assert_int_equal(scrub_all(), 0);
-    assert_int_equal(past_oldest(&own.past), 1);
+    assert_int_equal(period_oldest(&own.period), 1);
     keeper_check(&own);
 }
 
@@ -190,32 +191,32 @@ static void a_reader_has_its_damage_looked_at_without_a_pass(void **unused)
 {
     struct scrub scrub = {0};
     begin(64 << 20, 2 * VOLUME_ENTRIES);
-    last_change_flip(&own.past.archive, 1);
+    last_change_flip(&own.period.journal, 1);
     assert_true(unreadable_count(&own) > 0);
-    assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
-    for (unsigned n = 0; healing.has_doubt; n++) {
+    assert_int_equal(history_repair_survey(&repair, &own.period, 0), 0);
+    for (unsigned n = 0; repair.has_doubt; n++) {
         assert_true(n < 100);
-        (void)scrub_step(&scrub, &own.past, 0);
-        assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
+        (void)scrub_step(&scrub, &own.period, 0);
+        assert_int_equal(history_repair_survey(&repair, &own.period, 0), 0);
     }
-    assert_int_equal(healing.n_volumes, 1);
+    assert_int_equal(repair.n_volumes, 1);
 }
 
 static void copy_to_other(void)
 {
     struct history_import import = {0};
-    struct history_copy copy = {.upto = past_end(&own.past), .bytes_max = 5000};
+    struct history_copy copy = {.upto = period_end(&own.period), .bytes_max = 5000};
     keeper_close(&other);
     keeper_open(&other, &story, "new", 64 << 20);
     keeper_skip(&other);
-    for (uint64_t n = 0, era; !copy.is_last; n++) {
+    for (uint64_t n = 0, closed; !copy.is_last; n++) {
         assert_true(n < 10000);
-        assert_int_equal(history_export(&own.past, 1, &copy), 0);
+        assert_int_equal(history_export(&own.period, 1, &copy), 0);
         assert_int_equal(history_import_take(&import, &other.options,
-                                             &other.past.archive.writer.place, copy.bytes, copy.n,
-                                             &era),
+                                             &other.period.journal.writer.place, copy.bytes, copy.n,
+                                             &closed),
                          0);
-        assert_int_equal(era != 0 ? eras_adopt(&other.past, era) : 0, 0);
+        assert_int_equal(closed != 0 ? period_list_adopt(&other.period, closed) : 0, 0);
         free(copy.bytes);
     }
 }
@@ -224,54 +225,54 @@ static void a_lost_entry_costs_no_other_and_holds_up_no_erasure(void **unused)
 {
     const struct history_span keys = {"none", "nonf", 4, 4};
     begin(64 << 20, 3 * VOLUME_ENTRIES);
-    last_change_flip(&own.past.archive, 1);
+    last_change_flip(&own.period.journal, 1);
     const size_t n_lost = unreadable_count(&own);
     assert_in_range(n_lost, 1, story.n_changes / 2);
-    erasures_add(&own.erasing.waiting, 1, past_end(&own.past), story.last, &keys);
+    erasures_add(&own.erasing.waiting, 1, period_end(&own.period), story.last, &keys);
     mend(NULL);
     assert_int_equal(own.erasing.done, 1);
-    assert_int_equal(healing.n_volumes, 1);
-    assert_int_equal(past_oldest(&own.past), own.past.archive.volumes[1].last_revision + 1);
+    assert_int_equal(repair.n_volumes, 1);
+    assert_int_equal(period_oldest(&own.period), own.period.journal.volumes[1].last_revision + 1);
     assert_int_equal(unreadable_count(&own), n_lost);
 
-    assert_int_equal(healing_survey(&healing, &own.past, healing.retry_at_ms), 0);
+    assert_int_equal(history_repair_survey(&repair, &own.period, repair.retry_at_ms), 0);
     mend(&other);
     assert_int_equal(scrub_all(), 0);
-    assert_int_equal(past_oldest(&own.past), 1);
+    assert_int_equal(period_oldest(&own.period), 1);
     keeper_check(&own);
 }
 
 static void a_copy_goes_around_a_lost_entry(void **unused)
 {
     begin(64 << 20, 3 * VOLUME_ENTRIES);
-    last_change_flip(&own.past.archive, 1);
+    last_change_flip(&own.period.journal, 1);
     assert_int_equal(scrub_all(), 1);
     mend(NULL);
     copy_to_other();
-    assert_non_null(other.past.older->older);
-    assert_true(past_oldest(&other.past) >= past_oldest(&own.past));
+    assert_non_null(other.period.older->older);
+    assert_true(period_oldest(&other.period) >= period_oldest(&own.period));
     assert_in_range(unreadable_count(&other), 1, unreadable_count(&own));
 }
 
-static void a_shelf_goes_without_its_damage_and_wants_a_copy(void **unused)
+static void a_version_store_goes_without_its_damage_and_wants_a_copy(void **unused)
 {
     begin(512 << 10, 200);
-    assert_true(own.past.replaced.archive.n_volumes > 0);
-    flip(&own.past.replaced.archive, 0, VOLUME_FIRST + 8);
+    assert_true(own.period.replaced.series.n_volumes > 0);
+    flip(&own.period.replaced.series, 0, VOLUME_FIRST + 8);
     assert_int_equal(scrub_all(), 1);
     mend(NULL);
-    assert_true(healing.wants_copy && healing.n_losses == 1 && healing.damages_total == 1);
+    assert_true(repair.wants_copy && repair.n_losses == 1 && repair.damages_total == 1);
     assert_int_equal(scrub_all(), 0);
-    assert_int_equal(past_oldest(&own.past), past_end(&own.past) + 1);
+    assert_int_equal(period_oldest(&own.period), period_end(&own.period) + 1);
     keeper_check(&own);
 }
 
 static void reopen_and_survey(void)
 {
     erasing_close(&own.erasing);
-    eras_close(&own.past);
-    assert_int_equal(eras_open(&own.past, &own.options), 0);
-    assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
+    period_list_close(&own.period);
+    assert_int_equal(period_list_open(&own.period, &own.options), 0);
+    assert_int_equal(history_repair_survey(&repair, &own.period, 0), 0);
 }
 
 static void a_start_tells_damage_in_the_newest_volume(void **unused)
@@ -279,19 +280,19 @@ static void a_start_tells_damage_in_the_newest_volume(void **unused)
     begin(64 << 20, VOLUME_ENTRIES - 1);
     keeper_reopen(&own);
     assert_int_equal(scrub_all(), 0);
-    assert_int_equal(healing.damages_total, 0);
-    flip(&own.past.archive, 0, VOLUME_FIRST + 8);
+    assert_int_equal(repair.damages_total, 0);
+    flip(&own.period.journal, 0, VOLUME_FIRST + 8);
     reopen_and_survey();
-    assert_true(healing.has_cut && healing.damages_total == 1);
+    assert_true(repair.has_cut && repair.damages_total == 1);
 }
 
 static void the_log_names_the_check_that_has_found_each_damage(void **unused)
 {
     char text[4096] = "";
     begin(64 << 20, 2 * VOLUME_ENTRIES);
-    flip(&own.past.archive, 0, own.past.archive.volumes[0].bytes - 100);
+    flip(&own.period.journal, 0, own.period.journal.volumes[0].bytes - 100);
     keeper_reopen(&own);
-    flip(&own.past.archive, 1, VOLUME_FIRST + 8);
+    flip(&own.period.journal, 1, VOLUME_FIRST + 8);
 
     FILE *lines = tmpfile();
     const int real_stderr = dup(STDERR_FILENO);
@@ -310,20 +311,20 @@ static void the_log_names_the_check_that_has_found_each_damage(void **unused)
 
 static void a_replaced_value_that_was_lost_costs_that_version_only(void **unused)
 {
-    struct archive_change version = {
+    struct stored_change version = {
         .key = "k",
         .key_len = 1,
         .revision = 1,
         .is_lost = true,
         .entry.op = {.type = COMMAND_OP_PUT, .expires_ms = COMMAND_ERASED}};
     begin(64 << 20, VOLUME_ENTRIES);
-    version.until = past_end(&own.past);
-    assert_int_equal(past_keep_replaced(&own.past, &version), 0);
-    assert_int_equal(past_sync(&own.past), 0);
+    version.until = period_end(&own.period);
+    assert_int_equal(period_keep_replaced(&own.period, &version), 0);
+    assert_int_equal(period_sync(&own.period), 0);
     struct history_query query = {.key = "k", .key_len = 1, .before = version.until, .n_max = 1};
-    assert_int_equal(history_versions_find(&own.past, &query), 0);
+    assert_int_equal(history_versions_find(&own.period, &query), 0);
     assert_true(query.versions.n == 0 && query.versions.oldest > query.before);
-    assert_int_equal(past_oldest(&own.past), 1);
+    assert_int_equal(period_oldest(&own.period), 1);
     keeper_check(&own);
 }
 
@@ -332,12 +333,12 @@ static int reads_refuse(void *context, const struct file_op *op)
     return op->kind == FILE_READ ? EIO : 0;
 }
 
-/* Whether the sweeps pause because of read errors. No member answers. */
-static bool sweeps_pause(void)
+/* Whether the rewrites pause because of read errors. No member answers. */
+static bool rewrites_pause(void)
 {
     int result = 0;
-    while (result == 0 && erasing_is_due(&own.erasing, &own.past)) {
-        result = erasing_step(&own.erasing, &own.past, 0);
+    while (result == 0 && erasing_is_due(&own.erasing, &own.period)) {
+        result = erasing_step(&own.erasing, &own.period, 0);
         if (own.erasing.patches.state == PATCHES_WANTED) {
             patches_fetch(NULL);
         }
@@ -351,24 +352,24 @@ static void read_errors_that_pass_cost_nothing(void **unused)
     static const struct file_faults faults = {.before = reads_refuse};
     const struct history_span keys = {"none", "nonf", 4, 4};
     begin(512 << 10, 200);
-    const uint64_t oldest = past_oldest(&own.past);
-    assert_true(own.past.ends_bytes > 0);
+    const uint64_t oldest = period_oldest(&own.period);
+    assert_true(own.period.delete_summary_bytes > 0);
     for (unsigned erases = 0; erases <= 1; erases++) {
         if (erases) {
-            erasures_add(&own.erasing.waiting, 1, past_end(&own.past), story.last, &keys);
+            erasures_add(&own.erasing.waiting, 1, period_end(&own.period), story.last, &keys);
         }
         file_faults_set(&faults);
         assert_true(scrub_all() > 0);
-        assert_int_equal(healing_files_check(&healing, &own.past), 0);
-        assert_true(sweeps_pause());
+        assert_int_equal(history_repair_files_check(&repair, &own.period), 0);
+        assert_true(rewrites_pause());
         file_faults_set(NULL);
         mend(NULL);
-        assert_int_equal(healing_survey(&healing, &own.past, healing.retry_at_ms), 0);
+        assert_int_equal(history_repair_survey(&repair, &own.period, repair.retry_at_ms), 0);
         mend(NULL);
         assert_int_equal(scrub_all(), 0);
         assert_int_equal(own.erasing.done, erases);
-        assert_false(healing.wants_copy);
-        assert_int_equal(past_oldest(&own.past), oldest);
+        assert_false(repair.wants_copy);
+        assert_int_equal(period_oldest(&own.period), oldest);
     }
     keeper_check(&own);
 }
@@ -378,21 +379,21 @@ static int first_entry_refuse(void *context, const struct file_op *op)
     return op->kind == FILE_READ && op->offset == VOLUME_FIRST ? EIO : 0;
 }
 
-static void a_shelf_goes_without_a_sector_that_stays_bad(void **unused)
+static void a_version_store_goes_without_a_sector_that_stays_bad(void **unused)
 {
     static const struct file_faults faults = {.before = first_entry_refuse};
     begin(512 << 10, 200);
-    struct volume *volume = &own.past.replaced.archive.volumes[0];
-    volume->sweep = VOLUME_SUSPECT;
+    struct volume *volume = &own.period.replaced.series.volumes[0];
+    volume->rewrite = VOLUME_QUEUED;
     file_faults_set(&faults);
     for (unsigned i = 0; i < READ_FAILURES_LASTING_TRIES; i++) {
-        assert_true(sweeps_pause());
+        assert_true(rewrites_pause());
     }
     volume->failures.first_ms -= READ_FAILURES_LASTING_MS;
-    assert_false(sweeps_pause());
+    assert_false(rewrites_pause());
     file_faults_set(NULL);
     assert_int_equal(scrub_all(), 0);
-    assert_true(healing.wants_copy);
+    assert_true(repair.wants_copy);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
@@ -400,15 +401,15 @@ static void a_shelf_goes_without_a_sector_that_stays_bad(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(damage_anywhere_is_found_and_mended_from_a_member),
+        TEST(damage_anywhere_is_found_and_repaired_from_a_member),
         TEST(a_member_with_a_damaged_directory_still_gives_patches),
         TEST(a_damaged_last_block_costs_nothing_without_a_member),
         TEST(a_reader_has_its_damage_looked_at_without_a_pass),
         TEST(a_lost_entry_costs_no_other_and_holds_up_no_erasure),
         TEST(a_copy_goes_around_a_lost_entry),
-        TEST(a_shelf_goes_without_its_damage_and_wants_a_copy),
+        TEST(a_version_store_goes_without_its_damage_and_wants_a_copy),
         TEST(read_errors_that_pass_cost_nothing),
-        TEST(a_shelf_goes_without_a_sector_that_stays_bad),
+        TEST(a_version_store_goes_without_a_sector_that_stays_bad),
         TEST(a_start_tells_damage_in_the_newest_volume),
         TEST(the_log_names_the_check_that_has_found_each_damage),
         TEST(a_replaced_value_that_was_lost_costs_that_version_only)};

@@ -1,5 +1,5 @@
-/* Collects rows from a volume's index, and sorts them by revision (found.h). */
-#include "cluster/history/found.h"
+/* Collects rows from a volume's index, and sorts them by revision (row_list.h). */
+#include "cluster/history/row_list.h"
 
 #include "base/array.h"
 
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-int found_add(struct found *found, const struct tree_row *row)
+int row_list_add(struct row_list *found, const struct tree_row *row)
 {
     if (!array_reserve(&found->rows, &found->capacity, found->n + 1) ||
         !array_reserve(&found->keys, &found->keys_capacity, found->keys_used + row->key_len + 1)) {
@@ -15,7 +15,7 @@ int found_add(struct found *found, const struct tree_row *row)
     }
     memcpy(found->keys + found->keys_used, row->key, row->key_len);
     found->keys_used += row->key_len;
-    found->rows[found->n] = (struct found_row){.row = *row, .number = found->n};
+    found->rows[found->n] = (struct listed_row){.row = *row, .number = found->n};
     found->n++;
     return 0;
 }
@@ -30,21 +30,21 @@ static int compare_changes(const struct tree_row *x, const struct tree_row *y)
 
 static int compare(const void *a, const void *b)
 {
-    const struct found_row *x = a;
-    const struct found_row *y = b;
+    const struct listed_row *x = a;
+    const struct listed_row *y = b;
     int order = compare_changes(&x->row, &y->row);
     return order != 0 ? order : x->number < y->number ? -1 : 1;
 }
 
-int found_collect(struct found *found, const struct volume *volume, const struct history_span *span,
-                  uint64_t after, uint64_t before)
+int row_list_collect(struct row_list *found, const struct volume *volume,
+                     const struct history_span *span, uint64_t after, uint64_t before)
 {
-    return found_collect_few(found, volume, span, after, before, SIZE_MAX);
+    return row_list_collect_few(found, volume, span, after, before, SIZE_MAX);
 }
 
-int found_collect_few(struct found *found, const struct volume *volume,
-                      const struct history_span *span, uint64_t after, uint64_t before,
-                      size_t rows_max)
+int row_list_collect_few(struct row_list *found, const struct volume *volume,
+                         const struct history_span *span, uint64_t after, uint64_t before,
+                         size_t rows_max)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
     int error = tree_seek(&cursor, span->from, span->from_len, UINT64_MAX);
@@ -53,7 +53,7 @@ int found_collect_few(struct found *found, const struct volume *volume,
             return -E2BIG;
         }
         if (cursor.row.revision > after && cursor.row.revision < before) {
-            error = found_add(found, &cursor.row);
+            error = row_list_add(found, &cursor.row);
         }
         if (error == 0) {
             error = tree_next(&cursor);
@@ -62,7 +62,7 @@ int found_collect_few(struct found *found, const struct volume *volume,
     return error == -ENOENT ? 0 : error;
 }
 
-void found_sort(struct found *found)
+void row_list_sort(struct row_list *found)
 {
     const unsigned char *key = found->keys;
     for (size_t i = 0; i < found->n; i++) {
@@ -82,12 +82,12 @@ void found_sort(struct found *found)
     found->n = n;
 }
 
-void found_clear(struct found *found)
+void row_list_clear(struct row_list *found)
 {
     found->n = found->keys_used = 0;
 }
 
-void found_free(struct found *found)
+void row_list_free(struct row_list *found)
 {
     free(found->rows);
     free(found->keys);

@@ -1,4 +1,4 @@
-/* Rewrites a volume without its erased values and its damage (sweep.h).
+/* Rewrites a volume without its erased values and its damage (rewrite.h).
  *
  * For a sound volume:
  * 1. Read the entries. If none has an erased value, the volume stays as it is.
@@ -13,7 +13,7 @@
  * A failure before the rename leaves the volume unchanged. Entries are not given up for read errors
  * that may be temporary.
  */
-#include "cluster/history/sweep.h"
+#include "cluster/history/rewrite.h"
 
 #include "base/clock.h"
 #include "base/damage_site.h"
@@ -29,9 +29,9 @@
 /* The entry that the reader holds. */
 struct entry {
     struct entry_reader *reader;
-    struct past *present;
+    struct period *present;
     const struct volume *volume;
-    bool is_shelf;
+    bool is_version_store;
     /* A copy of the entry without erased values; NULL: none was erased so far. */
     unsigned char *copy;
 };
@@ -61,7 +61,7 @@ static int put_is_erased(struct entry *entry, struct tree_row row, const struct 
     }
     row.key = put->key;
     row.key_len = put->key_len;
-    const uint64_t before = past_erased_before(entry->present, put->key, put->key_len);
+    const uint64_t before = period_erased_before(entry->present, put->key, put->key_len);
     if (row.revision != before) {
         return row.revision < before;
     }
@@ -83,15 +83,15 @@ static int put_erase(struct entry *entry, const unsigned char *op)
 }
 
 /* Zeroes the command's erased values in the entry's copy. */
-static int command_sweep(struct entry *entry, struct command_view command, struct tree_row row)
+static int erase_in_command(struct entry *entry, struct command_view command, struct tree_row row)
 {
-    const struct erasures *erasures = entry->present->archive.options.erasures;
-    struct command_op facts, op;
+    const struct erasures *erasures = entry->present->journal.options.erasures;
+    struct command_op metadata, op;
     int error = 0;
-    if (entry->is_shelf) {
-        command_view_next(&command, &facts);
+    if (entry->is_version_store) {
+        command_view_next(&command, &metadata);
     }
-    for (size_t i = entry->is_shelf; i < command.n_ops && error == 0; i++) {
+    for (size_t i = entry->is_version_store; i < command.n_ops && error == 0; i++) {
         const unsigned char *at = command.next_op;
         command_view_next(&command, &op);
         const uint64_t erased = command_op_puts(&op) && op.expires_ms != COMMAND_ERASED
@@ -101,8 +101,8 @@ static int command_sweep(struct entry *entry, struct command_view command, struc
             continue;
         }
         int is_erased;
-        if (entry->is_shelf) {
-            is_erased = shelf_is_erased(&facts, erased);
+        if (entry->is_version_store) {
+            is_erased = version_store_is_erased(&metadata, erased);
         } else {
             is_erased = put_is_erased(entry, row, &op, erased);
         }
@@ -118,7 +118,7 @@ static int command_sweep(struct entry *entry, struct command_view command, struc
 
 /* Finds the revision of each command, and zeroes its erased values. `revision` is the revision
  * before the entry. */
-static int entry_sweep(struct entry *entry, uint64_t revision)
+static int erase_in_entry(struct entry *entry, uint64_t revision)
 {
     const struct entry_reader *reader = entry->reader;
     const bool is_puts = !outcome_is_needed(reader->entry);
@@ -140,19 +140,19 @@ static int entry_sweep(struct entry *entry, uint64_t revision)
                                      .position = reader->position,
                                      .command = 2 * i};
         if (command.type == COMMAND_WRITE || command.type == COMMAND_TXN) {
-            error = command_sweep(entry, command, row);
+            error = erase_in_command(entry, command, row);
         }
     }
     return error;
 }
 
-int sweep_entry(struct past *present, struct entry_reader *reader, const struct volume *volume,
-                bool is_shelf, uint64_t revision, unsigned char **ret_copy)
+int rewrite_entry(struct period *present, struct entry_reader *reader, const struct volume *volume,
+                  bool is_version_store, uint64_t revision, unsigned char **ret_copy)
 {
-    struct entry entry = {reader, present, volume, is_shelf, NULL};
+    struct entry entry = {reader, present, volume, is_version_store, NULL};
     int error = 0;
-    if (erasures_wait(present->archive.options.erasures)) {
-        error = entry_sweep(&entry, revision);
+    if (erasures_wait(present->journal.options.erasures)) {
+        error = erase_in_entry(&entry, revision);
     }
     if (error != 0) {
         free(entry.copy);
@@ -164,66 +164,68 @@ int sweep_entry(struct past *present, struct entry_reader *reader, const struct 
 /* ---- The draft ---- */
 
 /* Creates the draft file, and goes back to the volume's first entry. */
-static int draft_begin(struct sweep *sweep, const struct past *present,
-                       const struct archive *archive, const struct volume *volume)
+static int draft_begin(struct rewrite *rewrite, const struct period *present,
+                       const struct volume_series *series, const struct volume *volume)
 {
-    assert(!sweep->has_draft);
-    struct history_place place = archive->writer.place;
-    if (archive_room(&present->archive).bytes < volume->entries_end) {
+    assert(!rewrite->has_draft);
+    struct history_place place = series->writer.place;
+    if (volume_series_disk_room(&present->journal).bytes < volume->entries_end) {
         return -ENOSPC; /* Leave the remaining space to clients' writes */
     }
-    const int folder = file_open(archive->folder, ".", O_RDONLY | O_DIRECTORY, 0);
+    const int folder = file_open(series->folder, ".", O_RDONLY | O_DIRECTORY, 0);
     if (folder < 0) {
         return -errno;
     }
     place.index = volume->index;
-    place.revision = sweep->revision = volume->tree.revision;
-    sweep->position = VOLUME_FIRST;
-    sweep->has_draft = true;
-    sweep->compressor = command_compressor_new();
-    const int error = writer_open(&sweep->draft, folder, archive->options.command_type, UINT64_MAX);
-    sweep->draft.draft = VOLUME_SWEPT;
-    if (error != 0 || sweep->compressor == NULL) {
+    place.revision = rewrite->revision = volume->tree.revision;
+    rewrite->position = VOLUME_FIRST;
+    rewrite->has_draft = true;
+    rewrite->compressor = command_compressor_new();
+    const int error =
+        writer_open(&rewrite->draft, folder, series->options.command_type, UINT64_MAX);
+    rewrite->draft.draft = VOLUME_REWRITE_DRAFT;
+    if (error != 0 || rewrite->compressor == NULL) {
         return -ENOMEM;
     }
-    return writer_restart(&sweep->draft, volume->number, &place);
+    return writer_restart(&rewrite->draft, volume->number, &place);
 }
 
-static int draft_add(struct sweep *sweep, uint64_t index, const unsigned char *copy)
+static int draft_add(struct rewrite *rewrite, uint64_t index, const unsigned char *copy)
 {
-    assert(sweep->has_draft && !sweep->is_spoiled);
-    const struct entry_reader *reader = &sweep->reader;
+    assert(rewrite->has_draft && !rewrite->is_spoiled);
+    const struct entry_reader *reader = &rewrite->reader;
     struct log_entry entry = reader->stored;
     if (copy != NULL) {
         const struct log_entry plain = {entry.term, entry.type, copy, reader->plain_bytes};
-        command_compressor_resume(sweep->compressor);
-        entry.bytes = command_entry_compress(sweep->compressor, copy, plain.bytes, &entry.payload);
+        command_compressor_resume(rewrite->compressor);
+        entry.bytes =
+            command_entry_compress(rewrite->compressor, copy, plain.bytes, &entry.payload);
         entry = entry.bytes > 0 ? entry : plain;
     }
-    sweep->draft.place.index = index - 1;
-    const struct outline *outline = outline_make(&sweep->draft.outline, reader->entry);
-    return writer_add(&sweep->draft, index, &entry, outline, reader->stored_outcome.payload,
+    rewrite->draft.place.index = index - 1;
+    const struct outline *outline = outline_make(&rewrite->draft.outline, reader->entry);
+    return writer_add(&rewrite->draft, index, &entry, outline, reader->stored_outcome.payload,
                       reader->stored_outcome.bytes);
 }
 
-void sweep_close(struct sweep *sweep)
+void rewrite_close(struct rewrite *rewrite)
 {
-    if (sweep->has_draft) {
-        (void)file_unlink(sweep->draft.folder, VOLUME_SWEPT);
-        close(sweep->draft.folder);
-        writer_close(&sweep->draft);
+    if (rewrite->has_draft) {
+        (void)file_unlink(rewrite->draft.folder, VOLUME_REWRITE_DRAFT);
+        close(rewrite->draft.folder);
+        writer_close(&rewrite->draft);
     }
-    entry_reader_close(&sweep->reader);
-    command_compressor_free(sweep->compressor);
-    *sweep = (struct sweep){0};
+    entry_reader_close(&rewrite->reader);
+    command_compressor_free(rewrite->compressor);
+    *rewrite = (struct rewrite){0};
 }
 
 /* ---- A volume ---- */
 
 struct step {
-    struct sweep *sweep;
-    struct past *present;
-    struct past_volume at;
+    struct rewrite *rewrite;
+    struct period *present;
+    struct period_volume at;
     struct patches *patches;
 };
 
@@ -231,21 +233,21 @@ struct step {
  * such value. `volume` holds the entry: it is the one being rewritten, or that of the patches. */
 static int entry_take(const struct step *step, const struct volume *volume, uint64_t index)
 {
-    struct sweep *sweep = step->sweep;
+    struct rewrite *rewrite = step->rewrite;
     unsigned char *copy = NULL;
     int error = 0;
-    if (!sweep->is_spoiled) {
-        error = sweep_entry(step->present, &sweep->reader, volume, step->at.part != PART_ARCHIVE,
-                            sweep->revision, &copy);
+    if (!rewrite->is_spoiled) {
+        error = rewrite_entry(step->present, &rewrite->reader, volume,
+                              step->at.part != PART_JOURNAL, rewrite->revision, &copy);
     }
-    if (copy != NULL && !sweep->has_draft) {
-        error = draft_begin(sweep, step->present, step->at.archive, volume);
+    if (copy != NULL && !rewrite->has_draft) {
+        error = draft_begin(rewrite, step->present, step->at.series, volume);
     } else if (error == 0) {
-        if (sweep->has_draft && !sweep->is_spoiled) {
-            error = draft_add(sweep, index, copy);
+        if (rewrite->has_draft && !rewrite->is_spoiled) {
+            error = draft_add(rewrite, index, copy);
         }
-        sweep->position = volume == step->at.volume ? sweep->reader.end : sweep->position;
-        sweep->revision = entry_revision(&sweep->reader, sweep->revision);
+        rewrite->position = volume == step->at.volume ? rewrite->reader.end : rewrite->position;
+        rewrite->revision = entry_revision(&rewrite->reader, rewrite->revision);
     }
     free(copy);
     return error;
@@ -255,27 +257,27 @@ static int entry_take(const struct step *step, const struct volume *volume, uint
  * the hole's index rows to the draft, as lost changes. */
 static int hole_keep(const struct step *step, uint64_t upto)
 {
-    struct sweep *sweep = step->sweep;
-    struct found found = {0};
+    struct rewrite *rewrite = step->rewrite;
+    struct row_list found = {0};
     if (step->patches->state == PATCHES_IDLE) {
-        patches_want(step->patches, sweep->revision, upto);
-        sweep->is_spoiled = true;
+        patches_want(step->patches, rewrite->revision, upto);
+        rewrite->is_spoiled = true;
     }
     int error = 0;
-    if (!sweep->is_spoiled) {
-        error = found_collect(&found, step->at.volume, &(struct history_span){.from = ""},
-                              sweep->revision, upto + 1);
+    if (!rewrite->is_spoiled) {
+        error = row_list_collect(&found, step->at.volume, &(struct history_span){.from = ""},
+                                 rewrite->revision, upto + 1);
     }
-    found_sort(&found);
-    sweep->is_spoiled |= volume_is_damage(error);
-    sweep->reader.has_read_error |= error == -EIO;
+    row_list_sort(&found);
+    rewrite->is_spoiled |= volume_is_damage(error);
+    rewrite->reader.has_read_error |= error == -EIO;
     if (volume_is_damage(error)) {
         error = 0;
-    } else if (error == 0 && !sweep->is_spoiled) {
-        error = writer_add_lost(&sweep->draft, &found, upto);
+    } else if (error == 0 && !rewrite->is_spoiled) {
+        error = writer_add_lost(&rewrite->draft, &found, upto);
     }
-    found_free(&found);
-    sweep->revision = sweep->lost = upto;
+    row_list_free(&found);
+    rewrite->revision = rewrite->lost = upto;
     return error;
 }
 
@@ -283,36 +285,36 @@ static int hole_keep(const struct step *step, uint64_t upto)
  * where possible. */
 static int hole_pass(const struct step *step)
 {
-    struct sweep *sweep = step->sweep;
+    struct rewrite *rewrite = step->rewrite;
     const struct volume *patched = &step->patches->volume;
     uint64_t upto;
-    int error = entry_hole_skip(&sweep->reader, step->at.volume, step->at.part != PART_ARCHIVE,
-                                &sweep->position, &upto);
-    while (error == 0 && sweep->revision < upto) {
-        const struct patch *patch = patches_from(step->patches, sweep->revision);
-        if (patch != NULL && patch->before == sweep->revision && patch->after > upto) {
+    int error = entry_hole_skip(&rewrite->reader, step->at.volume, step->at.part != PART_JOURNAL,
+                                &rewrite->position, &upto);
+    while (error == 0 && rewrite->revision < upto) {
+        const struct patch *patch = patches_from(step->patches, rewrite->revision);
+        if (patch != NULL && patch->before == rewrite->revision && patch->after > upto) {
             break; /* The patch is the next readable entry itself, which skips revisions */
         }
         if (patch == NULL || patch->before >= upto) {
             error = hole_keep(step, upto);
-        } else if (patch->before > sweep->revision) {
+        } else if (patch->before > rewrite->revision) {
             error = hole_keep(step, patch->before);
-        } else if ((error = entry_load(&sweep->reader, patched, patch->position)) == 0) {
-            error = entry_take(step, patched, sweep->draft.place.index + 1);
-            sweep->has_patched = true;
+        } else if ((error = entry_load(&rewrite->reader, patched, patch->position)) == 0) {
+            error = entry_take(step, patched, rewrite->draft.place.index + 1);
+            rewrite->has_patched = true;
         }
     }
     return error;
 }
 
 /* Processes the next entry. Returns 1 if it finds damage in a volume that was believed sound. */
-static int next_sweep(const struct step *step)
+static int rewrite_next_entry(const struct step *step)
 {
-    struct sweep *sweep = step->sweep;
+    struct rewrite *rewrite = step->rewrite;
     const struct volume *volume = step->at.volume;
-    const int error = entry_load(&sweep->reader, volume, sweep->position);
+    const int error = entry_load(&rewrite->reader, volume, rewrite->position);
     if (volume_is_damage(error)) {
-        if (!sweep->mends) {
+        if (!rewrite->is_repair) {
             step->at.volume->damage_site = volume_damage_site(error);
             return 1;
         }
@@ -321,61 +323,62 @@ static int next_sweep(const struct step *step)
     if (error != 0) {
         return error;
     }
-    return entry_take(step, volume, sweep->reader.index);
+    return entry_take(step, volume, rewrite->reader.index);
 }
 
 static int volume_begin(const struct step *step)
 {
-    struct sweep *sweep = step->sweep;
+    struct rewrite *rewrite = step->rewrite;
     const struct volume *volume = step->at.volume;
-    sweep_close(sweep);
-    sweep->reader.decompressor = command_decompressor_new();
-    sweep->position = VOLUME_FIRST;
-    sweep->revision = volume->tree.revision;
-    sweep->mends = volume->health >= VOLUME_DAMAGED;
-    if (sweep->mends && !volume->is_patched) {
+    rewrite_close(rewrite);
+    rewrite->reader.decompressor = command_decompressor_new();
+    rewrite->position = VOLUME_FIRST;
+    rewrite->revision = volume->tree.revision;
+    rewrite->is_repair = volume->health >= VOLUME_DAMAGED;
+    if (rewrite->is_repair && !volume->is_patched) {
         patches_clear(step->patches);
     }
-    if (sweep->reader.decompressor == NULL) {
+    if (rewrite->reader.decompressor == NULL) {
         return -ENOMEM;
     }
-    if (sweep->mends) {
-        return draft_begin(sweep, step->present, step->at.archive, volume);
+    if (rewrite->is_repair) {
+        return draft_begin(rewrite, step->present, step->at.series, volume);
     }
     return 0;
 }
 
 /* Whether the disk can read at all. Tries the draft's first block, bypassing the page cache. */
-static bool disk_reads(const struct sweep *sweep)
+static bool disk_reads(const struct rewrite *rewrite)
 {
     _Alignas(BLOCK_BYTES) unsigned char block[BLOCK_BYTES];
-    const int fd = file_open_direct(sweep->draft.folder, VOLUME_SWEPT, O_RDONLY, BLOCK_BYTES);
+    const int fd =
+        file_open_direct(rewrite->draft.folder, VOLUME_REWRITE_DRAFT, O_RDONLY, BLOCK_BYTES);
     return fd >= 0 && file_close(fd, file_read(fd, block, sizeof(block), 0) > 0 ? 0 : -1) == 0;
 }
 
 /* Whether finishing now would give up entries for read errors that may be temporary. */
 static bool must_read_again(const struct step *step, bool erases)
 {
-    const struct sweep *sweep = step->sweep;
+    const struct rewrite *rewrite = step->rewrite;
     struct volume *volume = step->at.volume;
-    const bool has_failed = sweep->reader.has_read_error;
+    const bool has_failed = rewrite->reader.has_read_error;
     const bool lasts =
-        read_failures_note(&volume->failures, has_failed && disk_reads(sweep), clock_now_ms());
-    const bool gives_up = step->at.part == PART_ARCHIVE
-                              ? sweep->lost != 0 && (sweep->has_patched || erases)
-                              : sweep->revision < volume->last_revision;
+        read_failures_note(&volume->failures, has_failed && disk_reads(rewrite), clock_now_ms());
+    const bool gives_up = step->at.part == PART_JOURNAL
+                              ? rewrite->lost != 0 && (rewrite->has_patched || erases)
+                              : rewrite->revision < volume->last_revision;
     return gives_up && has_failed && !lasts;
 }
 
 /* Ends a run through a damaged volume. Either asks for patches, or asks for a retry with -EAGAIN,
  * or updates the volume's health after replacing it by a useful draft. */
-static int mending_end(const struct step *step, bool erases)
+static int finish_repair(const struct step *step, bool erases)
 {
-    assert(step->sweep->mends && step->sweep->has_draft);
-    struct sweep *sweep = step->sweep;
+    assert(step->rewrite->is_repair && step->rewrite->has_draft);
+    struct rewrite *rewrite = step->rewrite;
     struct volume *volume = step->at.volume;
     const struct volume former = *volume;
-    if (sweep->lost != 0 && step->patches->state == PATCHES_IDLE) {
+    if (rewrite->lost != 0 && step->patches->state == PATCHES_IDLE) {
         step->patches->state = PATCHES_WANTED;
         volume->is_patched = true;
         return 0;
@@ -385,68 +388,69 @@ static int mending_end(const struct step *step, bool erases)
         volume->is_patched = false;
         return -EAGAIN;
     }
-    const bool publishes = !sweep->is_spoiled && (sweep->lost == 0 || sweep->has_patched || erases);
-    int error = sweep->is_spoiled && erases ? DAMAGE_FOUND(-EBADMSG) : 0;
-    if (publishes && step->at.part != PART_ARCHIVE && sweep->revision < former.last_revision) {
-        step->at.archive->has_lost = true;
-        step->at.archive->loss_site = former.damage_site;
+    const bool publishes =
+        !rewrite->is_spoiled && (rewrite->lost == 0 || rewrite->has_patched || erases);
+    int error = rewrite->is_spoiled && erases ? DAMAGE_FOUND(-EBADMSG) : 0;
+    if (publishes && step->at.part != PART_JOURNAL && rewrite->revision < former.last_revision) {
+        step->at.series->has_lost = true;
+        step->at.series->loss_site = former.damage_site;
         if (step->at.part == PART_REPLACED) {
-            error = past_lack(step->at.past, past_end(step->at.past));
+            error = period_mark_incomplete(step->at.period, period_end(step->at.period));
         }
     }
-    if (sweep->lost != 0) { /* Keep the volume's age, although its last entries may be lost */
-        sweep->draft.volume.last_ms = former.last_ms;
+    if (rewrite->lost != 0) { /* Keep the volume's age, although its last entries may be lost */
+        rewrite->draft.volume.last_ms = former.last_ms;
     }
     if (error == 0 && publishes) {
-        error = archive_replace(step->at.archive, step->at.i, &sweep->draft);
+        error = volume_series_replace(step->at.series, step->at.i, &rewrite->draft);
     }
     patches_clear(step->patches);
     volume->is_patched = false;
     if (error == 0) {
-        volume->health = sweep->lost == 0                  ? VOLUME_SOUND
-                         : publishes && sweep->has_patched ? VOLUME_DAMAGED
-                                                           : VOLUME_LOST;
-        volume->sweep = volume->health == VOLUME_DAMAGED ? VOLUME_SUSPECT : VOLUME_CLEAN;
-        volume->is_told = former.is_told && sweep->lost != 0;
-        volume->lost = sweep->lost;
+        volume->health = rewrite->lost == 0                  ? VOLUME_SOUND
+                         : publishes && rewrite->has_patched ? VOLUME_DAMAGED
+                                                             : VOLUME_LOST;
+        volume->rewrite = volume->health == VOLUME_DAMAGED ? VOLUME_QUEUED : VOLUME_CLEAN;
+        volume->is_reported = former.is_reported && rewrite->lost != 0;
+        volume->lost = rewrite->lost;
         volume->damage_site = former.damage_site;
     }
     return error;
 }
 
-int sweep_step(struct sweep *sweep, struct past *present, struct past_volume at,
-               struct patches *patches, bool erases, uint64_t until_ms)
+int rewrite_step(struct rewrite *rewrite, struct period *present, struct period_volume at,
+                 struct patches *patches, bool erases, uint64_t until_ms)
 {
-    const struct step step = {sweep, present, at, patches};
+    const struct step step = {rewrite, present, at, patches};
     struct volume *volume = at.volume;
     int error = 0;
-    if (volume->sweep != VOLUME_SWEEPING) {
+    if (volume->rewrite != VOLUME_REWRITING) {
         error = volume_begin(&step);
     }
     if (error == 0) {
-        error = archive_volume_use(at.archive, at.i);
+        error = volume_series_file_open(at.series, at.i);
     }
-    for (bool is_first = true; error == 0 && sweep->position < volume->entries_end &&
+    for (bool is_first = true; error == 0 && rewrite->position < volume->entries_end &&
                                (is_first || clock_now_ms() < until_ms);
          is_first = false) {
-        error = next_sweep(&step);
+        error = rewrite_next_entry(&step);
     }
-    archive_volume_leave(at.archive, at.i);
-    if (error == 0 && sweep->position < volume->entries_end) {
-        volume->sweep = VOLUME_SWEEPING;
+    volume_series_file_release(at.series, at.i);
+    if (error == 0 && rewrite->position < volume->entries_end) {
+        volume->rewrite = VOLUME_REWRITING;
         return 0;
     }
-    volume->sweep = VOLUME_SUSPECT;
+    volume->rewrite = VOLUME_QUEUED;
     if (error > 0) {
         volume->health = VOLUME_DAMAGED;
-    } else if (error == 0 && sweep->mends) {
-        error = mending_end(&step, erases);
+    } else if (error == 0 && rewrite->is_repair) {
+        error = finish_repair(&step, erases);
     } else if (error == 0) {
-        if (sweep->has_draft) {
-            error = archive_replace(at.archive, at.i, &sweep->draft);
+        if (rewrite->has_draft) {
+            error = volume_series_replace(at.series, at.i, &rewrite->draft);
         }
-        volume->sweep = error == 0 ? VOLUME_CLEAN : VOLUME_SUSPECT;
+        volume->rewrite = error == 0 ? VOLUME_CLEAN : VOLUME_QUEUED;
     }
-    sweep_close(sweep);
+    rewrite_close(rewrite);
     return error > 0 ? 0 : error;
 }

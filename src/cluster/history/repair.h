@@ -3,7 +3,7 @@
  *
  *   VOLUME_SOUND    -> DOUBTED  a reader has met damage. The scrubber decides (scrub.h)
  *   SOUND, DOUBTED  -> DAMAGED  the scrubber or a rewrite has found damage
- *   DAMAGED, LOST   -> SOUND    it was rewritten, if need be with members' entries (sweep.h)
+ *   DAMAGED, LOST   -> SOUND    it was rewritten, if need be with members' entries (rewrite.h)
  *   DAMAGED         -> LOST     no member had some entry. Retries follow, with growing pauses
  *
  * Members' entries repair only volumes of the journal that still exist. Any other loss is repaired
@@ -11,13 +11,13 @@
  *
  * Only the history's thread calls these functions. They return 0 or a negative errno number.
  */
-#ifndef TIERKV_CLUSTER_HISTORY_HEALING_H
-#define TIERKV_CLUSTER_HISTORY_HEALING_H
+#ifndef TIERKV_CLUSTER_HISTORY_REPAIR_H
+#define TIERKV_CLUSTER_HISTORY_REPAIR_H
 
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 /* The known damage. Initialize it with zeros. */
-struct healing {
+struct history_repair {
     uint64_t damages_total;
     uint64_t n_volumes;     /* Volumes that are VOLUME_DAMAGED or VOLUME_LOST */
     uint64_t n_losses;      /* Losses that wait for a copy of the history */
@@ -27,23 +27,23 @@ struct healing {
     bool has_doubt;
     /* The next retry for lost entries, and its backoff; 0: none are lost. */
     uint64_t retry_at_ms, pause_ms;
-    struct read_failures ends_failures; /* Failed reads of any summary of deletes */
+    struct read_failures delete_summary_failures; /* Failed reads of any summary of deletes */
 };
 
-/* Opens the history by eras_open, and logs and counts missing files. The options must have an
- * inventory. */
-int healing_open(struct healing *healing, struct past *present,
-                 const struct archive_options *options);
+/* Opens the history by period_list_open, and logs and counts missing files. The options must have
+ * an inventory. */
+int history_repair_open(struct history_repair *repair, struct period *present,
+                        const struct volume_series_options *options);
 /* Logs and counts new damage and repairs. Call it after any work that may have met or repaired
  * damage, and at retry_at_ms. */
-int healing_survey(struct healing *healing, struct past *present, uint64_t now_ms);
+int history_repair_survey(struct history_repair *repair, struct period *present, uint64_t now_ms);
 /* Counts a loss that was logged already. */
-void healing_loss_note(struct healing *healing, const struct past *present);
-/* Verifies that the file `name` (notes.h) holds `number`. If not, reports damage and writes the
- * file again. */
-int healing_note_check(struct healing *healing, const char *directory, const char *name,
-                       uint64_t number);
+void history_repair_count_loss(struct history_repair *repair, const struct period *present);
+/* Verifies that the file `name` (number_file.h) holds `number`. If not, reports damage and writes
+ * the file again. */
+int history_repair_number_check(struct history_repair *repair, const char *directory,
+                                const char *name, uint64_t number);
 /* Verifies the small files of all periods: the summaries of deletes, and the stored numbers. */
-int healing_files_check(struct healing *healing, struct past *present);
+int history_repair_files_check(struct history_repair *repair, struct period *present);
 
 #endif

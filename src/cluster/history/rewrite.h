@@ -6,46 +6,46 @@
  * COMMAND_ERASED. So the changes keep their revisions. Commands that have failed lose their values,
  * too.
  *
- * A damaged volume always gets a draft, and so a new index. A version store (shelf.h) drops its
- * damaged entries. In the journal, members' entries (patches.h) replace them. Without a patch, the
- * keys stay in the index, and point to zeros. So no older version is mistaken for a lost one, and a
- * later rewrite can still bring it back.
+ * A damaged volume always gets a draft, and so a new index. A version store (version_store.h) drops
+ * its damaged entries. In the journal, members' entries (patches.h) replace them. Without a patch,
+ * the keys stay in the index, and point to zeros. So no older version is mistaken for a lost one,
+ * and a later rewrite can still bring it back.
  */
-#ifndef TIERKV_CLUSTER_HISTORY_SWEEP_H
-#define TIERKV_CLUSTER_HISTORY_SWEEP_H
+#ifndef TIERKV_CLUSTER_HISTORY_REWRITE_H
+#define TIERKV_CLUSTER_HISTORY_REWRITE_H
 
 #include "cluster/history/patches.h"
 
 /* The progress in one volume. Initialize it with zeros. */
-struct sweep {
+struct rewrite {
     struct entry_reader reader;
     struct command_compressor *compressor;
     uint64_t position, revision; /* The next entry's position, and the revision before it */
     bool has_draft;
     struct writer draft; /* Writes the draft, and owns its descriptor of the folder */
-    bool mends;          /* The volume was known to be damaged at the beginning */
+    bool is_repair;      /* The volume was known to be damaged at the beginning */
     bool is_spoiled;     /* The draft will be dropped; this run only looks for more damage */
     bool has_patched;
     uint64_t lost; /* The last unreadable revision that has no patch; or 0 */
 };
 
-/* Works on a queued volume until `until_ms`. Starts at its beginning, unless it is VOLUME_SWEEPING.
- * For a damaged volume the patches must be idle, or ready for that volume. With `erases`, damaged
- * bytes must go even without patches.
+/* Works on a queued volume until `until_ms`. Starts at its beginning, unless it is
+ * VOLUME_REWRITING. For a damaged volume the patches must be idle, or ready for that volume. With
+ * `erases`, damaged bytes must go even without patches.
  *
  * Returns 0 even if the volume stays queued, because it is damaged or needs patches. Returns
  * -EBADMSG, only with `erases`, if it cannot be rewritten. Returns -EAGAIN after read errors that
  * may be temporary (base/read_failures.h). These two and -ENOSPC leave the volume unchanged. Other
  * negative errno numbers are possible.
  */
-int sweep_step(struct sweep *sweep, struct past *present, struct past_volume at,
-               struct patches *patches, bool erases, uint64_t until_ms);
+int rewrite_step(struct rewrite *rewrite, struct period *present, struct period_volume at,
+                 struct patches *patches, bool erases, uint64_t until_ms);
 /* Deletes the draft, frees the memory, and zeroes the struct. */
-void sweep_close(struct sweep *sweep);
+void rewrite_close(struct rewrite *rewrite);
 
 /* Makes a decompressed copy of the reader's entry without its erased values. The caller frees
  * *ret_copy, which is NULL if nothing is erased. `revision` is the revision before the entry. */
-int sweep_entry(struct past *present, struct entry_reader *reader, const struct volume *volume,
-                bool is_shelf, uint64_t revision, unsigned char **ret_copy);
+int rewrite_entry(struct period *present, struct entry_reader *reader, const struct volume *volume,
+                  bool is_version_store, uint64_t revision, unsigned char **ret_copy);
 
 #endif

@@ -1,22 +1,22 @@
-/* Marks missing files of the history, and takes back files that have returned (away.h).
+/* Marks missing files of the history, and takes back files that have returned (missing_files.h).
  *
- * away_settle runs these steps in each folder of volumes:
+ * missing_files_reconcile runs these steps in each folder of volumes:
  * 1. For each marked volume that has returned, make the erasures that it has missed pending again.
  *    Delete the volume if those are no longer known, or if its header is damaged.
  * 2. In a journal, move returned volumes that do not connect with the later ones into a closed
- *    period (eras.h).
+ *    period (period_list.h).
  * 3. Mark each gap in the volume numbers. In a journal, move the volumes before a gap into a closed
  *    period.
  * 4. Delete the marks of the volumes that were taken back.
  *
  * The marks are deleted last, so the next opening repeats the work after a crash or a failure.
  */
-#include "cluster/history/away.h"
+#include "cluster/history/missing_files.h"
 
 #include "base/file.h"
 #include "base/number.h"
 #include "cluster/history/folder.h"
-#include "cluster/history/notes.h"
+#include "cluster/history/number_file.h"
 #include "cluster/history/writer.h"
 #include "runtime/log.h"
 #include "state/machine/erasure_rows.h"
@@ -36,7 +36,7 @@
 #define GAP_MARKS_MAX 1024
 /* The value of the mark of a closed period whose folder exists. Such a mark only keeps the period's
  * number from being reused. */
-#define ERA_IS_HERE UINT64_MAX
+#define PERIOD_IS_HERE UINT64_MAX
 /* Stands for the erasure serial of a file that is damaged or empty. */
 #define SERIAL_UNKNOWN (UINT64_MAX - 1)
 /* The most erasures that can be repeated. The state remembers at least this many finished ones; its
@@ -50,23 +50,24 @@ struct terms {
 };
 
 /* A folder of volumes. */
-struct site {
+struct volume_folder {
     const char *directory; /* The history's top directory */
-    char past[PATH_MAX], path[PATH_MAX];
-    bool is_shelf, is_replaced;
+    char period[PATH_MAX], path[PATH_MAX];
+    bool is_version_store, is_replaced;
     int fd;
     /* The numbers of the volumes present, and of those marked as missing. */
     uint64_t *numbers, *marks;
     size_t n, n_marks;
 };
 
-static void site_name(struct site *site, const char *directory, const char *past, const char *part)
+static void set_folder_paths(struct volume_folder *site, const char *directory, const char *period,
+                             const char *part)
 {
-    *site = (struct site){.directory = directory,
-                          .is_shelf = part[0] != '\0',
-                          .is_replaced = strcmp(part, history_parts[PART_REPLACED]) == 0};
-    snprintf(site->past, sizeof(site->past), "%s%s", directory, past);
-    snprintf(site->path, sizeof(site->path), "%s%s%s", directory, past, part);
+    *site = (struct volume_folder){.directory = directory,
+                                   .is_version_store = part[0] != '\0',
+                                   .is_replaced = strcmp(part, history_parts[PART_REPLACED]) == 0};
+    snprintf(site->period, sizeof(site->period), "%s%s", directory, period);
+    snprintf(site->path, sizeof(site->path), "%s%s%s", directory, period, part);
 }
 
 static const char *name_of(uint64_t number, const char *suffix, char ret_name[NAME_BYTES])
@@ -101,19 +102,19 @@ static int durably_remove(const char *folder, uint64_t number, const char *suffi
 
 /* ---- Marks ---- */
 
-bool away_is_marked(const char *folder, uint64_t number)
+bool missing_file_is_marked(const char *folder, uint64_t number)
 {
-    return may_have(folder, number, AWAY_SUFFIX);
+    return may_have(folder, number, MISSING_SUFFIX);
 }
 
 static int mark_write(const char *directory, const char *folder, const char *name)
 {
     uint64_t erased;
-    const int error = note_read(directory, NOTE_ERASED, 0, &erased);
+    const int error = number_file_read(directory, NUMBER_FILE_ERASED, 0, &erased);
     if (error != 0) {
         return error;
     }
-    return note_write(folder, name, erased);
+    return number_file_write(folder, name, erased);
 }
 
 /* Makes the erasures that have finished since the mark `name` was written pending again. Returns 0,
@@ -123,13 +124,13 @@ static int erasures_repeat(const char *directory, const char *folder, const char
                            uint64_t mark_min)
 {
     uint64_t erased, mark;
-    int error = note_read(directory, NOTE_ERASED, 0, &erased);
-    if (error != 0 || (error = note_read(folder, name, SERIAL_UNKNOWN, &mark)) != 0) {
+    int error = number_file_read(directory, NUMBER_FILE_ERASED, 0, &erased);
+    if (error != 0 || (error = number_file_read(folder, name, SERIAL_UNKNOWN, &mark)) != 0) {
         return error;
     }
     if (mark != SERIAL_UNKNOWN && mark >= mark_min) {
         if (mark < erased) {
-            return note_write(directory, NOTE_ERASED, mark);
+            return number_file_write(directory, NUMBER_FILE_ERASED, mark);
         }
         return 0;
     }
@@ -140,41 +141,43 @@ static int erasures_repeat(const char *directory, const char *folder, const char
 
 /* Marks each missing volume from `first` to `last`. A loss of replaced versions is recorded before
  * the mark, because no later start reports a marked volume. */
-static int volumes_mark(const struct site *site, uint64_t first, uint64_t last, bool is_loss)
+static int volumes_mark(const struct volume_folder *site, uint64_t first, uint64_t last,
+                        bool is_loss)
 {
     char name[NAME_BYTES];
     int error = 0;
     for (uint64_t number = first; number <= last && error == 0; number++) {
-        if (may_have(site->path, number, VOLUME_SUFFIX) || away_is_marked(site->path, number)) {
+        if (may_have(site->path, number, VOLUME_SUFFIX) ||
+            missing_file_is_marked(site->path, number)) {
             continue;
         }
         if (is_loss && site->is_replaced) {
-            error = note_write(site->past, NOTE_LACKS, UINT64_MAX);
+            error = number_file_write(site->period, NUMBER_FILE_INCOMPLETE, UINT64_MAX);
         }
         if (error != 0) {
             return error;
         }
-        error = mark_write(site->directory, site->path, name_of(number, AWAY_SUFFIX, name));
+        error = mark_write(site->directory, site->path, name_of(number, MISSING_SUFFIX, name));
     }
     return error;
 }
 
-int away_mark(const char *directory, const struct inventory_row *row)
+int missing_files_mark(const char *directory, const struct inventory_row *row)
 {
     char name[NAME_BYTES];
-    struct site site;
+    struct volume_folder site;
     if (row->first == 0) {
         return 0;
     }
-    site_name(&site, directory, row->past, row->name);
-    if (row->past[0] != '\0') {
-        const uint64_t era = strtoull(row->past + 1, NULL, 10);
-        name_of(era, AWAY_ERA_SUFFIX, name);
-        if (file_exists(site.past, NULL, 0) == 0) {
+    set_folder_paths(&site, directory, row->period, row->name);
+    if (row->period[0] != '\0') {
+        const uint64_t closed = strtoull(row->period + 1, NULL, 10);
+        name_of(closed, MISSING_PERIOD_SUFFIX, name);
+        if (file_exists(site.period, NULL, 0) == 0) {
             return mark_write(directory, directory, name);
         }
-        if (!may_have(directory, era, AWAY_ERA_SUFFIX)) {
-            const int error = note_write(directory, name, ERA_IS_HERE);
+        if (!may_have(directory, closed, MISSING_PERIOD_SUFFIX)) {
+            const int error = number_file_write(directory, name, PERIOD_IS_HERE);
             if (error != 0) {
                 return error;
             }
@@ -188,16 +191,16 @@ int away_mark(const char *directory, const struct inventory_row *row)
     return volumes_mark(&site, row->first, row->last, true);
 }
 
-int away_copy(const char *from, const char *to, uint64_t after, uint64_t before)
+int missing_files_copy_marks(const char *from, const char *to, uint64_t after, uint64_t before)
 {
     char name[NAME_BYTES];
     int error = 0;
-    for (uint64_t number = after + 1; number < before && error == 0 && away_is_marked(from, number);
-         number++) {
+    for (uint64_t number = after + 1;
+         number < before && error == 0 && missing_file_is_marked(from, number); number++) {
         uint64_t erased;
-        if ((error = note_read(from, name_of(number, AWAY_SUFFIX, name), SERIAL_UNKNOWN,
-                               &erased)) == 0) {
-            error = note_write(to, name, erased);
+        if ((error = number_file_read(from, name_of(number, MISSING_SUFFIX, name), SERIAL_UNKNOWN,
+                                      &erased)) == 0) {
+            error = number_file_write(to, name, erased);
         }
     }
     return error;
@@ -220,20 +223,20 @@ static int marks_empty(const char *folder, const char *suffix)
     return error;
 }
 
-int away_disown(const char *directory)
+int missing_files_abandon(const char *directory)
 {
-    int error = marks_empty(directory, AWAY_ERA_SUFFIX);
-    for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS && error == 0; part++) {
-        struct site site;
-        site_name(&site, directory, "", history_parts[part]);
-        error = marks_empty(site.path, AWAY_SUFFIX);
+    int error = marks_empty(directory, MISSING_PERIOD_SUFFIX);
+    for (enum history_part part = PART_JOURNAL; part < HISTORY_PARTS && error == 0; part++) {
+        struct volume_folder site;
+        set_folder_paths(&site, directory, "", history_parts[part]);
+        error = marks_empty(site.path, MISSING_SUFFIX);
     }
     return error;
 }
 
 /* ---- Volumes ---- */
 
-static int site_list(struct site *site)
+static int list_volumes(struct volume_folder *site)
 {
     uint64_t *numbers;
     const int error = history_folder_list(site->path, VOLUME_SUFFIX, &numbers, &site->n);
@@ -242,7 +245,7 @@ static int site_list(struct site *site)
     return error;
 }
 
-static bool has_returned(const struct site *site, size_t i)
+static bool has_returned(const struct volume_folder *site, size_t i)
 {
     assert(i < site->n);
     size_t k = 0;
@@ -253,7 +256,7 @@ static bool has_returned(const struct site *site, size_t i)
 }
 
 /* Reads the last log index of a volume. Returns -EBADMSG if the volume is not finished. */
-static int last_index_read(const struct site *site, uint64_t number, uint64_t *ret_index)
+static int last_index_read(const struct volume_folder *site, uint64_t number, uint64_t *ret_index)
 {
     struct volume volume;
     const int error = volume_open(site->fd, number, &volume);
@@ -265,15 +268,15 @@ static int last_index_read(const struct site *site, uint64_t number, uint64_t *r
 }
 
 /* Whether volume `i` begins where the one before it ends: 1, 0, or a negative errno number. */
-static int follows(const struct site *site, size_t i)
+static int follows(const struct volume_folder *site, size_t i)
 {
     assert(i > 0 && i < site->n);
     char name[NAME_BYTES];
     uint64_t begin = 0, end = 0;
     const uint64_t number = site->numbers[i];
-    int error = volume_origin_read(site->fd, name_of(number, VOLUME_SUFFIX, name), number, &begin);
+    int error = volume_header_read(site->fd, name_of(number, VOLUME_SUFFIX, name), number, &begin);
     if (error == -EBADMSG) {
-        /* A crash may leave the newest volume without a header. archive_open handles that. */
+        /* A crash may leave the newest volume without a header. volume_series_open handles that. */
         return i + 1 == site->n;
     }
     if (error == 0 && (error = last_index_read(site, site->numbers[i - 1], &end)) == 0) {
@@ -284,10 +287,10 @@ static int follows(const struct site *site, size_t i)
 
 /* Takes back a returned volume, or deletes it if it is unusable. Finishes the volume if it was
  * still being written when it went missing. */
-static int returned_check(const struct site *site, uint64_t number, struct terms terms)
+static int returned_check(const struct volume_folder *site, uint64_t number, struct terms terms)
 {
     char name[NAME_BYTES];
-    int result = erasures_repeat(site->directory, site->path, name_of(number, AWAY_SUFFIX, name),
+    int result = erasures_repeat(site->directory, site->path, name_of(number, MISSING_SUFFIX, name),
                                  terms.mark_min);
     if (result == 0 && (result = last_index_read(site, number, &(uint64_t){0})) == -EBADMSG) {
         struct writer writer;
@@ -307,7 +310,7 @@ static int returned_check(const struct site *site, uint64_t number, struct terms
 
 /* Moves returned volumes of a journal into a closed period, unless the next volume continues them.
  */
-static int returned_split(struct site *site)
+static int returned_split(struct volume_folder *site)
 {
     const uint64_t *numbers = site->numbers;
     int result = 0;
@@ -328,19 +331,19 @@ static int returned_split(struct site *site)
     if (result < 0) {
         return result;
     }
-    return site_list(site);
+    return list_volumes(site);
 }
 
-/* Counts the oldest volumes that an interrupted archive_remove_oldest has left. archive_open
- * deletes them. */
-static int leftovers_count(const struct site *site, size_t *ret_n)
+/* Counts the oldest volumes that an interrupted volume_series_remove_oldest has left.
+ * volume_series_open deletes them. */
+static int leftovers_count(const struct volume_folder *site, size_t *ret_n)
 {
     *ret_n = 0;
     for (size_t i = 1; i < site->n; i++) {
         const uint64_t last = site->numbers[i] - 1;
         int error = -ENOENT;
         if (last != site->numbers[i - 1]) {
-            error = volume_origin_read(site->fd, VOLUME_DRAFT, last, &(uint64_t){0});
+            error = volume_header_read(site->fd, VOLUME_DRAFT, last, &(uint64_t){0});
         }
         if (error == 0) {
             *ret_n = i;
@@ -353,11 +356,11 @@ static int leftovers_count(const struct site *site, size_t *ret_n)
 
 /* Moves the volumes in [first, end) into a closed period. First records that the journal is
  * incomplete, because its later changes may have replaced versions in those volumes. */
-static int older_split(const struct site *site, size_t first, size_t end)
+static int older_split(const struct volume_folder *site, size_t first, size_t end)
 {
-    assert(!site->is_shelf);
+    assert(!site->is_version_store);
     assert(first < end && end < site->n);
-    int error = note_write(site->past, NOTE_LACKS, UINT64_MAX);
+    int error = number_file_write(site->period, NUMBER_FILE_INCOMPLETE, UINT64_MAX);
     if (error == 0 && (error = history_folder_split(site->directory, site->path,
                                                     site->numbers + first, end - first)) == 0) {
         log_warning("the history has a gap: a file is missing, and the older ones are kept",
@@ -368,11 +371,11 @@ static int older_split(const struct site *site, size_t first, size_t end)
 
 /* Marks the gaps in the volume numbers, and moves a journal's volumes before a gap into a closed
  * period. */
-static int gaps_secure(const struct site *site)
+static int gaps_secure(const struct volume_folder *site)
 {
     size_t first = 0;
     int result = 0;
-    if (!site->is_shelf) {
+    if (!site->is_version_store) {
         result = leftovers_count(site, &first);
     }
     for (size_t i = first + 1; i < site->n && result >= 0; i++) {
@@ -383,7 +386,7 @@ static int gaps_secure(const struct site *site)
         /* A gap after a returned volume is no loss: its successors may have expired meanwhile. */
         result = volumes_mark(site, before + 1, before + number_least(n, GAP_MARKS_MAX),
                               !has_returned(site, i - 1));
-        if (result == 0 && !site->is_shelf && (result = follows(site, i)) == 0) {
+        if (result == 0 && !site->is_version_store && (result = follows(site, i)) == 0) {
             result = older_split(site, first, i);
             first = i;
         }
@@ -392,13 +395,13 @@ static int gaps_secure(const struct site *site)
 }
 
 /* Runs the four steps of this file's head in one folder. */
-static int site_settle(struct site *site, struct terms terms)
+static int reconcile_folder(struct volume_folder *site, struct terms terms)
 {
-    int error = history_folder_list(site->path, AWAY_SUFFIX, &site->marks, &site->n_marks);
+    int error = history_folder_list(site->path, MISSING_SUFFIX, &site->marks, &site->n_marks);
     if (error != 0) {
         return error;
     }
-    error = site_list(site);
+    error = list_volumes(site);
     for (size_t i = 0; i < site->n && error == 0; i++) {
         if (has_returned(site, i)) {
             error = returned_check(site, site->numbers[i], terms);
@@ -407,11 +410,11 @@ static int site_settle(struct site *site, struct terms terms)
     if (error != 0) {
         return error;
     }
-    error = site_list(site);
+    error = list_volumes(site);
     if (error != 0) {
         return error;
     }
-    if (!site->is_shelf) {
+    if (!site->is_version_store) {
         error = returned_split(site);
         if (error != 0) {
             return error;
@@ -421,13 +424,13 @@ static int site_settle(struct site *site, struct terms terms)
     if (error != 0) {
         return error;
     }
-    error = site_list(site);
+    error = list_volumes(site);
     if (error != 0) {
         return error;
     }
     for (size_t i = 0; i < site->n && error == 0; i++) {
         if (has_returned(site, i)) {
-            error = durably_remove(site->path, site->numbers[i], AWAY_SUFFIX);
+            error = durably_remove(site->path, site->numbers[i], MISSING_SUFFIX);
         }
     }
     return error;
@@ -435,18 +438,18 @@ static int site_settle(struct site *site, struct terms terms)
 
 /* ---- Periods ---- */
 
-/* Runs site_settle for the journal and each version store of one period. */
-static int parts_settle(const char *directory, const char *past, struct terms terms)
+/* Runs reconcile_folder for the journal and each version store of one period. */
+static int reconcile_parts(const char *directory, const char *period, struct terms terms)
 {
     int error = 0;
-    for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS && error == 0; part++) {
-        struct site site;
-        site_name(&site, directory, past, history_parts[part]);
+    for (enum history_part part = PART_JOURNAL; part < HISTORY_PARTS && error == 0; part++) {
+        struct volume_folder site;
+        set_folder_paths(&site, directory, period, history_parts[part]);
         if ((site.fd = file_open(AT_FDCWD, site.path, O_RDONLY | O_DIRECTORY, 0)) < 0) {
             error = errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
             continue;
         }
-        error = site_settle(&site, terms);
+        error = reconcile_folder(&site, terms);
         free(site.numbers);
         free(site.marks);
         close(site.fd);
@@ -456,56 +459,56 @@ static int parts_settle(const char *directory, const char *past, struct terms te
 
 /* Takes back or deletes a closed period whose whole folder was missing. Then checks the period's
  * volumes. */
-static int era_settle(const char *directory, uint64_t era, struct terms terms)
+static int reconcile_closed_period(const char *directory, uint64_t closed, struct terms terms)
 {
     char name[NAME_BYTES], path[PATH_MAX];
-    uint64_t mark = ERA_IS_HERE;
-    name_of(era, AWAY_ERA_SUFFIX, name);
-    int result = file_exists(path_of(directory, era, AWAY_ERA_SUFFIX, path), NULL, 0);
+    uint64_t mark = PERIOD_IS_HERE;
+    name_of(closed, MISSING_PERIOD_SUFFIX, name);
+    int result = file_exists(path_of(directory, closed, MISSING_PERIOD_SUFFIX, path), NULL, 0);
     if (result < 0) {
         return -EIO;
     }
     if (result > 0) {
-        result = note_read(directory, name, 0, &mark);
+        result = number_file_read(directory, name, 0, &mark);
     }
-    if (result == 0 && mark != ERA_IS_HERE &&
+    if (result == 0 && mark != PERIOD_IS_HERE &&
         (result = erasures_repeat(directory, directory, name, terms.mark_min)) == 0) {
-        result = note_write(directory, name, ERA_IS_HERE);
+        result = number_file_write(directory, name, PERIOD_IS_HERE);
     }
     if (result < 0) {
         return result;
     }
     if (result > 0) {
-        return history_folder_remove(path_of(directory, era, ".era", path));
+        return history_folder_remove(path_of(directory, closed, ".era", path));
     }
-    snprintf(name, sizeof(name), HISTORY_ERA_PATH, "", (unsigned long long)era);
-    return parts_settle(directory, name, terms);
+    snprintf(name, sizeof(name), HISTORY_PERIOD_PATH, "", (unsigned long long)closed);
+    return reconcile_parts(directory, name, terms);
 }
 
-int away_settle(const char *directory, uint8_t command_type, uint64_t forgotten)
+int missing_files_reconcile(const char *directory, uint8_t command_type, uint64_t forgotten)
 {
-    uint64_t *eras, erased;
+    uint64_t *closed_numbers, erased;
     size_t n;
     int error = history_folder_split_end(directory);
     if (error != 0) {
         return error;
     }
-    error = note_read(directory, NOTE_ERASED, SERIAL_UNKNOWN, &erased);
+    error = number_file_read(directory, NUMBER_FILE_ERASED, SERIAL_UNKNOWN, &erased);
     if (error != 0) {
         return error;
     }
-    error = history_folder_eras(directory, &eras, &n);
+    error = history_folder_periods(directory, &closed_numbers, &n);
     if (error != 0) {
         return error;
     }
     const uint64_t n_known = number_least(erased > forgotten ? erased - forgotten : 0, REPEATS_MAX);
     const struct terms terms = {.command_type = command_type, .mark_min = erased - n_known};
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = era_settle(directory, eras[i], terms);
+        error = reconcile_closed_period(directory, closed_numbers[i], terms);
     }
-    free(eras);
+    free(closed_numbers);
     if (error != 0) {
         return error;
     }
-    return parts_settle(directory, "", terms);
+    return reconcile_parts(directory, "", terms);
 }

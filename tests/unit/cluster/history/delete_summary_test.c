@@ -1,8 +1,8 @@
 /* The summary of deletes: its answers are complete, or there are none. */
-#include "cluster/history/ends.h"
+#include "cluster/history/delete_summary.h"
 
-#include "cluster/history/eras.h"
 #include "cluster/history/folder.h"
+#include "cluster/history/period_list.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
@@ -16,7 +16,7 @@
 
 #define REFUSED SIZE_MAX
 
-static struct past past;
+static struct period period;
 static char folder[TEMP_FOLDER_PATH_BYTES];
 static struct rows deletes;
 static uint64_t begin, revision; /* Of the volume that goes next */
@@ -24,9 +24,9 @@ static uint64_t first_delete;    /* Of the first key in the last answer */
 
 static void start(void)
 {
-    const struct archive_options options = {
+    const struct volume_series_options options = {
         .directory = folder, .bytes_max = 8 << 20, .age_ms_max = UINT64_MAX, .command_type = 1};
-    assert_int_equal(eras_open(&past, &options), 0);
+    assert_int_equal(period_list_open(&period, &options), 0);
 }
 
 static int set_up(void **state)
@@ -41,7 +41,7 @@ static int tear_down(void **state)
 {
     rows_free(&deletes);
     deletes = (struct rows){0};
-    eras_close(&past);
+    period_list_close(&period);
     temp_folder_remove(folder);
     return 0;
 }
@@ -58,7 +58,7 @@ static void delete_at(const char *prefix, uint64_t number, uint64_t at)
 static void volume_goes(void)
 {
     const struct volume volume = {.tree.revision = begin, .last_revision = ++revision};
-    assert_int_equal(ends_add(&past, &volume, &deletes), 0);
+    assert_int_equal(delete_summary_add(&period, &volume, &deletes), 0);
     rows_clear(&deletes);
     begin = revision;
 }
@@ -71,7 +71,7 @@ static size_t deleted(const char *prefix, uint64_t after)
     memcpy(changes.from, prefix, changes.from_len);
     memcpy(changes.to, prefix, changes.to_len);
     changes.to[changes.to_len - 1]++;
-    assert_int_equal(ends_find(&past, &changes, UINT64_MAX), 0);
+    assert_int_equal(delete_summary_find(&period, &changes, UINT64_MAX), 0);
     const size_t n = changes.upto > after ? changes.n : REFUSED;
     first_delete = changes.n > 0 ? changes.changes[0].revision : UINT64_MAX;
     history_changes_free(&changes);
@@ -110,7 +110,7 @@ static void busy_prefixes_are_merged_and_quiet_ones_stay_exact(void **state)
             delete_at("f/", random_next(&random), revision - i % 100);
         }
         volume_goes();
-        assert_in_range(past.ends_bytes, 1, past.archive.options.bytes_max / 128);
+        assert_in_range(period.delete_summary_bytes, 1, period.journal.options.bytes_max / 128);
     }
     assert_int_equal(deleted("b/", 0), 200);
     assert_int_equal(deleted("d/", 0), 20);
@@ -135,7 +135,7 @@ static void a_damaged_file_proves_nothing(void **state)
 {
     delete_at("a/", 1, ++revision);
     volume_goes();
-    const int fd = openat(past.archive.folder, HISTORY_ENDS_NAME, O_WRONLY);
+    const int fd = openat(period.journal.folder, HISTORY_DELETE_SUMMARY_NAME, O_WRONLY);
     assert_int_equal(pwrite(fd, "b", 1, 31), 1);
     close(fd);
     assert_int_equal(deleted("a/", 0), REFUSED);
@@ -147,15 +147,16 @@ static void it_outlasts_a_start_and_a_gap_but_no_new_beginning(void **state)
 {
     delete_at("a/", 1, ++revision);
     volume_goes();
-    eras_close(&past);
+    period_list_close(&period);
     start();
-    assert_int_equal(eras_skip(&past, &(struct history_place){.index = 9, .revision = 9}), 0);
+    assert_int_equal(period_list_skip(&period, &(struct history_place){.index = 9, .revision = 9}),
+                     0);
     assert_int_equal(deleted("a/", 0), 1);
     assert_int_equal(deleted("a/", 5), REFUSED);
     begin = revision = 9;
     volume_goes();
-    assert_int_equal(eras_restart(&past, &(struct history_place){0}), 0);
-    eras_close(&past);
+    assert_int_equal(period_list_restart(&period, &(struct history_place){0}), 0);
+    period_list_close(&period);
     start();
     assert_int_equal(deleted("a/", 0), REFUSED);
     assert_int_equal(deleted("a/", 9), REFUSED);
@@ -168,9 +169,9 @@ static void a_copy_ends_with_its_run(void **state)
     delete_at("a/", 1, 3);
     delete_at("a/", 2, revision = 9);
     volume_goes();
-    assert_int_equal(ends_export(&past, &bytes, &n), 0);
-    eras_close(&past);
-    assert_int_equal(ends_import(folder, bytes, n, 5), 0);
+    assert_int_equal(delete_summary_export(&period, &bytes, &n), 0);
+    period_list_close(&period);
+    assert_int_equal(delete_summary_import(folder, bytes, n, 5), 0);
     free(bytes);
     start();
     assert_int_equal(deleted("a/", 0), 1);

@@ -1,4 +1,4 @@
-/* Maintains and queries the summary of deletes (ends.h).
+/* Maintains and queries the summary of deletes (delete_summary.h).
  *
  * Adding the deletes of a volume has four steps:
  * 1. Load the file. Start empty if it is damaged, or if its revisions do not connect with the
@@ -9,7 +9,7 @@
  *
  * A query gets no answer if it touches a merged range that has a later delete.
  */
-#include "cluster/history/ends.h"
+#include "cluster/history/delete_summary.h"
 
 #include "base/array.h"
 #include "base/damage_site.h"
@@ -49,15 +49,15 @@ struct bound {
 };
 
 /* An item of the summary: one deleted key, or a range of keys. */
-struct end {
+struct summary_item {
     struct bound first, last;
     uint64_t deletes[LISTED]; /* Revisions of the last deletes, the newest first; 0: unused */
     uint64_t unlisted;        /* The highest revision of all other deletes */
 };
 
-struct ends {
+struct delete_summary {
     uint64_t after, upto;
-    struct end *ends;
+    struct summary_item *items;
     size_t n, capacity;
     unsigned char *file; /* The loaded file, into which the keys point */
 };
@@ -67,17 +67,17 @@ static int bounds_compare(struct bound a, struct bound b)
     return key_compare(a.key, a.len, b.key, b.len);
 }
 
-static bool is_range(const struct end *end)
+static bool is_range(const struct summary_item *end)
 {
     return end->first.key != end->last.key;
 }
 
-static uint64_t newest_of(const struct end *end)
+static uint64_t newest_of(const struct summary_item *end)
 {
     return end->deletes[0] > end->unlisted ? end->deletes[0] : end->unlisted;
 }
 
-static void delete_note(struct end *end, uint64_t revision)
+static void delete_note(struct summary_item *end, uint64_t revision)
 {
     for (size_t i = 0; i < LISTED; i++) {
         const uint64_t listed = end->deletes[i];
@@ -89,19 +89,19 @@ static void delete_note(struct end *end, uint64_t revision)
     end->unlisted = revision > end->unlisted ? revision : end->unlisted;
 }
 
-static int end_append(struct ends *ends, struct end end)
+static int append_item(struct delete_summary *summary, struct summary_item end)
 {
-    if (!array_reserve(&ends->ends, &ends->capacity, ends->n + 1)) {
+    if (!array_reserve(&summary->items, &summary->capacity, summary->n + 1)) {
         return -ENOMEM;
     }
-    ends->ends[ends->n++] = end;
+    summary->items[summary->n++] = end;
     return 0;
 }
 
-static void ends_free(struct ends *ends)
+static void delete_summary_free(struct delete_summary *summary)
 {
-    free(ends->ends);
-    free(ends->file);
+    free(summary->items);
+    free(summary->file);
 }
 
 /* ---- The file ---- */
@@ -122,7 +122,8 @@ static bool is_sound(const unsigned char *file, size_t n)
 
 /* Decodes the file, without the deletes after `upto_max`. A damaged file is no error, but leaves
  * `upto` 0. */
-static int ends_decode(struct ends *ends, const unsigned char *file, size_t n, uint64_t upto_max)
+static int delete_summary_decode(struct delete_summary *summary, const unsigned char *file,
+                                 size_t n, uint64_t upto_max)
 {
     const size_t checked = n - sizeof(uint64_t);
     if (!is_sound(file, n)) {
@@ -132,7 +133,7 @@ static int ends_decode(struct ends *ends, const unsigned char *file, size_t n, u
     const uint64_t after = bytes_get(&in, 8), upto = number_least(bytes_get(&in, 8), upto_max);
     int error = 0;
     while (error == 0 && !in.failed && bytes_left(&in) > 0) {
-        struct end end = {.first = bound_get(&in)};
+        struct summary_item end = {.first = bound_get(&in)};
         end.last = bound_get(&in);
         end.last = end.last.len > 0 ? end.last : end.first;
         for (size_t i = 0; i < LISTED; i++) {
@@ -141,47 +142,49 @@ static int ends_decode(struct ends *ends, const unsigned char *file, size_t n, u
         }
         end.unlisted = number_least(bytes_get_varint(&in), upto);
         if (newest_of(&end) > 0) {
-            error = end_append(ends, end);
+            error = append_item(summary, end);
         }
     }
-    ends->after = after;
-    ends->upto = in.failed || after >= upto ? 0 : upto;
+    summary->after = after;
+    summary->upto = in.failed || after >= upto ? 0 : upto;
     return error;
 }
 
-int ends_export(const struct past *past, unsigned char **ret_bytes, size_t *ret_n)
+int delete_summary_export(const struct period *period, unsigned char **ret_bytes, size_t *ret_n)
 {
-    const size_t size = (size_t)number_least(past->ends_bytes, ENDS_BYTES_MAX) + 1;
+    const size_t size =
+        (size_t)number_least(period->delete_summary_bytes, DELETE_SUMMARY_BYTES_MAX) + 1;
     *ret_bytes = NULL;
     *ret_n = 0;
-    if (past->ends_bytes == 0) {
+    if (period->delete_summary_bytes == 0) {
         return 0;
     }
     if ((*ret_bytes = malloc(size)) == NULL) {
         return -ENOMEM;
     }
-    const ssize_t n = file_load(past->archive.folder, HISTORY_ENDS_NAME, *ret_bytes, size);
+    const ssize_t n =
+        file_load(period->journal.folder, HISTORY_DELETE_SUMMARY_NAME, *ret_bytes, size);
     *ret_n = n > 0 ? (size_t)n : 0;
     return n >= 0 || errno == ENOENT ? 0 : -errno;
 }
 
 /* Loads the summary into a zeroed struct, which the caller frees even after a failure. `upto` stays
  * 0 if there is no summary. */
-static int ends_load(const struct past *past, struct ends *ends)
+static int delete_summary_load(const struct period *period, struct delete_summary *summary)
 {
     size_t n;
-    const int error = ends_export(past, &ends->file, &n);
+    const int error = delete_summary_export(period, &summary->file, &n);
     if (error != 0) {
         return error;
     }
-    return ends_decode(ends, ends->file, n, UINT64_MAX);
+    return delete_summary_decode(summary, summary->file, n, UINT64_MAX);
 }
 
-static size_t bytes_of(const struct ends *ends)
+static size_t bytes_of(const struct delete_summary *summary)
 {
     size_t bytes = FRAME_BYTES;
-    for (size_t i = 0; i < ends->n; i++) {
-        const struct end *end = &ends->ends[i];
+    for (size_t i = 0; i < summary->n; i++) {
+        const struct summary_item *end = &summary->items[i];
         const size_t last_len = is_range(end) ? end->last.len : 0;
         bytes += varint_size(end->first.len) + end->first.len + varint_size(last_len) + last_len +
                  varint_size(end->unlisted);
@@ -198,20 +201,20 @@ static void bound_put(struct bytes_writer *out, struct bound bound)
     bytes_put_string(out, bound.key, bound.len);
 }
 
-static int ends_store(const char *directory, const struct ends *ends)
+static int delete_summary_store(const char *directory, const struct delete_summary *summary)
 {
     char path[PATH_MAX];
-    const size_t n = bytes_of(ends);
+    const size_t n = bytes_of(summary);
     unsigned char *bytes = malloc(n);
     if (bytes == NULL) {
         return -ENOMEM;
     }
     struct bytes_writer out = bytes_writer_of(bytes, n);
     bytes_put_string(&out, MAGIC, MAGIC_BYTES);
-    bytes_put(&out, ends->after, 8);
-    bytes_put(&out, ends->upto, 8);
-    for (size_t i = 0; i < ends->n; i++) {
-        const struct end *end = &ends->ends[i];
+    bytes_put(&out, summary->after, 8);
+    bytes_put(&out, summary->upto, 8);
+    for (size_t i = 0; i < summary->n; i++) {
+        const struct summary_item *end = &summary->items[i];
         bound_put(&out, end->first);
         bound_put(&out, (struct bound){end->last.key, is_range(end) ? end->last.len : 0});
         for (size_t k = 0; k < LISTED; k++) {
@@ -220,75 +223,77 @@ static int ends_store(const char *directory, const struct ends *ends)
         bytes_put_varint(&out, end->unlisted);
     }
     bytes_put(&out, XXH3_64bits(bytes, n - sizeof(uint64_t)), 8);
-    snprintf(path, sizeof(path), "%s/" HISTORY_ENDS_NAME, directory);
+    snprintf(path, sizeof(path), "%s/" HISTORY_DELETE_SUMMARY_NAME, directory);
     const int error = file_replace(path, bytes, n) == 0 ? 0 : -errno;
     free(bytes);
     return error;
 }
 
-int ends_import(const char *directory, const unsigned char *bytes, size_t n, uint64_t upto)
+int delete_summary_import(const char *directory, const unsigned char *bytes, size_t n,
+                          uint64_t upto)
 {
-    struct ends ends = {0};
-    if (n > ENDS_BYTES_MAX) {
+    struct delete_summary summary = {0};
+    if (n > DELETE_SUMMARY_BYTES_MAX) {
         return 0;
     }
-    int error = ends_decode(&ends, bytes, n, upto);
-    if (error == 0 && ends.upto > 0) {
-        error = ends_store(directory, &ends);
+    int error = delete_summary_decode(&summary, bytes, n, upto);
+    if (error == 0 && summary.upto > 0) {
+        error = delete_summary_store(directory, &summary);
     }
-    ends_free(&ends);
+    delete_summary_free(&summary);
     return error;
 }
 
-int ends_open(struct past *past)
+int delete_summary_open(struct period *period)
 {
     struct stat status;
-    if (fstatat(past->archive.folder, HISTORY_ENDS_NAME, &status, 0) != 0) {
+    if (fstatat(period->journal.folder, HISTORY_DELETE_SUMMARY_NAME, &status, 0) != 0) {
         return errno == ENOENT ? 0 : -errno;
     }
-    past->ends_bytes = (uint64_t)status.st_size;
+    period->delete_summary_bytes = (uint64_t)status.st_size;
     return 0;
 }
 
-int ends_check(const struct past *past)
+int delete_summary_check(const struct period *period)
 {
     unsigned char *file;
     size_t n;
-    int error = ends_export(past, &file, &n);
-    if (error == 0 && past->ends_bytes > 0 && !is_sound(file, n)) {
+    int error = delete_summary_export(period, &file, &n);
+    if (error == 0 && period->delete_summary_bytes > 0 && !is_sound(file, n)) {
         error = DAMAGE_FOUND(-EBADMSG);
     }
     free(file);
     return error;
 }
 
-int ends_remove(struct past *past)
+int delete_summary_remove(struct period *period)
 {
-    const int folder = past->archive.folder;
-    if (past->ends_bytes == 0) {
+    const int folder = period->journal.folder;
+    if (period->delete_summary_bytes == 0) {
         return 0;
     }
-    const int error = inventory_withdraw(past->archive.options.inventory);
+    const int error = inventory_withdraw(period->journal.options.inventory);
     if (error != 0) {
         return error;
     }
-    if ((file_unlink(folder, HISTORY_ENDS_NAME) != 0 && errno != ENOENT) ||
+    if ((file_unlink(folder, HISTORY_DELETE_SUMMARY_NAME) != 0 && errno != ENOENT) ||
         file_sync(folder) != 0) {
         return -errno;
     }
-    past->ends_bytes = 0;
+    period->delete_summary_bytes = 0;
     return 0;
 }
 
 /* ---- Adding ---- */
 
-static int ends_compare(const void *a, const void *b)
+static int compare_items(const void *a, const void *b)
 {
-    return bounds_compare(((const struct end *)a)->first, ((const struct end *)b)->first);
+    return bounds_compare(((const struct summary_item *)a)->first,
+                          ((const struct summary_item *)b)->first);
 }
 
 /* Merges `other` into the first item. `other` must not begin before that item. */
-static void end_absorb(struct end *end, const struct end *other)
+static void merge_item(struct summary_item *end, const struct summary_item *other)
 {
     end->last = bounds_compare(other->last, end->last) > 0 ? other->last : end->last;
     end->unlisted = other->unlisted > end->unlisted ? other->unlisted : end->unlisted;
@@ -297,41 +302,43 @@ static void end_absorb(struct end *end, const struct end *other)
     }
 }
 
-static void overlaps_unite(struct ends *ends)
+static void overlaps_unite(struct delete_summary *summary)
 {
     size_t n = 0;
-    if (ends->n > 1) {
-        qsort(ends->ends, ends->n, sizeof(*ends->ends), ends_compare);
+    if (summary->n > 1) {
+        qsort(summary->items, summary->n, sizeof(*summary->items), compare_items);
     }
-    for (size_t i = 0; i < ends->n; i++) {
-        if (n > 0 && bounds_compare(ends->ends[i].first, ends->ends[n - 1].last) <= 0) {
-            end_absorb(&ends->ends[n - 1], &ends->ends[i]);
+    for (size_t i = 0; i < summary->n; i++) {
+        if (n > 0 && bounds_compare(summary->items[i].first, summary->items[n - 1].last) <= 0) {
+            merge_item(&summary->items[n - 1], &summary->items[i]);
         } else {
-            ends->ends[n++] = ends->ends[i];
+            summary->items[n++] = summary->items[i];
         }
     }
-    ends->n = n;
+    summary->n = n;
 }
 
-static size_t weight_of(const struct ends *ends, size_t i)
+static size_t weight_of(const struct delete_summary *summary, size_t i)
 {
-    return i > 0 && newest_of(&ends->ends[i - 1]) == newest_of(&ends->ends[i]) ? 1 : LONE_WEIGHT;
+    return i > 0 && newest_of(&summary->items[i - 1]) == newest_of(&summary->items[i])
+               ? 1
+               : LONE_WEIGHT;
 }
 
 /* Merges one run of neighbouring items into a range. Among the runs with enough weight, chooses the
  * one whose keys have the longest common prefix. */
-static void densest_merge(struct ends *ends)
+static void densest_merge(struct delete_summary *summary)
 {
-    assert(ends->n > 1);
-    struct end *all = ends->ends;
-    const size_t n_min = (size_t)number_least(MERGED_MIN, ends->n / 2 + 1);
+    assert(summary->n > 1);
+    struct summary_item *all = summary->items;
+    const size_t n_min = (size_t)number_least(MERGED_MIN, summary->n / 2 + 1);
     size_t total = 0, weight = 0, best_first = 0, best_end = 0, best_shared = 0;
-    for (size_t i = 0; i < ends->n; i++) {
-        total += weight_of(ends, i);
+    for (size_t i = 0; i < summary->n; i++) {
+        total += weight_of(summary, i);
     }
-    for (size_t first = 0, end = 0; first < ends->n; weight -= weight_of(ends, first++)) {
-        while (end < ends->n && (weight < total / MERGED_PARTS || end - first < n_min)) {
-            weight += weight_of(ends, end++);
+    for (size_t first = 0, end = 0; first < summary->n; weight -= weight_of(summary, first++)) {
+        while (end < summary->n && (weight < total / MERGED_PARTS || end - first < n_min)) {
+            weight += weight_of(summary, end++);
         }
         if (weight < total / MERGED_PARTS || end - first < n_min) {
             break;
@@ -346,44 +353,46 @@ static void densest_merge(struct ends *ends)
     }
     assert(best_end > best_first + 1);
     for (size_t i = best_first + 1; i < best_end; i++) {
-        end_absorb(&all[best_first], &all[i]);
+        merge_item(&all[best_first], &all[i]);
     }
-    memmove(all + best_first + 1, all + best_end, (ends->n - best_end) * sizeof(*all));
-    ends->n -= best_end - best_first - 1;
+    memmove(all + best_first + 1, all + best_end, (summary->n - best_end) * sizeof(*all));
+    summary->n -= best_end - best_first - 1;
 }
 
-int ends_add(struct past *past, const struct volume *volume, const struct rows *deletes)
+int delete_summary_add(struct period *period, const struct volume *volume,
+                       const struct rows *deletes)
 {
-    const uint64_t share = number_least(past->archive.options.bytes_max / SHARE, ENDS_BYTES_MAX);
+    const uint64_t share =
+        number_least(period->journal.options.bytes_max / SHARE, DELETE_SUMMARY_BYTES_MAX);
     const uint64_t after = volume->tree.revision;
-    struct ends ends = {0};
-    int error = ends_load(past, &ends);
-    if (ends.upto == 0 || ends.upto < after || ends.after > after) {
-        ends.after = ends.upto = after;
-        ends.n = 0;
+    struct delete_summary summary = {0};
+    int error = delete_summary_load(period, &summary);
+    if (summary.upto == 0 || summary.upto < after || summary.after > after) {
+        summary.after = summary.upto = after;
+        summary.n = 0;
     }
-    ends.upto = volume->last_revision > ends.upto ? volume->last_revision : ends.upto;
+    summary.upto = volume->last_revision > summary.upto ? volume->last_revision : summary.upto;
     for (size_t i = 0; i < deletes->n && error == 0; i++) {
         const struct row *row = &deletes->rows[i];
         const struct bound key = {deletes->keys + row->key, row->key_len};
-        error =
-            end_append(&ends, (struct end){.first = key, .last = key, .deletes = {row->revision}});
+        error = append_item(
+            &summary, (struct summary_item){.first = key, .last = key, .deletes = {row->revision}});
     }
     if (error == 0) {
-        overlaps_unite(&ends);
-        while (ends.n > 1 && bytes_of(&ends) > (share > BYTES_MIN ? share : BYTES_MIN)) {
-            densest_merge(&ends);
+        overlaps_unite(&summary);
+        while (summary.n > 1 && bytes_of(&summary) > (share > BYTES_MIN ? share : BYTES_MIN)) {
+            densest_merge(&summary);
         }
-        past->ends_bytes = bytes_of(&ends);
-        error = ends_store(past->archive.options.directory, &ends);
+        period->delete_summary_bytes = bytes_of(&summary);
+        error = delete_summary_store(period->journal.options.directory, &summary);
     }
-    ends_free(&ends);
+    delete_summary_free(&summary);
     return error;
 }
 
 /* ---- Finding ---- */
 
-static bool is_asked(const struct end *end, const struct history_changes *changes)
+static bool is_asked(const struct summary_item *end, const struct history_changes *changes)
 {
     return newest_of(end) > changes->after &&
            bounds_compare(end->last, (struct bound){changes->from, changes->from_len}) >= 0 &&
@@ -391,17 +400,17 @@ static bool is_asked(const struct end *end, const struct history_changes *change
             bounds_compare(end->first, (struct bound){changes->to, changes->to_len}) < 0);
 }
 
-static bool can_answer(const struct ends *ends, const struct history_changes *changes)
+static bool can_answer(const struct delete_summary *summary, const struct history_changes *changes)
 {
-    bool can = ends->after <= changes->after && changes->after < ends->upto;
-    for (size_t i = 0; i < ends->n && can; i++) {
-        can = !is_range(&ends->ends[i]) || !is_asked(&ends->ends[i], changes);
+    bool can = summary->after <= changes->after && changes->after < summary->upto;
+    for (size_t i = 0; i < summary->n && can; i++) {
+        can = !is_range(&summary->items[i]) || !is_asked(&summary->items[i], changes);
     }
     return can;
 }
 
 /* Returns the revision of the item's first delete after `after`, or 0 if that is not known. */
-static uint64_t first_after(const struct end *end, uint64_t after)
+static uint64_t first_after(const struct summary_item *end, uint64_t after)
 {
     uint64_t first = 0;
     for (size_t i = 0; i < LISTED && end->deletes[i] > after && end->unlisted <= after; i++) {
@@ -410,15 +419,15 @@ static uint64_t first_after(const struct end *end, uint64_t after)
     return first;
 }
 
-static int answer_make(const struct ends *ends, struct history_changes *changes)
+static int answer_make(const struct delete_summary *summary, struct history_changes *changes)
 {
     size_t capacity = 0;
-    for (size_t i = 0; i < ends->n; i++) {
-        const struct end *end = &ends->ends[i];
-        const struct archive_change change = {.key = end->first.key,
-                                              .key_len = end->first.len,
-                                              .revision = first_after(end, changes->after),
-                                              .entry.op.type = COMMAND_OP_DELETE};
+    for (size_t i = 0; i < summary->n; i++) {
+        const struct summary_item *end = &summary->items[i];
+        const struct stored_change change = {.key = end->first.key,
+                                             .key_len = end->first.len,
+                                             .revision = first_after(end, changes->after),
+                                             .entry.op.type = COMMAND_OP_DELETE};
         if (!is_asked(end, changes)) {
             continue;
         }
@@ -431,23 +440,26 @@ static int answer_make(const struct ends *ends, struct history_changes *changes)
     return 0;
 }
 
-int ends_find(const struct past *past, struct history_changes *changes, uint64_t revision)
+int delete_summary_find(const struct period *period, struct history_changes *changes,
+                        uint64_t revision)
 {
     int error = 0;
     changes->upto = changes->after;
-    changes->oldest = past_oldest(past);
-    for (; past != NULL && error == 0 && changes->upto == changes->after; past = past->older) {
-        struct ends ends = {0};
-        error = ends_load(past, &ends);
-        if (ends.upto > 0 && ends.upto >= archive_begin(&past->archive) &&
-            past->archive.n_volumes == 0 && past->archive.writer.rows.n == 0) {
-            ends.upto = past_reach(past) > ends.upto ? past_reach(past) : ends.upto;
+    changes->oldest = period_oldest(period);
+    for (; period != NULL && error == 0 && changes->upto == changes->after;
+         period = period->older) {
+        struct delete_summary summary = {0};
+        error = delete_summary_load(period, &summary);
+        if (summary.upto > 0 && summary.upto >= volume_series_begin(&period->journal) &&
+            period->journal.n_volumes == 0 && period->journal.writer.rows.n == 0) {
+            summary.upto =
+                period_reach(period) > summary.upto ? period_reach(period) : summary.upto;
         }
-        if (error == 0 && can_answer(&ends, changes)) {
-            changes->upto = number_least(ends.upto, revision);
-            error = answer_make(&ends, changes);
+        if (error == 0 && can_answer(&summary, changes)) {
+            changes->upto = number_least(summary.upto, revision);
+            error = answer_make(&summary, changes);
         }
-        ends_free(&ends);
+        delete_summary_free(&summary);
     }
     return error;
 }

@@ -1,6 +1,6 @@
-/* Reads and writes files that hold one number (notes.h). Each has two lines: "tierkv-NAME 1", and
- * the number. */
-#include "cluster/history/notes.h"
+/* Reads and writes files that hold one number (number_file.h). Each has two lines: "tierkv-NAME 1",
+ * and the number. */
+#include "cluster/history/number_file.h"
 
 #include "base/file.h"
 
@@ -18,7 +18,8 @@ static size_t text_make(const char *name, uint64_t number, char ret_text[TEXT_BY
     return (size_t)snprintf(ret_text, TEXT_BYTES, "tierkv-%s 1\n%" PRIu64 "\n", name, number);
 }
 
-int note_read(const char *directory, const char *name, uint64_t damaged, uint64_t *ret_number)
+int number_file_read(const char *directory, const char *name, uint64_t damaged,
+                     uint64_t *ret_number)
 {
     char path[PATH_MAX], text[TEXT_BYTES], again[TEXT_BYTES];
     snprintf(path, sizeof(path), "%s/%s", directory, name);
@@ -32,7 +33,7 @@ int note_read(const char *directory, const char *name, uint64_t damaged, uint64_
     return 0;
 }
 
-int note_write(const char *directory, const char *name, uint64_t number)
+int number_file_write(const char *directory, const char *name, uint64_t number)
 {
     char path[PATH_MAX], text[TEXT_BYTES];
     snprintf(path, sizeof(path), "%s/%s", directory, name);

@@ -1,5 +1,5 @@
 /* The room for replaced versions, while keys are overwritten at random and trims come now and then. */
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
 #include "lib/random.h"
 #include "lib/temp_folder.h"
@@ -10,7 +10,7 @@
 #define KEYS        200 /* One version of each fits into the limit */
 #define VALUE_BYTES 8192
 
-static struct past past;
+static struct period period;
 static uint64_t revisions[KEYS];
 
 /* As the history's thread takes it: first the version that the engine reports. */
@@ -18,18 +18,18 @@ static void put(struct random *random)
 {
     static char value[VALUE_BYTES], command[2 * VALUE_BYTES], payload[2 * VALUE_BYTES];
     const size_t key = random_below(random, KEYS);
-    const struct archive_change former = {.key = &key,
-                                          .key_len = sizeof(key),
-                                          .revision = revisions[key],
-                                          .until = past_end(&past) + 1,
-                                          .entry.op = {.type = COMMAND_OP_PUT,
-                                                       .key = &key,
-                                                       .key_len = sizeof(key),
-                                                       .value = value,
-                                                       .value_len = sizeof(value)}};
+    const struct stored_change former = {.key = &key,
+                                         .key_len = sizeof(key),
+                                         .revision = revisions[key],
+                                         .until = period_end(&period) + 1,
+                                         .entry.op = {.type = COMMAND_OP_PUT,
+                                                      .key = &key,
+                                                      .key_len = sizeof(key),
+                                                      .value = value,
+                                                      .value_len = sizeof(value)}};
     random_text(former.until, value, sizeof(value));
-    if (former.revision != 0 && former.revision <= archive_begin(&past.archive)) {
-        assert_int_equal(past_keep_replaced(&past, &former), 0);
+    if (former.revision != 0 && former.revision <= volume_series_begin(&period.journal)) {
+        assert_int_equal(period_keep_replaced(&period, &former), 0);
     }
     struct command_entry_writer writer;
     const size_t bytes = command_size(COMMAND_WRITE, &former.entry.op, 1);
@@ -41,7 +41,7 @@ static void put(struct random *random)
                                     .payload = payload,
                                     .bytes = command_entry_begin_size() +
                                              command_entry_item_size(bytes)};
-    assert_int_equal(archive_add_puts(&past.archive, &entry), 0);
+    assert_int_equal(volume_series_add_puts(&period.journal, &entry), 0);
     revisions[key] = former.until;
 }
 
@@ -50,24 +50,24 @@ static void needless_versions_leave_the_room_to_new_ones(void **state)
 {
     char folder[TEMP_FOLDER_PATH_BYTES];
     temp_folder_make(folder);
-    const struct archive_options options = {
+    const struct volume_series_options options = {
         .directory = folder, .bytes_max = LIMIT, .age_ms_max = NOW_MS, .command_type = 1};
     struct random random;
     uint64_t wanted;
     random_init(&random, 1);
-    assert_int_equal(past_open(&past, &options), 0);
-    assert_int_equal(past_restart(&past, &(struct history_place){0}), 0);
+    assert_int_equal(period_open(&period, &options), 0);
+    assert_int_equal(period_restart(&period, &(struct history_place){0}), 0);
     for (int round = 0; round < 3; round++) {
         for (int i = 0; i < 400; i++) {
             put(&random);
         }
-        assert_int_equal(past_sync(&past), 0);
-        assert_int_equal(past_trim(&past, NOW_MS, UINT64_MAX, &wanted), 0);
-        assert_int_equal(past.n_lost, 0);
-        assert_int_equal(past_oldest(&past), archive_begin(&past.archive) + 1);
-        assert_in_range(past_bytes(&past), 0, LIMIT / 2 * 3);
+        assert_int_equal(period_sync(&period), 0);
+        assert_int_equal(period_trim(&period, NOW_MS, UINT64_MAX, &wanted), 0);
+        assert_int_equal(period.n_lost, 0);
+        assert_int_equal(period_oldest(&period), volume_series_begin(&period.journal) + 1);
+        assert_in_range(period_bytes(&period), 0, LIMIT / 2 * 3);
     }
-    past_close(&past);
+    period_close(&period);
     temp_folder_remove(folder);
 }
 

@@ -1,10 +1,10 @@
-/* Reconstructs the lost outcome of an entry that has only plain puts (derive.h).
+/* Reconstructs the lost outcome of an entry that has only plain puts (lost_outcome.h).
  *
  * Each put looks up its key's previous version: first among the entry's earlier puts, then in the
  * journal. The new version number is one higher. If the lookup fails, the number is recorded as
  * unknown.
  */
-#include "cluster/history/derive.h"
+#include "cluster/history/lost_outcome.h"
 
 #include "base/array.h"
 #include "base/damage_site.h"
@@ -27,7 +27,7 @@ struct made {
     size_t capacity;
 };
 
-static int newest_seen(void *context, const struct archive_change *change)
+static int newest_seen(void *context, const struct stored_change *change)
 {
     struct known *key = context;
     const struct outcome_put *put = &change->entry.put;
@@ -40,29 +40,30 @@ static int newest_seen(void *context, const struct archive_change *change)
     return 1;
 }
 
-static struct known known_before(struct archive *archive, const struct made *made,
+static struct known known_before(struct volume_series *journal, const struct made *made,
                                  const struct command_op *op)
 {
-    struct known key = {.known = archive_begin(archive) == 0};
+    struct known key = {.known = volume_series_begin(journal) == 0};
     size_t at = rows_find(&made->rows, op->key, op->key_len, made->rows.n);
     if (made->keys != NULL && at != SIZE_MAX) {
         return made->keys[at];
     }
-    int error = archive_versions(archive, op->key, op->key_len, UINT64_MAX, newest_seen, &key);
+    int error =
+        volume_series_versions(journal, op->key, op->key_len, UINT64_MAX, newest_seen, &key);
     return error == 0 ? key : (struct known){0};
 }
 
 /* Adds one put to the outcome, and remembers it for the entry's later puts. */
-static int put_derive(struct archive *archive, struct made *made, const struct command_op *op,
+static int put_derive(struct volume_series *journal, struct made *made, const struct command_op *op,
                       uint64_t revision, struct outcome *outcome)
 {
-    struct known key = known_before(archive, made, op);
+    struct known key = known_before(journal, made, op);
     const struct tree_row row = {.key = op->key, .key_len = op->key_len, .revision = revision};
     if (!array_reserve(&made->keys, &made->capacity, made->rows.n + 1) ||
         rows_add(&made->rows, &row) != 0) {
         return -ENOMEM;
     }
-    archive->guessed = key.known || key.is_found ? archive->guessed : revision;
+    journal->uncertain_upto = key.known || key.is_found ? journal->uncertain_upto : revision;
     key.is_found = true;
     struct tiers_meta *meta = &key.meta;
     meta->create_revision = meta->version == 0 ? revision : meta->create_revision;
@@ -74,15 +75,15 @@ static int put_derive(struct archive *archive, struct made *made, const struct c
     return 0;
 }
 
-int outcome_derive(struct archive *archive, const struct log_entry *entry,
+int outcome_derive(struct volume_series *journal, const struct log_entry *entry,
                    struct outcome *ret_outcome)
 {
     const void *plain;
     size_t bytes;
     struct command_entry_view view;
     struct made made = {0};
-    uint64_t revision = archive->writer.place.revision;
-    int error = command_entry_decompress(archive->writer.decompressor, entry->payload, entry->bytes,
+    uint64_t revision = journal->writer.place.revision;
+    int error = command_entry_decompress(journal->writer.decompressor, entry->payload, entry->bytes,
                                          &plain, &bytes);
     if (error == 0) {
         error = command_entry_decode(plain, bytes, &view);
@@ -101,7 +102,7 @@ int outcome_derive(struct archive *archive, const struct log_entry *entry,
         for (size_t k = 0; k < command.n_ops && error == 0; k++) {
             struct command_op op;
             command_view_next(&command, &op);
-            error = put_derive(archive, &made, &op, revision, ret_outcome);
+            error = put_derive(journal, &made, &op, revision, ret_outcome);
         }
     }
     rows_free(&made.rows);

@@ -1,9 +1,9 @@
-/* The archive beside a model: random entries, crashes that lose what was not durable, and damage. */
+/* The journal beside a model: random entries, crashes that lose what was not durable, and damage. */
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
-#include "cluster/history/eras.h"
 #include "cluster/history/history.h"
+#include "cluster/history/period_list.h"
 #include "cluster/history/replaced.h"
 #include "tiers/replaced.h"
 
@@ -18,62 +18,62 @@
 #include <unistd.h>
 
 static struct story story;
-static struct past past;
-static struct archive_options options;
+static struct period period;
+static struct volume_series_options options;
 static char directory[TEMP_FOLDER_PATH_BYTES + 16];
 /* What a crash cannot lose */
 static uint64_t synced_volume;
 static off_t synced_bytes;
 
-/* ---- The archive ---- */
+/* ---- The journal ---- */
 
 static off_t newest_bytes(void)
 {
     struct stat status;
-    assert_int_equal(fstat(past.archive.writer.volume.fd, &status), 0);
+    assert_int_equal(fstat(period.journal.writer.volume.fd, &status), 0);
     return status.st_size;
 }
 
 static void synced(void)
 {
-    synced_volume = past.archive.writer.volume.number;
+    synced_volume = period.journal.writer.volume.number;
     synced_bytes = newest_bytes();
 }
 
-static void archive_begin_again(void)
+static void volume_series_begin_again(void)
 {
-    assert_int_equal(eras_open(&past, &options), 0);
-    assert_in_range(past.archive.writer.place.index, 0, story.last);
+    assert_int_equal(period_list_open(&period, &options), 0);
+    assert_in_range(period.journal.writer.place.index, 0, story.last);
     synced();
 }
 
-/* Feeds what the archive lacks, as after a start. */
-static void archive_feed(void)
+/* Feeds what the journal lacks, as after a start. */
+static void volume_series_feed(void)
 {
-    while (past.archive.writer.place.index < story.last) {
-        uint64_t index = past.archive.writer.place.index + 1;
-        uint64_t volume = past.archive.writer.volume.number;
+    while (period.journal.writer.place.index < story.last) {
+        uint64_t index = period.journal.writer.place.index + 1;
+        uint64_t volume = period.journal.writer.volume.number;
         const struct log_entry *outcome = &story.outcomes[index];
         bool lost = outcome->bytes == 0 || (story.loses && outcome->type != STORY_OUTCOME_NEEDED);
-        assert_int_equal(archive_add(&past.archive, index, &story.entries[index],
-                                     lost ? NULL : outcome->payload, outcome->bytes),
+        assert_int_equal(volume_series_add(&period.journal, index, &story.entries[index],
+                                           lost ? NULL : outcome->payload, outcome->bytes),
                          0);
-        if (past.archive.writer.volume.number != volume) {
-            synced_volume = past.archive.writer.volume.number;
+        if (period.journal.writer.volume.number != volume) {
+            synced_volume = period.journal.writer.volume.number;
             synced_bytes = 0;
         }
     }
     struct tiers_position position;
     tiers_position_applied(story.tiers, &position);
-    assert_int_equal(past.archive.writer.place.revision, position.revision);
+    assert_int_equal(period.journal.writer.place.revision, position.revision);
 }
 
 static void trim(uint64_t now_ms)
 {
-    const uint64_t volume = past.archive.writer.volume.number;
+    const uint64_t volume = period.journal.writer.volume.number;
     uint64_t wanted;
-    assert_int_equal(eras_trim(&past, now_ms, UINT64_MAX, &wanted), 0);
-    synced_bytes = past.archive.writer.volume.number == volume ? synced_bytes : 0;
+    assert_int_equal(period_list_trim(&period, now_ms, UINT64_MAX, &wanted), 0);
+    synced_bytes = period.journal.writer.volume.number == volume ? synced_bytes : 0;
 }
 
 static void volume_path(uint64_t number, char ret_path[600])
@@ -85,16 +85,16 @@ static void volume_path(uint64_t number, char ret_path[600])
 static void crash(void)
 {
     char path[600];
-    uint64_t newest = past.archive.writer.volume.number;
-    uint64_t durable = past.archive.writer.synced;
+    uint64_t newest = period.journal.writer.volume.number;
+    uint64_t durable = period.journal.writer.synced;
     off_t bytes = newest_bytes();
     off_t kept = newest == synced_volume ? synced_bytes : 0;
-    eras_close(&past);
+    period_list_close(&period);
     volume_path(newest, path);
     kept += (off_t)random_below(&story.random, (uint64_t)(bytes - kept) + 1);
     assert_int_equal(truncate(path, kept), 0);
-    archive_begin_again();
-    assert_in_range(past.archive.writer.place.index, durable, story.last);
+    volume_series_begin_again();
+    assert_in_range(period.journal.writer.place.index, durable, story.last);
 }
 
 /* ---- Checks ---- */
@@ -120,7 +120,7 @@ static bool replaced(size_t i)
 }
 
 static void assert_put(const struct tiers_meta *meta, const struct tiers_claims *claims,
-                       const struct archive_change *change)
+                       const struct stored_change *change)
 {
     static const struct tiers_claims none;
     const struct outcome_put *put = &change->entry.put;
@@ -135,7 +135,7 @@ static void assert_put(const struct tiers_meta *meta, const struct tiers_claims 
     assert_memory_equal(&put->claims, claims != NULL ? claims : &none, sizeof(none));
 }
 
-static void assert_change(const struct story_change *wanted, const struct archive_change *change)
+static void assert_change(const struct story_change *wanted, const struct stored_change *change)
 {
     char key[40];
     size_t key_len = story_key(wanted->key, key);
@@ -152,7 +152,7 @@ static void assert_change(const struct story_change *wanted, const struct archiv
     }
 }
 
-static int change_seen(void *context, const struct archive_change *change)
+static int change_seen(void *context, const struct stored_change *change)
 {
     (void)context;
     assert_true(check.seen < check.n);
@@ -164,19 +164,20 @@ static void versions_check(void)
 {
     struct random *random = &story.random;
     unsigned key = (unsigned)random_below(random, STORY_KEYS);
-    uint64_t before = 1 + random_below(random, past.archive.writer.place.revision + 1);
+    uint64_t before = 1 + random_below(random, period.journal.writer.place.revision + 1);
     check.n = check.seen = 0;
     check.enough = random_below(random, 3) == 0 ? SIZE_MAX : 1;
     for (size_t i = story.n_changes; i > 0; i--) {
         const struct story_change *change = &story.changes[i - 1];
         if (change->key == key && change->revision < before && !replaced(i - 1) &&
-            change->revision > archive_begin(&past.archive)) {
+            change->revision > volume_series_begin(&period.journal)) {
             check.changes[check.n++] = change;
         }
     }
     char text[40];
     size_t length = story_key(key, text);
-    assert_int_equal(archive_versions(&past.archive, text, length, before, change_seen, NULL), 0);
+    assert_int_equal(
+        volume_series_versions(&period.journal, text, length, before, change_seen, NULL), 0);
     assert_int_equal(check.seen, check.n < check.enough ? check.n : check.enough);
 }
 
@@ -196,8 +197,8 @@ static void changes_check(void)
     char from[40], to[40], key[40];
     size_t from_len = story_key((unsigned)random_below(random, STORY_KEYS), from);
     size_t to_len = story_key((unsigned)random_below(random, STORY_KEYS), to);
-    uint64_t begin = archive_begin(&past.archive);
-    uint64_t after = begin + random_below(random, past.archive.writer.place.revision - begin + 1);
+    uint64_t begin = volume_series_begin(&period.journal);
+    uint64_t after = begin + random_below(random, period.journal.writer.place.revision - begin + 1);
     check.n = check.seen = 0;
     check.enough = SIZE_MAX;
     for (size_t i = story.n_changes; i > 0 && story.changes[i - 1].revision > after; i--) {
@@ -207,8 +208,9 @@ static void changes_check(void)
         }
     }
     qsort(check.changes, check.n, sizeof(check.changes[0]), compare_changes);
-    assert_int_equal(
-        archive_changes(&past.archive, from, from_len, to, to_len, after, change_seen, NULL), 0);
+    assert_int_equal(volume_series_changes(&period.journal, from, from_len, to, to_len, after,
+                                           change_seen, NULL),
+                     0);
     assert_int_equal(check.seen, check.n);
 }
 
@@ -228,11 +230,11 @@ static void begin_as(bool is_old, bool loses)
 {
     story_open(&story, is_old, loses);
     snprintf(directory, sizeof(directory), "%s/history", temp_folder);
-    options = (struct archive_options){.directory = directory,
-                                       .bytes_max = 700 << 10,
-                                       .age_ms_max = UINT64_MAX,
-                                       .command_type = STORY_COMMAND_TYPE};
-    archive_begin_again();
+    options = (struct volume_series_options){.directory = directory,
+                                             .bytes_max = 700 << 10,
+                                             .age_ms_max = UINT64_MAX,
+                                             .command_type = STORY_COMMAND_TYPE};
+    volume_series_begin_again();
 }
 
 static void begin(void)
@@ -242,7 +244,7 @@ static void begin(void)
 
 static void end(void)
 {
-    eras_close(&past);
+    period_list_close(&period);
     story_close(&story);
 }
 
@@ -252,14 +254,14 @@ static void it_answers_as_the_model_over_crashes(void **unused)
     begin();
     while (story.last < 1500) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
         switch (random_below(&story.random, 24)) {
         case 0:
             crash();
-            archive_feed();
+            volume_series_feed();
             break;
         case 1:
-            assert_int_equal(archive_sync(&past.archive), 0);
+            assert_int_equal(volume_series_sync(&period.journal), 0);
             synced();
             break;
         case 2:
@@ -270,8 +272,8 @@ static void it_answers_as_the_model_over_crashes(void **unused)
             changes_check();
         }
     }
-    assert_true(past.archive.n_volumes > 3);
-    assert_true(archive_begin(&past.archive) > 0);
+    assert_true(period.journal.n_volumes > 3);
+    assert_true(volume_series_begin(&period.journal) > 0);
     end();
 }
 
@@ -279,10 +281,10 @@ static void lost_outcomes_of_puts_are_derived(void **unused)
 {
     (void)unused;
     begin_as(false, true);
-    past.archive.options.bytes_max = UINT64_MAX;
-    while (past.archive.n_volumes < 3) {
+    period.journal.options.bytes_max = UINT64_MAX;
+    while (period.journal.n_volumes < 3) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
         versions_check();
         changes_check();
     }
@@ -295,14 +297,14 @@ static void it_reads_what_earlier_builds_have_written(void **unused)
 {
     (void)unused;
     begin_as(true, false);
-    while (past.archive.n_volumes < 2) {
+    while (period.journal.n_volumes < 2) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
     }
-    struct rows *rows = &past.archive.writer.rows;
+    struct rows *rows = &period.journal.writer.rows;
     while (rows->n == 0) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
     }
     for (size_t i = 0; i < rows->n; i++) {
         const struct log_entry *outcome = &story.outcomes[entry_of(rows->rows[i].revision)];
@@ -321,20 +323,20 @@ static void a_crash_while_a_volume_is_finished_loses_none_of_its_entries(void **
     char path[600];
     (void)unused;
     begin();
-    while (past.archive.n_volumes < 2) {
+    while (period.journal.n_volumes < 2) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
     }
-    const struct volume last = past.archive.volumes[1];
-    volume_path(past.archive.writer.volume.number, path);
-    eras_close(&past);
+    const struct volume last = period.journal.volumes[1];
+    volume_path(period.journal.writer.volume.number, path);
+    period_list_close(&period);
     assert_int_equal(unlink(path), 0);
     volume_path(last.number, path);
     uint64_t cut = random_below(&story.random, last.bytes - last.entries_end);
     assert_int_equal(truncate(path, (off_t)(last.entries_end + cut)), 0);
-    archive_begin_again();
-    assert_int_equal(past.archive.writer.place.index, last.last_index);
-    archive_feed();
+    volume_series_begin_again();
+    assert_int_equal(period.journal.writer.place.index, last.last_index);
+    volume_series_feed();
     for (unsigned i = 0; i < 100; i++) {
         versions_check();
         changes_check();
@@ -351,13 +353,13 @@ static void it_begins_anew_where_it_is_told(void **unused)
     }
     struct tiers_position position;
     tiers_position_applied(story.tiers, &position);
-    archive_feed();
+    volume_series_feed();
     const struct history_place place = {.index = position.index, .revision = position.revision};
-    assert_int_equal(archive_restart(&past.archive, &place), 0);
-    assert_int_equal(archive_begin(&past.archive), position.revision);
+    assert_int_equal(volume_series_restart(&period.journal, &place), 0);
+    assert_int_equal(volume_series_begin(&period.journal), position.revision);
     for (unsigned i = 0; i < 100; i++) {
         story_go_on(&story);
-        archive_feed(); /* Compares the revisions: the cluster must be the same */
+        volume_series_feed(); /* Compares the revisions: the cluster must be the same */
         versions_check();
         changes_check();
     }
@@ -378,18 +380,19 @@ static void entry_add_with_replaced(void)
     struct replaced_list list = {0};
     _Atomic uint64_t n_read = 0;
     tiers_flush_limit(story.tiers, story.last + 1);
-    tiers_apply_observe_replaced(story.tiers, archive_begin(&past.archive), replaced_note, &list);
+    tiers_apply_observe_replaced(story.tiers, volume_series_begin(&period.journal), replaced_note,
+                                 &list);
     story_go_on(&story);
     tiers_apply_observe_replaced(story.tiers, 0, NULL, NULL);
-    past.tiers = story.tiers;
-    assert_int_equal(replaced_save(&list, &past, STORY_TIME_MS, &n_read), 0);
-    assert_int_equal(past.n_lost, 0);
+    period.tiers = story.tiers;
+    assert_int_equal(replaced_save(&list, &period, STORY_TIME_MS, &n_read), 0);
+    assert_int_equal(period.n_lost, 0);
     replaced_clear(&list);
-    archive_feed();
+    volume_series_feed();
     tiers_flush_limit(story.tiers, UINT64_MAX);
 }
 
-static int version_seen(void *context, const struct archive_change *change)
+static int version_seen(void *context, const struct stored_change *change)
 {
     struct story_change wanted = *check.changes[0];
     wanted.time_ms = change->entry.time_ms != 0 ? wanted.time_ms : 0; /* The engine knows none */
@@ -397,7 +400,7 @@ static int version_seen(void *context, const struct archive_change *change)
     return (int)++check.seen;
 }
 
-/* No version is taken for another one. None is missing that a change of the archive has replaced. */
+/* No version is taken for another one. None is missing that a change of the journal has replaced. */
 static void version_at_check(unsigned key, uint64_t revision)
 {
     const struct story_change *version = NULL;
@@ -410,38 +413,38 @@ static void version_at_check(unsigned key, uint64_t revision)
     }
     check.changes[0] = version;
     check.seen = 0;
-    assert_int_equal(
-        past_versions(&past, text, story_key(key, text), revision + 1, false, version_seen, NULL),
-        0);
+    assert_int_equal(period_versions(&period, text, story_key(key, text), revision + 1, false,
+                                     version_seen, NULL),
+                     0);
     if (version != NULL && !version->record->tombstone && is_replaced &&
-        revision >= archive_begin(&past.archive)) {
+        revision >= volume_series_begin(&period.journal)) {
         assert_int_equal(check.seen, 1);
     }
 }
 
-static void every_revision_of_the_archive_can_be_read(void **unused)
+static void every_revision_of_the_journal_can_be_read(void **unused)
 {
     (void)unused;
     begin();
     for (uint64_t begun = 0; story.last < 1200;) {
         entry_add_with_replaced();
-        const struct history_place place = past.archive.writer.place;
+        const struct history_place place = period.journal.writer.place;
         const uint64_t step = random_below(&story.random, 40);
         if (story.last % 500 ==
             100) { /* As after a state transfer: once from memory, once from the disk */
             assert_true(story.last == 100 || tiers_flush(story.tiers) == 0);
-            assert_int_equal(past_restart(&past, &place), 0);
-            assert_int_equal(archive_sync(&past.archive), 0);
+            assert_int_equal(period_restart(&period, &place), 0);
+            assert_int_equal(volume_series_sync(&period.journal), 0);
             synced();
         } else if (step == 0) {
             crash();
-            archive_feed();
+            volume_series_feed();
         } else if (step < 5) {
             trim(STORY_TIME_MS);
-            assert_in_range(past_bytes(&past), 0, options.bytes_max);
+            assert_in_range(period_bytes(&period), 0, options.bytes_max);
         }
-        const bool has_moved = begun != archive_begin(&past.archive);
-        begun = archive_begin(&past.archive);
+        const bool has_moved = begun != volume_series_begin(&period.journal);
+        begun = volume_series_begin(&period.journal);
         for (unsigned key = 0; key < STORY_KEYS && (has_moved || step == 5); key++) {
             version_at_check(key, begun);
             version_at_check(key, random_below(&story.random, place.revision + 1));
@@ -465,8 +468,8 @@ static void entries_skip(unsigned n)
     }
     tiers_position_applied(story.tiers, &position);
     const struct history_place place = {.index = position.index, .revision = position.revision};
-    assert_int_equal(eras_skip(&past, &place), 0);
-    assert_int_equal(past_oldest(&past), position.revision + 1);
+    assert_int_equal(period_list_skip(&period, &place), 0);
+    assert_int_equal(period_oldest(&period), position.revision + 1);
 }
 
 /* The first changes of the story can be read. */
@@ -482,38 +485,38 @@ static void a_gap_costs_only_its_changes_and_hides_none_of_them(void **unused)
 {
     (void)unused;
     begin();
-    while (past.archive.n_volumes < 2) {
+    while (period.journal.n_volumes < 2) {
         entries_add(1);
     }
     const size_t n_first = story.n_changes;
-    for (unsigned gap = 0; gap < 2 * PAST_ERAS_MAX; gap++) {
+    for (unsigned gap = 0; gap < 2 * CLOSED_PERIODS_MAX; gap++) {
         entries_skip(3);
         entries_add(4);
         for (unsigned key = 0; key < STORY_KEYS; key++) {
-            version_at_check(key,
-                             past.archive.writer.place.revision - random_below(&story.random, 20));
+            version_at_check(key, period.journal.writer.place.revision -
+                                      random_below(&story.random, 20));
         }
     }
-    assert_int_equal(archive_sync(&past.archive), 0);
-    eras_close(&past);
-    archive_begin_again();
+    assert_int_equal(volume_series_sync(&period.journal), 0);
+    period_list_close(&period);
+    volume_series_begin_again();
     changes_are_kept(n_first);
 
-    /* The eras give way to newer changes, and at last their quiet keys age. */
-    for (const uint64_t begun = past_oldest(&past); past_oldest(&past) == begun;) {
+    /* The closed periods give way to newer changes, and at last their quiet keys age. */
+    for (const uint64_t begun = period_oldest(&period); period_oldest(&period) == begun;) {
         entries_add(10);
         trim(STORY_TIME_MS);
         trim(STORY_TIME_MS);
-        assert_in_range(eras_bytes(&past), 0, options.bytes_max);
+        assert_in_range(period_list_bytes(&period), 0, options.bytes_max);
     }
-    eras_close(&past);
+    period_list_close(&period);
     options.age_ms_max = 1000;
-    archive_begin_again();
-    assert_non_null(past.older);
+    volume_series_begin_again();
+    assert_non_null(period.older);
     trim(2 * STORY_TIME_MS);
-    for (const struct past *era = past.older; era != NULL; era = era->older) {
-        assert_int_equal(era->archive.n_volumes, 0);
-        assert_int_equal(shelf_bytes(&era->replaced) + quiet_bytes(&era->quiet), 0);
+    for (const struct period *closed = period.older; closed != NULL; closed = closed->older) {
+        assert_int_equal(closed->journal.n_volumes, 0);
+        assert_int_equal(version_store_bytes(&closed->replaced) + quiet_bytes(&closed->quiet), 0);
     }
     end();
 }
@@ -526,17 +529,17 @@ static void oldest_passes_a_lost_version_for_good(void **unused)
     (void)unused;
     begin();
     entries_skip(100);
-    const uint64_t begun = archive_begin(&past.archive);
+    const uint64_t begun = volume_series_begin(&period.journal);
     const struct tiers_record *by =
         tiers_record_make("x", 1, "", 0, &(struct tiers_meta){.mod_revision = begun + 5}, NULL);
     assert_true(replaced_add(&list, NULL, story.last + 1, by, 1, NULL, true));
-    past.tiers = story.tiers;
-    assert_int_equal(replaced_save(&list, &past, STORY_TIME_MS, &n_read), 0);
-    assert_int_equal(past.n_lost, 1);
-    eras_close(&past);
-    archive_begin_again();
-    assert_int_equal(past_oldest(&past), begun + 6);
-    assert_int_equal(archive_begin(&past.archive), begun);
+    period.tiers = story.tiers;
+    assert_int_equal(replaced_save(&list, &period, STORY_TIME_MS, &n_read), 0);
+    assert_int_equal(period.n_lost, 1);
+    period_list_close(&period);
+    volume_series_begin_again();
+    assert_int_equal(period_oldest(&period), begun + 6);
+    assert_int_equal(volume_series_begin(&period.journal), begun);
     tiers_record_release(by);
     replaced_clear(&list);
     end();
@@ -546,18 +549,19 @@ static void a_lower_limit_keeps_what_fits_of_a_large_volume(void **unused)
 {
     (void)unused;
     begin();
-    past.archive.writer.bytes_max = options.bytes_max + options.bytes_max / 4;
-    while (past.archive.n_volumes == 0) {
+    period.journal.writer.bytes_max = options.bytes_max + options.bytes_max / 4;
+    while (period.journal.n_volumes == 0) {
         entry_add_with_replaced();
     }
     for (int start = 0; start < 2; start++) {
-        eras_close(&past);
-        archive_begin_again();
+        period_list_close(&period);
+        volume_series_begin_again();
         trim(STORY_TIME_MS);
-        assert_in_range(archive_bytes(&past.archive), options.bytes_max / 4, options.bytes_max);
-        assert_in_range(past_bytes(&past), 0, options.bytes_max);
+        assert_in_range(volume_series_bytes(&period.journal), options.bytes_max / 4,
+                        options.bytes_max);
+        assert_in_range(period_bytes(&period), 0, options.bytes_max);
         for (unsigned key = 0; key < STORY_KEYS; key++) {
-            version_at_check(key, archive_begin(&past.archive));
+            version_at_check(key, volume_series_begin(&period.journal));
             versions_check();
             changes_check();
         }
@@ -569,14 +573,14 @@ static void what_is_too_old_goes(void **unused)
 {
     (void)unused;
     begin();
-    past.archive.options.age_ms_max = 400 * 1000;
-    past.archive.options.bytes_max = UINT64_MAX;
+    period.journal.options.age_ms_max = 400 * 1000;
+    period.journal.options.bytes_max = UINT64_MAX;
     for (unsigned i = 0; i < 1000; i++) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
         trim(STORY_TIME_MS + 1000 * story.last);
     }
-    const struct volume *oldest = &past.archive.volumes[0];
+    const struct volume *oldest = &period.journal.volumes[0];
     assert_in_range(oldest->last_ms, STORY_TIME_MS + 600 * 1000, STORY_TIME_MS + 660 * 1000);
     end();
 }
@@ -585,18 +589,18 @@ static void what_is_too_old_goes(void **unused)
 static bool version_offer(const char *key, uint64_t now_ms)
 {
     unsigned char value[1000];
-    const uint64_t n_lost = past.n_lost;
+    const uint64_t n_lost = period.n_lost;
     random_fill(&story.random, value, sizeof(value));
     const struct tiers_record *record = tiers_record_make(
         key, strlen(key), value, sizeof(value), &(struct tiers_meta){1, 1, 1, 0, 0}, NULL);
-    const struct archive_change version = replaced_change(
+    const struct stored_change version = replaced_change(
         &(struct tiers_kept){
-            .key = key, .key_len = strlen(key), .revision = 1, .until = past_end(&past)},
+            .key = key, .key_len = strlen(key), .revision = 1, .until = period_end(&period)},
         record);
-    assert_int_equal(past_keep_replaced(&past, &version), 0);
-    assert_int_equal(replaced_keep_quiet(&past, &version, now_ms), 0);
+    assert_int_equal(period_keep_replaced(&period, &version), 0);
+    assert_int_equal(replaced_keep_quiet(&period, &version, now_ms), 0);
     tiers_record_release(record);
-    return past.n_lost == n_lost;
+    return period.n_lost == n_lost;
 }
 
 static void a_flood_of_replaced_versions_costs_only_its_own(void **unused)
@@ -604,9 +608,9 @@ static void a_flood_of_replaced_versions_costs_only_its_own(void **unused)
     char key[32];
     (void)unused;
     begin();
-    while (archive_bytes(&past.archive) < options.bytes_max / 8) {
+    while (volume_series_bytes(&period.journal) < options.bytes_max / 8) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
     }
     trim(STORY_TIME_MS);
     for (unsigned i = 0; i < 3 * options.bytes_max / 1000; i++) {
@@ -615,18 +619,19 @@ static void a_flood_of_replaced_versions_costs_only_its_own(void **unused)
     }
     assert_false(version_offer("flood/last", STORY_TIME_MS));
     assert_true(version_offer("other/key", STORY_TIME_MS));
-    assert_int_equal(past_sync(&past), 0);
+    assert_int_equal(period_sync(&period), 0);
     trim(STORY_TIME_MS);
-    assert_int_equal(archive_begin(&past.archive), 0);
-    assert_int_equal(past_oldest(&past), past_end(&past) + 1);
+    assert_int_equal(volume_series_begin(&period.journal), 0);
+    assert_int_equal(period_oldest(&period), period_end(&period) + 1);
     /* The replaced versions, and an eighth for quiet keys */
-    assert_in_range(past_bytes(&past) - archive_bytes(&past.archive), 0, options.bytes_max / 8 * 9);
+    assert_in_range(period_bytes(&period) - volume_series_bytes(&period.journal), 0,
+                    options.bytes_max / 8 * 9);
     changes_check();
 
     /* Later the flood makes room for the next mistake. */
     trim(STORY_TIME_MS + 660000);
     assert_true(version_offer("flood/later", STORY_TIME_MS + 660000));
-    assert_int_equal(past_sync(&past), 0);
+    assert_int_equal(period_sync(&period), 0);
     end();
 }
 
@@ -637,12 +642,12 @@ static void it_has_room_when_writes_have(void **unused)
     uint64_t wanted;
     (void)unused;
     begin();
-    past.archive.options.free_bytes_min = plenty;
-    assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
-    past.archive.reusable_bytes = 2 * plenty;
+    period.journal.options.free_bytes_min = plenty;
+    assert_int_equal(period_trim(&period, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    period.journal.reusable_bytes = 2 * plenty;
     trim(STORY_TIME_MS);
-    past.archive.options.log_free_bytes_min = plenty;
-    assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    period.journal.options.log_free_bytes_min = plenty;
+    assert_int_equal(period_trim(&period, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
     end();
 }
 
@@ -651,15 +656,16 @@ static void it_gives_way_on_a_full_disk_only_as_far_as_it_is_told(void **unused)
     uint64_t wanted;
     (void)unused;
     begin();
-    while (past.archive.n_volumes < 3) {
+    while (period.journal.n_volumes < 3) {
         entries_add(1);
     }
-    past.archive.options.free_bytes_min = UINT64_C(1) << 56;
-    past.least_bytes = past_bytes(&past) - 1;
+    period.journal.options.free_bytes_min = UINT64_C(1) << 56;
+    period.least_bytes = period_bytes(&period) - 1;
     trim(STORY_TIME_MS);
-    assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
-    assert_int_equal(past.archive.n_volumes, 2);
-    assert_int_equal(past_oldest(&past), past_end(&past) + 1); /* No replaced version was kept */
+    assert_int_equal(period_trim(&period, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    assert_int_equal(period.journal.n_volumes, 2);
+    assert_int_equal(period_oldest(&period),
+                     period_end(&period) + 1); /* No replaced version was kept */
     end();
 }
 
@@ -681,16 +687,16 @@ static void it_tells_whether_a_key_existed_although_a_command_has_changed_it_twi
 {
     (void)unused;
     begin();
-    past.archive.options.bytes_max = UINT64_MAX;
+    period.journal.options.bytes_max = UINT64_MAX;
     for (size_t n_hidden = 0; n_hidden == 0;) { /* Until the last change alone would mislead */
-        struct history_changes found = {.after = past.archive.writer.place.revision,
+        struct history_changes found = {.after = period.journal.writer.place.revision,
                                         .bytes_max = SIZE_MAX};
         for (unsigned i = 0; i < 200; i++) {
             assert_true(story.last + 1 < STORY_ENTRIES_MAX);
             story_go_on(&story);
-            archive_feed();
+            volume_series_feed();
         }
-        assert_int_equal(history_changes_find(&past, &found, UINT64_MAX), 0);
+        assert_int_equal(history_changes_find(&period, &found, UINT64_MAX), 0);
         for (size_t i = 0; i < found.n; i++) {
             const struct history_change *change = &found.changes[i];
             assert_int_equal(change->existed, existed(change));
@@ -715,7 +721,7 @@ static void damage(uint64_t number, off_t offset)
     close(fd);
 }
 
-static int count(void *context, const struct archive_change *change)
+static int count(void *context, const struct stored_change *change)
 {
     (void)change;
     ++*(size_t *)context;
@@ -726,32 +732,32 @@ static void damage_is_found(void **unused)
 {
     (void)unused;
     begin();
-    while (past.archive.n_volumes < 4) {
+    while (period.journal.n_volumes < 4) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
     }
-    const struct volume *volume = &past.archive.volumes[1];
+    const struct volume *volume = &period.journal.volumes[1];
     size_t n = 0;
     size_t n_found = 0;
     size_t n_missed = 0; /* Outcomes, and entries without a key: they are not read */
     for (off_t at = 4096; at < (off_t)(volume->filter * 4096); at += 1000) {
         damage(volume->number, at);
-        int error = archive_changes(&past.archive, "", 0, NULL, 0, 0, count, &n);
+        int error = volume_series_changes(&period.journal, "", 0, NULL, 0, 0, count, &n);
         assert_true(error == 0 || error == -EBADMSG);
         n_found += error != 0;
         n_missed += error == 0 && at < (off_t)volume->entries_end;
         damage(volume->number, at);
-        past.archive.reader.volume = 0;
+        period.journal.reader.volume = 0;
     }
     assert_true(n_found > 5 * n_missed);
     /* One whose last block is damaged stays at the next start, to be repaired. */
-    uint64_t begin = archive_begin(&past.archive);
+    uint64_t begin = volume_series_begin(&period.journal);
     damage(volume->number, (off_t)volume->bytes - 1);
-    eras_close(&past);
-    archive_begin_again();
-    assert_int_equal(archive_begin(&past.archive), begin);
-    assert_int_equal(past.archive.n_volumes, 4);
-    assert_int_equal(past.archive.volumes[1].health, VOLUME_DAMAGED);
+    period_list_close(&period);
+    volume_series_begin_again();
+    assert_int_equal(volume_series_begin(&period.journal), begin);
+    assert_int_equal(period.journal.n_volumes, 4);
+    assert_int_equal(period.journal.volumes[1].health, VOLUME_DAMAGED);
     end();
 }
 
@@ -760,9 +766,9 @@ static void damage_is_found(void **unused)
 static void begin_with_large_volumes(void)
 {
     begin();
-    eras_close(&past);
+    period_list_close(&period);
     options.bytes_max = 1u << 30;
-    archive_begin_again();
+    volume_series_begin_again();
 }
 
 static void large_volumes_answer_as_the_model(void **unused)
@@ -771,15 +777,15 @@ static void large_volumes_answer_as_the_model(void **unused)
     begin_with_large_volumes();
     while (story.last < 1200) {
         story_go_on(&story);
-        archive_feed();
+        volume_series_feed();
         if (story.last % 550 == 0) {
-            assert_int_equal(archive_finish(&past.archive), 0);
+            assert_int_equal(volume_series_finish(&period.journal), 0);
         }
     }
-    for (unsigned i = 0; i < 200 && (i < 40 || !past.archive.volumes[0].has_starts); i++) {
+    for (unsigned i = 0; i < 200 && (i < 40 || !period.journal.volumes[0].has_starts); i++) {
         changes_check();
     }
-    assert_true(past.archive.volumes[0].has_starts);
+    assert_true(period.journal.volumes[0].has_starts);
     end();
 }
 
@@ -811,7 +817,7 @@ static void puts_tell(unsigned n_entries, unsigned first, unsigned n_keys, size_
         }
         story_tell(&story, COMMAND_WRITE, ops, 100, 1);
     }
-    archive_feed();
+    volume_series_feed();
 }
 
 /* Looks for the changes of `check`. Returns the bytes that were read. */
@@ -820,8 +826,9 @@ static uint64_t portion_bytes(const char *from, size_t from_len, const char *to,
 {
     const uint64_t before = bytes_read();
     check.seen = 0;
-    assert_int_equal(
-        archive_changes(&past.archive, from, from_len, to, to_len, after, change_seen, NULL), 0);
+    assert_int_equal(volume_series_changes(&period.journal, from, from_len, to, to_len, after,
+                                           change_seen, NULL),
+                     0);
     assert_int_equal(check.seen, check.n);
     return bytes_read() - before;
 }
@@ -831,8 +838,8 @@ static void a_portion_reads_only_a_small_part_of_its_volume(void **unused)
     (void)unused;
     begin_with_large_volumes();
     puts_tell(550, 0, STORY_KEYS, 1);
-    assert_int_equal(archive_finish(&past.archive), 0);
-    const struct tree *tree = &past.archive.volumes[0].tree;
+    assert_int_equal(volume_series_finish(&period.journal), 0);
+    const struct tree *tree = &period.journal.volumes[0].tree;
     check.n = check.enough = 100;
     for (size_t first = 0; first < 50000; first += 4321) {
         for (size_t i = 0; i < check.n; i++) {
@@ -851,10 +858,10 @@ static void a_range_that_has_become_quiet_does_not_read_the_entries_of_others(vo
     const size_t key_len = story_key(0, key);
     begin_with_large_volumes();
     puts_tell(50, 0, 1, 1);
-    const uint64_t after = past.archive.writer.place.revision;
+    const uint64_t after = period.journal.writer.place.revision;
     puts_tell(50, 1, 1, 1000);
     puts_tell(1, 0, 1, 1);
-    assert_int_equal(archive_finish(&past.archive), 0);
+    assert_int_equal(volume_series_finish(&period.journal), 0);
     check.enough = SIZE_MAX;
     for (check.n = 0; check.n < 100; check.n++) {
         check.changes[check.n] = &story.changes[story.n_changes - 100 + check.n];
@@ -871,7 +878,7 @@ int main(void)
         IN_FOLDER(it_reads_what_earlier_builds_have_written),
         IN_FOLDER(a_crash_while_a_volume_is_finished_loses_none_of_its_entries),
         IN_FOLDER(it_begins_anew_where_it_is_told),
-        IN_FOLDER(every_revision_of_the_archive_can_be_read),
+        IN_FOLDER(every_revision_of_the_journal_can_be_read),
         IN_FOLDER(a_lower_limit_keeps_what_fits_of_a_large_volume),
         IN_FOLDER(a_gap_costs_only_its_changes_and_hides_none_of_them),
         IN_FOLDER(oldest_passes_a_lost_version_for_good),

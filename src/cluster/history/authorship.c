@@ -1,50 +1,50 @@
 /* Adds time and authorship to the versions that come from the engine, which stores neither. They
- * are looked up in the stores of authorship (past.h). Runs on the history's thread. */
+ * are looked up in the stores of authorship (period.h). Runs on the history's thread. */
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/period.h"
 
-static int newest_note(void *context, const struct archive_change *found)
+static int newest_note(void *context, const struct stored_change *found)
 {
     struct history_version *newest = context;
     if (found->revision > newest->revision) {
         *newest =
             (struct history_version){.revision = found->revision, .time_ms = found->entry.time_ms};
-        history_origin_copy(&found->entry, &newest->origin);
+        history_authorship_copy(&found->entry, &newest->authorship);
     }
     return 1;
 }
 
 /* Finds the key's newest authorship record before the revision `before`. The caller zeroes
  * `newest`. */
-static int newest_find(struct past *past, const struct history_query *query, uint64_t before,
+static int newest_find(struct period *period, const struct history_query *query, uint64_t before,
                        struct history_version *newest)
 {
     int error = 0;
-    for (; past != NULL; past = past->older) {
-        for (size_t i = 0; i < QUIET_SHELVES && error == 0; i++) {
+    for (; period != NULL; period = period->older) {
+        for (size_t i = 0; i < QUIET_STORES && error == 0; i++) {
             uint64_t place = UINT64_MAX;
-            error = shelf_find(&past->origins.shelves[i], query->key, query->key_len, before,
-                               &place, newest_note, newest);
+            error = version_store_find(&period->authorship.stores[i], query->key, query->key_len,
+                                       before, &place, newest_note, newest);
         }
     }
     return error;
 }
 
-int history_origins_add(struct past *past, struct history_query *query)
+int history_authorship_add(struct period *period, struct history_query *query)
 {
     struct history_versions *found = &query->versions;
     int error = 0;
     if (found->n == 0 || found->may_lack_newest) {
-        error = newest_find(past, query, query->before, &found->later);
+        error = newest_find(period, query, query->before, &found->later);
     }
     for (size_t i = 0; i < found->n && error == 0; i++) {
         struct history_version *version = &found->versions[i], kept = {0};
         if (version->time_ms == 0) {
-            error = newest_find(past, query, version->revision + 1, &kept);
+            error = newest_find(period, query, version->revision + 1, &kept);
         }
         if (kept.revision == version->revision) {
             version->time_ms = kept.time_ms;
-            version->origin = kept.origin;
+            version->authorship = kept.authorship;
         }
     }
     return error;

@@ -10,24 +10,24 @@
 #include "cluster/history/history_private.h"
 
 /* Takes over the entries, erasures and requests from other threads. The caller holds the lock. */
-static void news_take(struct history *history)
+static void take_requests(struct history *history)
 {
     if (history->intake.next_offer.is_new &&
         (history->failure.error != 0 || history_intake_due_ms(history) == JOB_NEVER)) {
         history->intake.offer = history->intake.next_offer;
-        history->intake.next_offer = (struct news){0};
+        history->intake.next_offer = (struct log_offer){0};
     }
     history->intake.has_gap = history->intake.has_gap || history->intake.has_dropped_outcomes;
     history->intake.has_dropped_outcomes = false;
     erasures_move(&history->erase.incoming, &history->erase.state.waiting);
     if (history->failure.error == 0) {
-        history_healing_follow(history);
+        history_repair_requests_take(history);
     }
 }
 
 static bool may_run(const struct history *history, const struct history_job *job)
 {
-    return history->failure.error == 0 || job->runs_in_trouble;
+    return history->failure.error == 0 || job->runs_after_failure;
 }
 
 /* Runs one step of each job that is due, and releases the caller's lock meanwhile. Returns JOB_NOW
@@ -36,7 +36,7 @@ static uint64_t turn(struct history *history)
 {
     const uint64_t now_ms = clock_now_ms();
     uint64_t due_ms[HISTORY_JOBS], first_ms = JOB_NEVER;
-    news_take(history);
+    take_requests(history);
     for (size_t i = 0; i < HISTORY_JOBS; i++) {
         due_ms[i] =
             may_run(history, &history_jobs[i]) ? history_jobs[i].due_ms(history) : JOB_NEVER;
@@ -59,7 +59,7 @@ static uint64_t turn(struct history *history)
 /* Asks the log's owner for the next entries. */
 static void ask(struct history *history)
 {
-    uint64_t index = history->past.archive.writer.place.index;
+    uint64_t index = history->period.journal.writer.place.index;
     bool hurries = history->queries.first != NULL || history->thread.stopping ||
                    history->intake.offer.applied > index;
     history->intake.offer.n_entries = 0; /* Asking ends the loan of the previous entries */
@@ -106,11 +106,11 @@ void history_run(void *context)
     thread_unlock(&history->thread);
     if (history->failure.error == 0) {
         /* Sync, so that the next start need not read these entries from the log again. */
-        int error = archive_sync(&history->past.archive);
+        int error = volume_series_sync(&history->period.journal);
         if (error == 0) {
-            error = history_kept_note(history, true);
+            error = history_kept_record(history, true);
         }
-        history_settle(history, error);
+        history_step_end(history, error);
     }
     if (history->failure.error == 0) {
         history_files_close(history);

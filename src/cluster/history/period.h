@@ -1,0 +1,155 @@
+/* A period: a part of the history without a gap. period_list.h manages the list of periods. A
+ * period has a journal of changes, and version stores (version_store.h) with versions older than
+ * the journal, in these folders:
+ *
+ *   replaced   versions that a change in the journal has replaced or deleted. With them, each
+ *              revision of the journal can be read. They expire with that change
+ *   quiet-N    the last versions of rarely changed keys, in an eighth of the bytes (quiet.h)
+ *   origins-N  time and authorship of versions that were current when their volume was deleted
+ *
+ * A version moves to a store when its volume is deleted, if it has a successor by then (retire.c).
+ * If the successor comes later, the version comes from the engine (replaced.c, kept.c). Each
+ * version records until when it was current, so none is mistaken for a missing one.
+ *
+ * One thread uses a period. The functions return 0 or a negative errno number, unless marked
+ * otherwise. After a failure only period_close may follow, but period_versions may fail without
+ * harm.
+ */
+#ifndef TIERKV_CLUSTER_HISTORY_PERIOD_H
+#define TIERKV_CLUSTER_HISTORY_PERIOD_H
+
+#include "cluster/history/folder.h"
+#include "cluster/history/quiet.h"
+
+#define CLOSED_PERIODS_MAX 8
+/* The history keeps this much on a disk that is short of space, so that it works whenever writes
+ * do. */
+#define PERIOD_LEAST_BYTES (4u << 20)
+/* The time limit for one page of a list. Writes and other queries may be waiting for the history's
+ * thread. */
+#define PERIOD_PAGE_MS 1000
+
+struct period {
+    struct volume_series journal;
+    struct version_store replaced;
+    struct quiet quiet, authorship;
+    uint64_t delete_summary_bytes; /* The size of the summary of deletes (delete_summary.h) */
+    uint64_t incomplete_upto;      /* Versions that were replaced up to this revision may be lost */
+    /* The highest revision and the count given to period_count_lost. The owner may reset the count.
+     */
+    uint64_t unsynced_incomplete_upto, n_lost;
+    /* Versions that were replaced up to `aged` may be dropped for new ones. `aging` was the last
+     * revision at `aging_ms`, and becomes `aged` some minutes later. */
+    uint64_t aged, aging, aging_ms;
+    /* The last revision of any period that no member could repair. The owner sets it. */
+    uint64_t lost;
+    /* Until this time the version stores are being copied, and must not be compacted. */
+    uint64_t copied_until_ms;
+    bool is_erasing; /* A pass of erasing.h is under way */
+    /* The size kept on a full disk: PERIOD_LEAST_BYTES, unless the owner raises it. */
+    uint64_t least_bytes;
+    uint64_t page_ms; /* PERIOD_PAGE_MS: a page that has taken this long is cut short */
+    size_t page_keys; /* The most keys in a page, once a page was too slow; 0: no limit */
+
+    /* The owner sets the next two fields in the present period. */
+    struct tiers *tiers;   /* The engine, which may keep replaced versions; or NULL */
+    uint64_t engine_bytes; /* The size of the versions that the engine keeps */
+
+    /* The next fields relate the period to the others (period_list.h). */
+    struct period *older; /* The next older period, or NULL */
+    /* If not 0, a restore has skipped the revisions from the period's end up to this one. */
+    uint64_t resumes;
+    uint64_t other_bytes; /* The part of the size limit that other periods take */
+};
+
+int period_open(struct period *period, const struct volume_series_options *options);
+void period_close(struct period *period);
+/* Deletes the period's contents, and begins an empty journal at `place`. */
+int period_restart(struct period *period, const struct history_place *place);
+/* Returns the volumes of one part, or NULL if it has no files. Of each pair of stores, PART_QUIET
+ * and PART_AUTHORSHIP mean the one with the older versions, whatever its folder is. */
+struct volume_series *period_part(struct period *period, enum history_part part);
+/* An iterator over the volumes of all periods. Initialize it with zeros. */
+struct period_volume {
+    struct period *period;
+    enum history_part part;
+    struct volume_series *series;
+    size_t i;
+    struct volume *volume;
+};
+/* Advances to the next volume: folder by folder, the oldest of each first. Returns false at the
+ * end. */
+bool period_volume_next(struct period *present, struct period_volume *at);
+/* Returns the size of all files of the period. */
+uint64_t period_bytes(const struct period *period);
+/* Returns the size of the files that stay useful without the journal. */
+uint64_t period_kept_bytes(const struct period *period);
+/* period_end returns the period's last revision. period_reach also includes the revisions that a
+ * restore has skipped after it. */
+static inline uint64_t period_end(const struct period *period)
+{
+    return period->journal.writer.place.revision;
+}
+static inline uint64_t period_reach(const struct period *period)
+{
+    return period->resumes > period_end(period) ? period->resumes : period_end(period);
+}
+/* Returns the revision after which the period has every change, and every version that those have
+ * replaced. */
+uint64_t period_complete_after(const struct period *period);
+/* Returns the first revision from which this period and the older ones together are complete. */
+uint64_t period_oldest(const struct period *period);
+/* Returns the time of period_oldest, or 0 if it is not known. */
+uint64_t period_oldest_ms(const struct period *period);
+/* Durably records that versions replaced up to `revision` may be lost. The changes themselves stay.
+ */
+int period_mark_incomplete(struct period *period, uint64_t revision);
+
+/* Counts n lost versions that were replaced up to `revision`. The next period_sync records the loss
+ * durably. */
+void period_count_lost(struct period *period, uint64_t revision, uint64_t n);
+
+/* Whether there is room for a replaced version of the key. A busy prefix has less than the others.
+ */
+bool period_has_room(const struct period *period, const void *key, size_t key_len);
+/* Stores a version that a change of the journal replaces, or is about to. Without room the version
+ * is lost. */
+int period_keep_replaced(struct period *period, const struct stored_change *version);
+/* Makes the newly stored versions visible to queries and erasures. */
+int period_flush(struct period *period);
+/* Like period_flush, and makes the versions and the counted losses durable. */
+int period_sync(struct period *period);
+
+/* Deletes the oldest volume without saving its versions. The whole period then counts as
+ * incomplete, because any later change may have replaced one. */
+int period_give_up_oldest(struct period *period);
+/* Deletes what exceeds the limits, but no change after the revision `report_limit` unless the disk
+ * is short of space. Sets *ret_wanted to the revision up to which more should be deleted, or to 0.
+ * Returns -ENOSPC if little is left and the disk still has no room for writes. */
+int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit,
+                uint64_t *ret_wanted);
+
+/* period_versions (lookup.c) visits a key's versions before the revision `before` in all periods,
+ * the newest first. Without `gaps` it stops where one is missing. It returns PERIOD_ERASED if it
+ * stops at an erased version, and PERIOD_LOST at one whose value the engine had lost. */
+#define PERIOD_ERASED 1
+#define PERIOD_LOST   2
+int period_versions(struct period *period, const void *key, size_t key_len, uint64_t before,
+                    bool gaps, change_visitor visit, void *context);
+/* Returns the revision before which the key's versions are erased, though the files may still have
+ * them (lookup.c). */
+uint64_t period_erased_before(struct period *period, const void *key, size_t key_len);
+/* Returns the revision of the last erasure. No version that was current after it is erased. */
+static inline uint64_t period_erased(const struct period *period)
+{
+    const struct erasures *erasures = period->journal.options.erasures;
+    return erasures != NULL ? erasures->revision : 0;
+}
+/* Whether a version that was found in any period is erased (lookup.c). */
+bool period_is_erased(struct period *period, const struct stored_change *version);
+
+/* Saves what is still needed of a journal volume once the journal begins after the revision `begin`
+ * (retire.c). Returns -EBADMSG if a volume is damaged. */
+int period_retire(struct period *period, size_t volume, uint64_t begin, uint64_t oldest_ms);
+
+#endif

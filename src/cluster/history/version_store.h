@@ -1,0 +1,91 @@
+/* A version store holds single versions of keys, which outlast the journal's volumes: see period.h.
+ *
+ * It is a series of volumes (volume_series.h) with entries of its own. A version is a command with
+ * two puts of its key: first the metadata, then the value. The metadata are varints: revision,
+ * until, 1 for a delete, time, created, version, lease, holder, lock_index, lock_token. The author,
+ * the client's address, the user and an optional note follow, each after its length.
+ *
+ * The command's time holds the version's `stamp`, a number by which it expires. The flags of the
+ * first put hold its `rank` (quiet.h). The command's revision is only a sequence number, called
+ * `place`.
+ *
+ * The functions return 0 or a negative errno number. After a failure only version_store_close may
+ * follow.
+ */
+#ifndef TIERKV_CLUSTER_HISTORY_VERSION_STORE_H
+#define TIERKV_CLUSTER_HISTORY_VERSION_STORE_H
+
+#include "cluster/history/volume_series.h"
+
+/* The approximate size of a stored version without its key and value. */
+#define VERSION_STORE_ITEM_BYTES 24
+
+struct version_store_item {
+    struct stored_change version;
+    uint64_t stamp;
+    unsigned rank;
+    uint64_t bytes; /* The approximate size on disk, including the key in the index */
+};
+
+struct version_store {
+    struct volume_series_options options;
+    char *directory;
+    /* Tries to compress each entry, so that versions keep their size when they move. */
+    bool is_dense;
+    bool is_open; /* The series is open. An empty store may have no folder */
+    struct volume_series series;
+    struct command_compressor *compressor;
+    unsigned char *entry; /* The buffered versions, which the series does not have yet */
+    size_t capacity;
+    size_t random_bytes;   /* The size of the buffered values that will not compress */
+    size_t unprobed_bytes; /* The size of the values added since the last entropy test */
+    bool is_random;        /* The result of the last entropy test */
+    /* Fills `entry`. Its `next` is NULL if nothing is buffered. */
+    struct command_entry_writer writer;
+};
+
+/* Opens the store in the folder `name` below options->directory. Zero the struct first. */
+int version_store_open(struct version_store *store, const struct volume_series_options *options,
+                       const char *name);
+void version_store_close(struct version_store *store);
+
+/* Adds a version, unless it is erased. The versions of a key must be added oldest first. */
+int version_store_add(struct version_store *store, const struct stored_change *version,
+                      uint64_t stamp, unsigned rank);
+/* Whether an erasure at `revision` covers a version. `metadata` is the put with the version's
+ * metadata. */
+bool version_store_is_erased(const struct command_op *metadata, uint64_t revision);
+/* Appends the buffered versions to the series, so that searches find them. */
+int version_store_flush(struct version_store *store);
+/* Like version_store_flush, and makes the versions durable. With `finish`, later versions go to a
+ * new volume. */
+int version_store_sync(struct version_store *store, bool finish);
+
+/* version_store_follow makes an empty store the successor of `other`. version_store_follows tests
+ * for that, even after a restart or after `other` has got more versions. */
+int version_store_follow(struct version_store *store, const struct version_store *other);
+bool version_store_follows(const struct version_store *store, const struct version_store *other);
+
+/* Removes the oldest volumes while all their stamps are `stamp_max` or lower. */
+int version_store_expire(struct version_store *store, uint64_t stamp_max);
+/* Deletes the volumes that have no version after `place`. Call version_store_sync first. */
+int version_store_remove_upto(struct version_store *store, uint64_t place);
+/* Returns the store's size, or 0 if it has no versions. */
+uint64_t version_store_bytes(const struct version_store *store);
+
+/* Decodes a change that a search of the store's series has found. Returns false if it is damaged.
+ */
+bool version_store_item_read(const struct stored_change *found,
+                             struct version_store_item *ret_item);
+/* Visits the newest version of the key before that revision. *place says where the search begins:
+ * UINT64_MAX at first. It moves to the version. Results as for volume_series_versions. */
+int version_store_find(struct version_store *store, const void *key, size_t key_len,
+                       uint64_t before, uint64_t *place, change_visitor visit, void *context);
+/* Visits the versions after *place, in the order in which they were added, and moves it along. It
+ * is 0 at first. Leaves out the rest of a damaged volume. `visit` returns what an change_visitor
+ * does. */
+int version_store_walk(struct version_store *store, uint64_t *place,
+                       int (*visit)(void *context, const struct version_store_item *item),
+                       void *context);
+
+#endif

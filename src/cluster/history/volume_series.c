@@ -1,0 +1,638 @@
+/* Opens, extends and shortens a series of volumes (volume_series.h). search.c reads the series.
+ *
+ * Opening has three steps:
+ * 1. Resume the newest volume that has a valid header, or begin an empty one.
+ * 2. Open the finished volumes from the newest back, while each ends where the next begins.
+ * 3. Delete all volumes that are older than those.
+ *
+ * A volume that is much larger than the size limit now allows is cut: its newest entries are copied
+ * to a draft file, which replaces the volume by one rename.
+ *
+ * A failed read deletes nothing. If damage costs a volume, `has_lost` tells the owner.
+ */
+#include "cluster/history/volume_series.h"
+
+#include "base/array.h"
+#include "base/disk.h"
+#include "base/file.h"
+#include "base/number.h"
+#include "cluster/history/filter.h"
+#include "cluster/history/folder.h"
+#include "cluster/history/lost_outcome.h"
+#include "cluster/history/missing_files.h"
+#include "cluster/log/files.h"
+#include "state/command/compression.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define VOLUME_BYTES_MAX (64u << 20)
+#define VOLUME_BYTES_MIN (64u << 10)
+/* A volume is cut only if it exceeds the usual size by this factor. Each cut copies replaced
+ * versions, so a small cut gains nothing. */
+#define CUT_FACTOR 3
+/* The files of this many of the newest finished volumes stay open. */
+#define OPEN_MAX 64
+/* Bounds on the sequence numbers that one volume of a version store (version_store.h) can use. The
+ * second bound includes the jumps that version_store_follow makes. */
+#define VOLUME_PLACES_MAX (UINT64_C(2) * WRITER_ROWS_MAX)
+#define VOLUME_LEAP_MAX   (UINT64_C(4) * UINT32_MAX)
+
+static void volume_name(uint64_t number, char ret_name[32])
+{
+    snprintf(ret_name, 32, VOLUME_NAME, (unsigned long long)number);
+}
+
+static void volume_close(struct volume *volume)
+{
+    if (volume->fd >= 0) {
+        close(volume->fd);
+    }
+    volume->fd = -1;
+}
+
+int volume_series_file_open(struct volume_series *series, size_t i)
+{
+    assert(i <= series->n_volumes);
+    struct volume *volume = volume_series_at(series, i);
+    char name[32];
+    if (volume->fd < 0) {
+        volume_name(volume->number, name);
+        volume->fd = file_open(series->folder, name, O_RDONLY, 0);
+    }
+    return volume->fd >= 0 ? 0 : -errno;
+}
+
+void volume_series_file_release(struct volume_series *series, size_t i)
+{
+    assert(i <= series->n_volumes);
+    if (i + OPEN_MAX < series->n_volumes) {
+        volume_close(&series->volumes[i]);
+    }
+}
+
+/* ---- The list of volumes ---- */
+
+static void draft_remove(const struct volume_series *series, const char *name)
+{
+    if (faccessat(series->folder, name, F_OK, 0) == 0) {
+        (void)file_unlink(series->folder, name);
+    }
+}
+
+static int volume_add(struct volume_series *series, const struct volume *volume)
+{
+    if (!array_reserve(&series->volumes, &series->capacity, series->n_volumes + 1)) {
+        return -ENOMEM;
+    }
+    series->volumes[series->n_volumes++] = *volume;
+    if (series->n_volumes > OPEN_MAX) {
+        volume_series_file_release(series, series->n_volumes - OPEN_MAX - 1);
+    }
+    return 0;
+}
+
+static int durably_unlink(const struct volume_series *series, const char *name)
+{
+    return (file_unlink(series->folder, name) == 0 || errno == ENOENT) &&
+                   file_sync(series->folder) == 0
+               ? 0
+               : -errno;
+}
+
+/* Deletes the files of the n oldest volumes. They must go together, because the versions that they
+ * replace among themselves were not saved.
+ *
+ * The newest of them is first renamed to the draft's name. After a crash, that file proves that the
+ * volumes before the gap are to be deleted. A full disk may refuse even the rename: after a crash
+ * the volume then counts as missing.
+ */
+static int files_remove(const struct volume_series *series, size_t n)
+{
+    assert(n > 0 && n <= series->n_volumes);
+    char name[32];
+    volume_name(series->volumes[n - 1].number, name);
+    if (n == 1) {
+        return durably_unlink(series, name);
+    }
+    (void)file_rename(series->folder, name, VOLUME_DRAFT);
+    for (size_t i = n; i > 0; i--) {
+        volume_name(series->volumes[i - 1].number, name);
+        if ((file_unlink(series->folder, name) != 0 && errno != ENOENT) ||
+            ((i == n || i == 1) && file_sync(series->folder) != 0)) {
+            return -errno;
+        }
+    }
+    return durably_unlink(series, VOLUME_DRAFT);
+}
+
+int volume_series_remove_oldest(struct volume_series *series, size_t n)
+{
+    assert(n <= series->n_volumes);
+    if (n == 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < n; i++) {
+        volume_close(&series->volumes[i]);
+    }
+    int error = inventory_withdraw(series->options.inventory);
+    if (error == 0) {
+        error = files_remove(series, n);
+    }
+    series->n_volumes -= n;
+    memmove(series->volumes, series->volumes + n, series->n_volumes * sizeof(*series->volumes));
+    return error;
+}
+
+/* ---- Opening ---- */
+
+static void file_remove(const struct volume_series *series, uint64_t number)
+{
+    char name[32];
+    volume_name(number, name);
+    (void)file_unlink(series->folder, name);
+}
+
+/* Whether `next` continues `volume`. A version store may have a gap between the two. */
+static bool volume_reaches(const struct volume_series *series, const struct volume *volume,
+                           const struct volume *next)
+{
+    return volume->last_index == next->index ||
+           (series->options.is_version_store && volume->last_index < next->index &&
+            volume->last_revision <= next->tree.revision);
+}
+
+/* Opens the finished volumes that lead up to the newest volume without a gap, and deletes the
+ * others. */
+static int volumes_open(struct volume_series *series, const uint64_t *numbers, size_t n)
+{
+    struct volume *volumes = calloc(n + 1, sizeof(*volumes));
+    struct damage_site site = {""};
+    size_t first = n;
+    int error = 0;
+    if (volumes == NULL) {
+        return -ENOMEM;
+    }
+    for (volumes[n] = series->writer.volume; first > 0; first--) {
+        struct volume *volume = &volumes[first - 1];
+        error = volume_open(series->folder, numbers[first - 1], volume);
+        if (volume_is_damage(error)) {
+            site = volume_damage_site(error);
+            const int second =
+                volume_open_damaged(series->folder, numbers[first - 1], volume + 1, volume);
+            volume->damage_site = site;
+            damage_site_clear();
+            /* A failed read must not make the volume look beyond repair, which would delete it. */
+            error = second == -EBADMSG ? error : second;
+        }
+        if (error != 0) {
+            break;
+        }
+        volume_close(volume);
+        if (!volume_reaches(series, volume, volume + 1)) {
+            break;
+        }
+    }
+    if (error ==
+        -EBADMSG) { /* The volume is damaged, or a crash has interrupted volume_series_restart */
+        if (first < n || series->writer.rows.n > 0) {
+            series->has_lost = true;
+            series->loss_site = site;
+        }
+        error = 0;
+    }
+    for (size_t i = 0; i < first && error == 0; i++) {
+        /* Sync after each deletion, so that a crash leaves no gap. */
+        file_remove(series, numbers[i]);
+        error = file_sync(series->folder) == 0 ? 0 : -errno;
+    }
+    for (size_t i = first; i < n && error == 0; i++) {
+        error = volume_add(series, &volumes[i]);
+    }
+    free(volumes);
+    return error;
+}
+
+/* Begins a volume that follows missing volumes. A version store skips `n_places` sequence numbers,
+ * which the missing volumes may have used. */
+static int volume_begin_beyond(struct volume_series *series, uint64_t number, uint64_t n_places)
+{
+    struct writer *writer = &series->writer;
+    if (series->options.is_version_store) {
+        writer->place.index += n_places;
+        writer->place.revision += n_places;
+    }
+    return writer_begin(writer, number);
+}
+
+/* Finishes the newest volume and begins the next, skipping `n_missing` volume numbers. */
+static int newest_finish(struct volume_series *series, uint64_t n_missing)
+{
+    struct volume finished;
+    int error = writer_finish(&series->writer, &finished);
+    if (error != 0) {
+        return error;
+    }
+    assert(finished.last_index == series->writer.place.index);
+    error = volume_add(series, &finished);
+    if (error != 0) {
+        return error;
+    }
+    return volume_begin_beyond(series, finished.number + n_missing + 1,
+                               n_missing * VOLUME_PLACES_MAX);
+}
+
+/* Resumes the newest volume that has a valid header, and deletes later ones, which a crash may have
+ * left. Sets *n to the number of remaining volumes. If none remains, begins an empty volume.
+ * `marked` is the highest number of a volume that is marked as missing. */
+static int newest_open(struct volume_series *series, const uint64_t *numbers, size_t *n,
+                       uint64_t marked)
+{
+    struct writer *writer = &series->writer;
+    const uint64_t next = number_most(*n > 0 ? numbers[*n - 1] : 0, marked) + 1;
+    for (; *n > 0; --*n) {
+        int error = writer_resume(writer, numbers[*n - 1]);
+        if (error != -EBADMSG) {
+            return error;
+        }
+        const struct damage_site site = damage_site_take();
+        if (lseek(writer->volume.fd, 0, SEEK_END) > VOLUME_FIRST) {
+            series->has_lost = true;
+            series->loss_site = site;
+        }
+        file_remove(series, numbers[*n - 1]);
+    }
+    writer->place = (struct history_place){0};
+    return volume_begin_beyond(series, next, marked * VOLUME_LEAP_MAX);
+}
+
+struct history_place volume_series_stored_place(const char *directory, uint8_t command_type)
+{
+    struct history_place place = {0};
+    struct writer writer;
+    uint64_t *numbers = NULL;
+    size_t n = 0;
+    const int folder = file_open(AT_FDCWD, directory, O_RDONLY | O_DIRECTORY, 0);
+    if (folder < 0) {
+        return place;
+    }
+    if (writer_open(&writer, folder, command_type, VOLUME_BYTES_MAX) == 0 &&
+        log_files_list(folder, VOLUME_SUFFIX, &numbers, &n) == 0) {
+        while (n > 0 && writer_read(&writer, numbers[n - 1]) == -EBADMSG) {
+            n--;
+        }
+        place = writer.place;
+    }
+    free(numbers);
+    writer_close(&writer);
+    close(folder);
+    return place;
+}
+
+int volume_series_open(struct volume_series *series, const struct volume_series_options *options)
+{
+    *series = (struct volume_series){.options = *options, .writer.volume.fd = -1};
+    uint64_t volume_bytes = options->bytes_max / VOLUME_SERIES_PARTS;
+    volume_bytes = volume_bytes < VOLUME_BYTES_MIN   ? VOLUME_BYTES_MIN
+                   : volume_bytes > VOLUME_BYTES_MAX ? VOLUME_BYTES_MAX
+                                                     : volume_bytes;
+    series->folder = file_folder_open(options->directory);
+    if (series->folder < 0) {
+        return -errno;
+    }
+    series->reader.decompressor = command_decompressor_new();
+    int error = writer_open(&series->writer, series->folder, options->command_type, volume_bytes);
+    if (error != 0 || series->reader.decompressor == NULL) {
+        return -ENOMEM;
+    }
+    draft_remove(series, VOLUME_REWRITE_DRAFT);
+    uint64_t *numbers = NULL, marked;
+    size_t n = 0;
+    if ((error = history_folder_last(options->directory, MISSING_SUFFIX, &marked)) != 0 ||
+        (error = log_files_list(series->folder, VOLUME_SUFFIX, &numbers, &n)) != 0) {
+        return error;
+    }
+    if (n == 0 || numbers[n - 1] - numbers[0] < n) {
+        /* Without a gap in the numbers the draft proves nothing (files_remove), and may fill the
+         * disk. */
+        draft_remove(series, VOLUME_DRAFT);
+    }
+    error = newest_open(series, numbers, &n, marked);
+    if (error == 0 && n > 0) {
+        error = volumes_open(series, numbers, n - 1);
+    }
+    free(numbers);
+    if (error != 0) {
+        return error;
+    }
+    draft_remove(series, VOLUME_DRAFT);
+    const uint64_t newest = series->writer.volume.number;
+    if (marked > newest) {
+        return newest_finish(series, marked - newest);
+    }
+    return 0;
+}
+
+void volume_series_close(struct volume_series *series)
+{
+    for (size_t i = 0; i < series->n_volumes; i++) {
+        volume_close(&series->volumes[i]);
+    }
+    free(series->volumes);
+    if (series->folder >= 0) {
+        writer_close(&series->writer);
+        close(series->folder);
+    }
+    entry_reader_close(&series->reader);
+    free(series->derived.bytes);
+}
+
+/* ---- Writing ---- */
+
+int volume_series_restart(struct volume_series *series, const struct history_place *place)
+{
+    uint64_t former = series->writer.volume.number;
+    int error = inventory_withdraw(series->options.inventory);
+    if (error != 0) {
+        return error;
+    }
+    error = volume_series_remove_oldest(series, series->n_volumes);
+    if (error == 0) {
+        error = writer_restart(&series->writer, former + 1, place);
+    }
+    /* Delete the former volume durably: if a crash brought it back, it would look damaged. */
+    file_remove(series, former);
+    if (error == 0 && file_sync(series->folder) != 0) {
+        error = -errno;
+    }
+    series->reader.volume = series->uncertain_upto = 0;
+    return error;
+}
+
+uint64_t volume_series_bytes(const struct volume_series *series)
+{
+    uint64_t bytes = series->writer.volume.entries_end;
+    for (size_t i = 0; i < series->n_volumes; i++) {
+        bytes += series->volumes[i].bytes;
+    }
+    return bytes;
+}
+
+uint64_t volume_series_begin(const struct volume_series *series)
+{
+    return series->n_volumes > 0 ? series->volumes[0].tree.revision
+                                 : series->writer.volume.tree.revision;
+}
+
+uint64_t volume_series_begin_ms(const struct volume_series *series)
+{
+    return series->n_volumes > 0 ? series->volumes[0].first_ms : series->writer.volume.first_ms;
+}
+
+uint64_t volume_series_end_ms(const struct volume_series *series)
+{
+    return series->writer.volume.last_ms != 0 || series->n_volumes == 0
+               ? series->writer.volume.last_ms
+               : series->volumes[series->n_volumes - 1].last_ms;
+}
+
+int volume_series_finish(struct volume_series *series)
+{
+    return newest_finish(series, 0);
+}
+
+int volume_series_add_outlined(struct volume_series *series, uint64_t index,
+                               const struct log_entry *entry, const struct outline *outline,
+                               const void *outcome, size_t outcome_bytes)
+{
+    int error = writer_add(&series->writer, index, entry, outline, outcome, outcome_bytes);
+    if (error != 0) {
+        return error;
+    }
+    if (writer_is_full(&series->writer)) {
+        return volume_series_finish(series);
+    }
+    return 0;
+}
+
+int volume_series_add_puts(struct volume_series *series, const struct log_entry *entry)
+{
+    return volume_series_add_outlined(series, series->writer.place.index + 1, entry, NULL, NULL, 0);
+}
+
+int volume_series_add(struct volume_series *series, uint64_t index, const struct log_entry *entry,
+                      const void *outcome, size_t outcome_bytes)
+{
+    if (outcome == NULL && entry->type == series->options.command_type) {
+        int error = outcome_derive(series, entry, &series->derived);
+        if (error != 0) {
+            return error;
+        }
+        outcome = series->derived.bytes;
+        outcome_bytes = series->derived.n;
+    }
+    return volume_series_add_outlined(series, index, entry, NULL, outcome, outcome_bytes);
+}
+
+int volume_series_sync(struct volume_series *series)
+{
+    return writer_sync(&series->writer);
+}
+
+static uint64_t without(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+struct volume_series_disk_room volume_series_disk_room(const struct volume_series *series)
+{
+    const struct volume_series_options *options = &series->options;
+    struct statvfs fs;
+    if (fstatvfs(series->folder, &fs) != 0) {
+        return (struct volume_series_disk_room){.bytes = DISK_BYTES_UNKNOWN};
+    }
+    const uint64_t free_bytes = disk_free_bytes(&fs), least = options->free_bytes_min;
+    const uint64_t for_all = without(free_bytes + series->reusable_bytes, least);
+    const uint64_t for_log = without(free_bytes, options->log_free_bytes_min);
+    const uint64_t bytes = for_all < for_log ? for_all : for_log;
+    const uint64_t part = (uint64_t)fs.f_blocks * fs.f_frsize / 16;
+    return (struct volume_series_disk_room){.bytes = bytes,
+                                            .is_short = bytes < (part < least ? part : least)};
+}
+
+bool volume_series_is_aged(const struct volume_series *series, uint64_t now_ms)
+{
+    const uint64_t begun = series->writer.volume.first_ms;
+    return begun != 0 && begun < now_ms &&
+           now_ms - begun > series->options.age_ms_max / VOLUME_SERIES_PARTS;
+}
+
+size_t volume_series_surplus(const struct volume_series *series, uint64_t oldest_ms,
+                             uint64_t other_bytes)
+{
+    uint64_t bytes = other_bytes + series->writer.volume.entries_end;
+    size_t n = series->n_volumes;
+    for (; n > 0; n--) {
+        bytes += series->volumes[n - 1].bytes;
+        if (bytes > series->options.bytes_max || series->volumes[n - 1].last_ms < oldest_ms) {
+            break;
+        }
+    }
+    return n;
+}
+
+/* ---- Cutting ---- */
+
+/* Finds the revision and position of the first change at or after `position`. Returns false if
+ * there is none, or if the volume's index cannot be read. */
+static bool change_from(const struct volume *volume, uint64_t position, struct tree_row *ret_row)
+{
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
+    *ret_row = (struct tree_row){.revision = UINT64_MAX};
+    for (; error == 0; error = tree_next(&cursor)) {
+        if (cursor.row.position >= position && cursor.row.revision < ret_row->revision) {
+            ret_row->revision = cursor.row.revision;
+            ret_row->position = cursor.row.position;
+        }
+    }
+    return error == -ENOENT && ret_row->revision != UINT64_MAX;
+}
+
+/* Estimates the bytes needed for one version of each key in the volume. */
+static uint64_t keys_bytes(const struct volume *volume)
+{
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    uint64_t n_rows = 0, n_keys = 0, last = 0;
+    for (int error = tree_seek(&cursor, "", 0, UINT64_MAX); error == 0;
+         error = tree_next(&cursor)) {
+        const uint64_t hash = filter_hash(cursor.row.key, cursor.row.key_len);
+        n_rows++;
+        n_keys += hash != last;
+        last = hash;
+    }
+    return n_rows > 0 ? volume->bytes * n_keys / n_rows : 0;
+}
+
+/* Writes a finished draft with the volume's entries from the change `first` on. */
+static int draft_write(const struct volume_series *series, const struct volume *volume,
+                       const struct tree_row *first, struct volume *ret_draft)
+{
+    struct history_place place = series->writer.place;
+    struct writer writer;
+    place.revision = first->revision - 1;
+    int error = writer_open(&writer, series->folder, series->options.command_type, UINT64_MAX);
+    if (error != 0) {
+        goto done;
+    }
+    writer.draft = VOLUME_DRAFT;
+    error = writer_copy(&writer, volume, first->position, place);
+    if (error != 0) {
+        goto done;
+    }
+    error = writer_finish(&writer, ret_draft);
+done:
+    writer_close(&writer);
+    return error;
+}
+
+/* Copies the newest entries of volume `i` to a draft file. The cut leaves room for one more volume,
+ * for quiet keys, and for copies of the versions that the remaining entries replace. A second cut
+ * would free none of those copies. */
+bool volume_series_cut_prepare(struct volume_series *series, size_t i, uint64_t other_bytes,
+                               struct volume *ret_draft)
+{
+    assert(i < series->n_volumes);
+    const struct volume *volume = &series->volumes[i];
+    const uint64_t usual = series->writer.bytes_max;
+    if (volume->entries_end <= CUT_FACTOR * usual || volume_series_file_open(series, i) != 0) {
+        return false;
+    }
+    uint64_t taken = other_bytes + 2 * usual + series->writer.volume.entries_end;
+    for (size_t k = i + 1; k < series->n_volumes; k++) {
+        taken += series->volumes[k].bytes;
+    }
+    const uint64_t room = without(series->options.bytes_max, taken), copies = keys_bytes(volume);
+    const uint64_t excess = without(volume->bytes, copies < room / 2 ? room - copies : room / 2);
+    const double share = (double)(excess > usual ? excess : usual) / (double)volume->bytes;
+    const uint64_t position = VOLUME_FIRST + (uint64_t)(share * (double)volume->entries_end);
+    struct tree_row first;
+    if (!change_from(volume, position, &first)) {
+        return false;
+    }
+    if (draft_write(series, volume, &first, ret_draft) != 0) {
+        draft_remove(series, VOLUME_DRAFT);
+        return false;
+    }
+    volume_close(ret_draft);
+    return true;
+}
+
+static int draft_publish(struct volume_series *series, const char *draft, uint64_t number)
+{
+    char name[32];
+    volume_name(number, name);
+    series->reader.volume = 0;
+    return file_rename(series->folder, draft, name) == 0 && file_sync(series->folder) == 0 ? 0
+                                                                                           : -errno;
+}
+
+/* Replaces volume `i` by its shorter draft. The rename is the commit point: it leaves a gap before
+ * the volume, so after a crash volume_series_open deletes the older volumes. */
+int volume_series_cut(struct volume_series *series, size_t i, const struct volume *draft)
+{
+    assert(i < series->n_volumes);
+    assert(draft->number == series->volumes[i].number);
+    const bool is_clean = series->volumes[i].rewrite == VOLUME_CLEAN;
+    int error = inventory_withdraw(series->options.inventory);
+    if (error != 0) {
+        return error;
+    }
+    error = draft_publish(series, VOLUME_DRAFT, draft->number);
+    if (error != 0) {
+        return error;
+    }
+    volume_close(&series->volumes[i]);
+    series->volumes[i] = *draft;
+    series->volumes[i].rewrite = is_clean ? VOLUME_CLEAN : VOLUME_QUEUED;
+    return volume_series_remove_oldest(series, i);
+}
+
+/* Replaces volume `i` by a rewritten copy. The last log index is carried over, because entries
+ * without commands leave nothing in a file. */
+int volume_series_replace(struct volume_series *series, size_t i, struct writer *draft)
+{
+    assert(i <= series->n_volumes);
+    assert(draft != &series->writer && draft->draft != NULL);
+    struct volume *volume = volume_series_at(series, i), finished;
+    const struct history_place place = series->writer.place;
+    const bool is_finished = i < series->n_volumes;
+    draft->volume.last_index = volume->last_index;
+    int error;
+    if (is_finished) {
+        error = writer_finish(draft, &finished);
+    } else {
+        error = writer_sync(draft);
+    }
+    if (error != 0) {
+        return error;
+    }
+    error = draft_publish(series, draft->draft, volume->number);
+    if (is_finished) {
+        volume_close(&finished);
+        volume_close(volume);
+        *volume = finished;
+        return error;
+    }
+    if (error == 0) {
+        error = writer_resume(&series->writer, volume->number);
+    }
+    series->writer.place = place;
+    series->writer.synced = volume->last_index = place.index;
+    return error;
+}
