@@ -201,6 +201,7 @@ static void bound_put(struct bytes_writer *out, struct bound bound)
     bytes_put_string(out, bound.key, bound.len);
 }
 
+/* Encodes the summary, and replaces its file atomically. */
 static int delete_summary_store(const char *directory, const struct delete_summary *summary)
 {
     char path[PATH_MAX];

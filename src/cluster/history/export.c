@@ -167,6 +167,7 @@ static int volume_send(struct piece *piece, struct volume_series *series, size_t
     return 0;
 }
 
+/* Appends the series' entries from the cursor up to `upto`, until the piece is full. */
 static int send_series(struct piece *piece, struct volume_series *series, uint64_t upto)
 {
     uint64_t *after = &piece->cursor.after;
@@ -263,6 +264,7 @@ static int version_store_send(struct piece *piece, enum history_part part, struc
     return error;
 }
 
+/* Appends the summary of deletes of the run's oldest period, if it has one. */
 static int delete_summary_send(struct piece *piece)
 {
     struct history_copy *copy = piece->copy;
@@ -310,6 +312,7 @@ static int run_end(struct piece *piece)
                       end == period_end(newest) ? newest->resumes : 0, NULL);
 }
 
+/* Goes through the steps of this file's head, until the piece is full or the run ends. */
 static int run_send(struct piece *piece)
 {
     assert(piece->n > 0 && piece->n <= CLOSED_PERIODS_MAX + 1);

@@ -39,6 +39,7 @@ int history_import_drop(struct history_import *import, const char *directory)
     return history_folder_remove(folder);
 }
 
+/* Creates the journal or a version store in the draft folder, beginning after `revision`. */
 static int part_open(struct taking *taking, enum history_part part, uint64_t revision)
 {
     assert(!taking->import->is_open);
@@ -88,6 +89,7 @@ static int part_close(struct history_import *import)
     return error;
 }
 
+/* Appends a received entry with its outcome. An entry that takes no revision counts as damaged. */
 static int entry_take(struct volume_series *series, struct bytes_reader *in, uint64_t outcome_bytes,
                       uint64_t bytes)
 {

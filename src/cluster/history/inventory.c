@@ -116,6 +116,7 @@ static void row_put(struct bytes_writer *out, const char *period, const char *na
     bytes_put_string(out, &row, sizeof(row));
 }
 
+/* Encodes a row for each of the period's folders of volumes, and for each of its other files. */
 static void period_put(struct bytes_writer *out, const struct inventory *inventory,
                        struct period *period)
 {

@@ -79,6 +79,7 @@ static uint64_t present_find(struct history *history, const struct history_query
     return is_found ? meta.mod_revision : 0;
 }
 
+/* Passes a query to the code for its kind. While the history is failing, returns that error. */
 static int query_run(struct history *history, struct history_query *query)
 {
     struct period *period = &history->period;
