@@ -493,6 +493,8 @@ void history_files_open(struct history *history)
     if (error == 0 && history->failure.error != 0) {
         log_info("history written again", LOG_TEXT("directory", options->directory));
     }
-    history->failure.error = error == 0 ? 0 : history->failure.error;
+    if (error == 0) {
+        history->failure.error = 0;
+    }
     history_step_end(history, error);
 }
