@@ -22,6 +22,7 @@
 #include "engine.h"
 
 #include "base/clock.h"
+#include "base/damage_site.h"
 #include "damage.h"
 #include "fetcher/fetcher.h"
 #include "keeping.h"
@@ -75,9 +76,18 @@ void engine_event(const struct tiers *tiers, enum tiers_event_level level, const
     tiers->options.on_event(tiers->options.context, level, event, detail);
 }
 
+struct damage_site engine_damage_site(int error)
+{
+    if (error != TIERS_CORRUPT) {
+        damage_site_clear();
+    }
+    return damage_site_take();
+}
+
 void engine_fail(struct tiers *tiers, int error, const char *what)
 {
     assert(error != 0);
+    const struct damage_site site = engine_damage_site(error);
     int running = 0;
     /* Record the cause before setting `stopped`, so that a caller who gets TIERS_STOPPED can look
      * it up. */
@@ -89,7 +99,8 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
     if (!atomic_compare_exchange_strong(&tiers->stopped, &running, error)) {
         return;
     }
-    engine_event(tiers, TIERS_EVENT_ERROR, "engine_stopped", "%s: %s", what, tiers_strerror(error));
+    engine_event(tiers, TIERS_EVENT_ERROR, "engine_stopped", "%s: %s%s", what,
+                 tiers_strerror(error), site.text);
     if (tiers->options.on_failed != NULL) {
         tiers->options.on_failed(tiers->options.context, error, what);
     }

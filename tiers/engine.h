@@ -27,6 +27,7 @@
 #ifndef TIERS_ENGINE_H
 #define TIERS_ENGINE_H
 
+#include "base/damage_site.h"
 #include "cold/cold.h"
 #include "heat/heat.h"
 #include "hot/dirty.h"
@@ -260,6 +261,9 @@ void engine_event(const struct tiers *tiers, enum tiers_event_level level, const
 /* Stops the engine for good: it returns TIERS_STOPPED from now on. Only the first call is reported.
  * Mover thread. */
 void engine_fail(struct tiers *tiers, int error, const char *what);
+/* Takes this thread's note of the check that has caused `error`, for the end of a log line. The
+ * text is empty unless the error is TIERS_CORRUPT. */
+struct damage_site engine_damage_site(int error);
 /* Classifies the error that has stopped the engine, or has made tiers_open fail. */
 enum tiers_finding engine_finding_of(const struct tiers *tiers, int error);
 

@@ -9,6 +9,7 @@
  * nothing points to its copies yet. A failed sync stops the engine, unless the program monitors the
  * cold disk (tiers/cold_disk.h).
  */
+#include "base/damage_site.h"
 #include "damage.h"
 #include "mover/private.h"
 
@@ -109,6 +110,8 @@ bool mover_copies_take(struct mover *mover, const struct copies *copies,
         pending_add(&mover->copies, &copies->touched[i]);
     }
     if (copies->error && copies->step == COPIES_LOOK_UP) {
+        /* The look-up may have run on another thread, so this thread's note is not its cause. */
+        damage_site_clear();
         mover_index_failed(mover, copies->error, texts->look_up);
     } else if (copies->error) {
         copying_failed(mover, copies, copies->step == COPIES_APPEND ? texts->append : texts->sync);
@@ -161,9 +164,10 @@ void mover_index_failed(struct mover *mover, int error, const char *what)
         return;
     }
     mover->copies.retry_ms = engine_now_ms(tiers) + RETRY_MS;
-    engine_event(tiers, TIERS_EVENT_WARNING, "warm_paused", "%s: %s; nothing is lost", what,
+    engine_event(tiers, TIERS_EVENT_WARNING, "warm_paused", "%s: %s; nothing is lost%s", what,
                  error == TIERS_BUSY && tiers_index_is_damaged(tiers) ? "the index is damaged"
-                                                                      : tiers_strerror(error));
+                                                                      : tiers_strerror(error),
+                 engine_damage_site(error).text);
 }
 
 int copies_owner_find(struct warm_read *read, const struct cold_item *record)

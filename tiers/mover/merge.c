@@ -23,6 +23,7 @@
  * engine.
  */
 #include "warm/merge.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "damage.h"
 #include "mover/private.h"
@@ -202,8 +203,10 @@ static bool step_end(struct mover *mover, int error)
         return true;
     }
     if (damage_tolerate(mover->tiers, error)) {
-        engine_event(mover->tiers, TIERS_EVENT_ERROR, "warm_merge_damaged",
-                     "a merge has met damage in the index: only newer runs are merged from now on");
+        engine_event(
+            mover->tiers, TIERS_EVENT_ERROR, "warm_merge_damaged",
+            "a merge has met damage in the index: only newer runs are merged from now on%s",
+            engine_damage_site(error).text);
         merges->has_met_damage = true;
         return false;
     }

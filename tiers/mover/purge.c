@@ -19,6 +19,7 @@
  */
 #include "tiers/purge.h"
 
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "damage.h"
 #include "keeping.h"
@@ -265,6 +266,7 @@ static int slack_step(struct mover *mover)
         mover->tiers->cause = TIERS_FOUND_READ_ERROR;
     }
     if ((error == TIERS_CORRUPT && !damage_tolerate(mover->tiers, error)) || error == TIERS_IO) {
+        damage_site_clear(); /* The wiper's text already names the check */
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
     }
     if (error == TIERS_NOT_FOUND) {
@@ -385,7 +387,8 @@ static void step_failed(struct mover *mover, int error)
         engine_fail(mover->tiers, error, "erased values could not be purged from the warm tier");
     } else if (!purge->has_warned) {
         engine_event(mover->tiers, TIERS_EVENT_WARNING, "purge_paused",
-                     "erased values cannot be purged yet: %s", tiers_strerror(error));
+                     "erased values cannot be purged yet: %s%s", tiers_strerror(error),
+                     engine_damage_site(error).text);
     }
     purge->has_warned = true;
     purge->retry_ms = engine_now_ms(mover->tiers) + PAUSE_MS;

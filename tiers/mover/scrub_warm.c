@@ -14,6 +14,7 @@
  * - A failed read is retried for some seconds. If it still fails, the engine stops, and reports a
  *   read error instead of damage.
  */
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "damage.h"
 #include "mover/private.h"
@@ -139,6 +140,7 @@ bool mover_scrub_warm_step(struct mover *mover)
         warm_scrub_tolerate(scrub->pass, hidden_found);
     }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
+    damage_site_clear(); /* The scrubber's text already names the check */
     pages_tell(mover, &pages);
     if (error == TIERS_NO_MEMORY) {
         return false;

@@ -3,6 +3,7 @@
 #include "warm/append.h"
 
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "warm/duplicates.h"
 #include "warm/find.h"
@@ -24,7 +25,7 @@ int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val
     warm_sum_add(write, tree, key, -part);
     const int rc = warm_table_delete(&write->view, tree, key);
     if (rc == MDB_NOTFOUND) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return warm_write_error(write, rc);
 }

@@ -2,6 +2,7 @@
 #include "warm/block.h"
 
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/key.h"
 #include "base/number.h"
 
@@ -38,9 +39,11 @@ int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block 
     const size_t n = size > HEADER_BYTES && size <= WARM_WIDE_BYTES_MAX
                          ? little_endian_get(in + DIRECTORY_BYTES_AT, 2)
                          : 0;
-    if (n == 0 || n > size - HEADER_BYTES ||
-        little_endian_get(in, 8) != block_check(name, in, size, n)) {
-        return TIERS_CORRUPT;
+    if (n == 0 || n > size - HEADER_BYTES) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (little_endian_get(in, 8) != block_check(name, in, size, n)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     *ret_block = (struct warm_block){.check = little_endian_get(in, 8),
                                      .at = in + HEADER_BYTES,
@@ -124,7 +127,7 @@ static inline int entry_take(const struct line *line, struct warm_name *name,
                              struct warm_entry *ret_entry)
 {
     if (line->shared + line->rest_len < 2 || line->shared + line->rest_len >= WARM_NAME_BYTES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     memcpy(name->bytes + 1 + line->shared, line->rest, line->rest_len);
     name->len = 1 + line->shared + line->rest_len;
@@ -136,7 +139,7 @@ int warm_block_next(struct warm_block *block, struct warm_name *name, struct war
 {
     struct line line;
     if (!line_get(block, &line)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return entry_take(&line, name, ret_entry);
 }
@@ -216,7 +219,7 @@ __attribute__((always_inline)) static inline int line_find(struct warm_block *bl
     *ret_is_equal = false;
     while (!warm_block_is_at_end(block)) {
         if (!line_get(block, line)) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         if (line->shared > matched) {
             continue;

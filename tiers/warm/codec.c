@@ -6,6 +6,7 @@
  */
 #include "warm/codec.h"
 
+#include "base/damage_site.h"
 #include "base/entropy.h"
 
 #include <assert.h>
@@ -143,7 +144,7 @@ int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries 
 {
     assert(!item->cold && item->frame != NULL);
     if (item->dictionary > set->n) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (decoder->context == NULL && (decoder->context = ZSTD_createDCtx()) == NULL) {
         return TIERS_NO_MEMORY;
@@ -151,7 +152,10 @@ int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries 
     size_t n = ZSTD_decompress_usingDDict(
         decoder->context, ret_bytes, item->value_len, item->frame, item->frame_len,
         item->dictionary != 0 ? set->decompressors[item->dictionary - 1] : NULL);
-    return n == item->value_len ? 0 : TIERS_CORRUPT;
+    if (n != item->value_len) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return 0;
 }
 
 int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,

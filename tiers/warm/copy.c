@@ -11,6 +11,7 @@
 #include "warm/copy.h"
 
 #include "base/array.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "warm/cursor.h"
 #include "warm/find.h"
@@ -59,18 +60,21 @@ int warm_copy_row_decode(enum warm_copy_table table, struct warm_copy_row *row,
     struct warm_segment_row counts;
     if (table < WARM_COPY_SEGMENTS) {
         if (row->key_len == 0 || row->key_len > TIERS_LONG_KEY_BYTES_MAX) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         return warm_item_decode(&key, &data, &row->item);
     }
     if (table == WARM_COPY_DICTIONARIES && names_dictionaries(&key)) {
         if (dictionaries->n != 0) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         return warm_dictionaries_load(dictionaries, &data);
     }
     if (table == WARM_COPY_DICTIONARIES) {
-        return warm_purge_has_row(row->key, row->key_len) ? 0 : TIERS_CORRUPT;
+        if (!warm_purge_has_row(row->key, row->key_len)) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return 0;
     }
     const int error = warm_segment_row_decode(&key, &data, &counts);
     if (error == 0) {
@@ -277,7 +281,10 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row)
     if (copy->table == WARM_COPY_SEGMENTS) {
         return segment_take(copy, ret_row);
     }
-    return !names_dictionaries(&key) || warm_dictionaries_intact(&data) ? 0 : TIERS_CORRUPT;
+    if (names_dictionaries(&key) && !warm_dictionaries_intact(&data)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return 0;
 }
 
 struct warm_read *warm_copy_read(struct warm_copy *copy)
@@ -398,7 +405,7 @@ int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
     struct warm *warm = fill->warm;
     MDB_val row;
     if (warm->runs->totals.keys < n_keys) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     fill->n_ahead = warm->runs->totals.keys - n_keys;
     int error = warm_error(mdb_env_set_flags(warm->env, MDB_NOSYNC, 0));
@@ -424,7 +431,7 @@ int warm_fill_resume(struct warm_fill *fill, uint64_t n_keys,
 static int segment_fill(struct warm_fill *fill, const struct warm_segment *segment)
 {
     if (segment->id <= fill->segment_last) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     fill->segment_last = segment->id;
     return warm_segment_put(fill->write, segment->id, segment->bytes);
@@ -482,7 +489,10 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
         return 0;
     }
     error = warm_put(write, (enum tiers_space)table, row->key, row->key_len, &row->item);
-    return error == TIERS_INVALID ? TIERS_CORRUPT : error;
+    if (error == TIERS_INVALID) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return error;
 }
 
 int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read)

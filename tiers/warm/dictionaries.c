@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "warm/codec.h"
 #include "warm/row.h"
 
@@ -71,15 +72,17 @@ bool warm_dictionaries_intact(const MDB_val *row)
 int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row)
 {
     if (!warm_dictionaries_intact(row)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     const unsigned char *in = row->mv_data;
     int error = 0;
     for (size_t left = row->mv_size - CHECK_BYTES; left > 0 && error == 0;) {
         size_t n_bytes = left > SIZE_BYTES ? little_endian_get(in, SIZE_BYTES) : 0;
-        if (n_bytes == 0 || n_bytes > COLD_DICTIONARY_BYTES_MAX || n_bytes > left - SIZE_BYTES ||
-            set->n == WARM_DICTIONARIES_MAX) {
-            return TIERS_CORRUPT;
+        if (n_bytes == 0 || n_bytes > COLD_DICTIONARY_BYTES_MAX || n_bytes > left - SIZE_BYTES) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        if (set->n == WARM_DICTIONARIES_MAX) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         struct cold_dictionary *dictionary = NULL;
         error = cold_dictionary_new(in + SIZE_BYTES, n_bytes, &dictionary);

@@ -8,6 +8,7 @@
  */
 #include "warm/duplicates.h"
 
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "record/record.h"
 #include "warm/find.h"
@@ -122,7 +123,7 @@ static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val
     MDB_val row;
     const int rc = warm_table_get(&write->view, tree, key, &row);
     if (rc != 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     void *bytes = calloc(1, number_most(row.mv_size, WARM_BLOCK_PADDED_BYTES));
     if (bytes == NULL) {
@@ -254,7 +255,10 @@ int warm_duplicates_delete(struct warm_write *write, const MDB_val *name)
     if (error == 0 && !row_is_absent(write, WARM_TREE_BLOCKS, &duplicate_name)) {
         error = block_delete(write, &duplicate_name);
     }
-    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
+    if (error == TIERS_NOT_FOUND) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return error;
 }
 
 static int value_delete(struct warm_write *write, uint64_t id)

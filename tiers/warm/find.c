@@ -13,6 +13,7 @@
 #include "warm/find.h"
 
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "warm/batch.h"
 #include "warm/direct_read.h"
 #include "warm/duplicates.h"
@@ -153,7 +154,7 @@ int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry)
     const size_t n =
         row->mv_size > WARM_VALUE_HEAD_BYTES ? little_endian_get(in, WARM_VALUE_HEAD_BYTES) : 0;
     if (n < 2 || n >= WARM_NAME_BYTES_MAX || WARM_VALUE_HEAD_BYTES + n >= row->mv_size) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     in += WARM_VALUE_HEAD_BYTES;
     *ret_entry = (struct warm_entry){
@@ -186,7 +187,10 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
     struct warm_entry large;
     const int rc = warm_table_get(view, WARM_TREE_VALUES, &entry->item, &row);
     if (rc != 0) {
-        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+        if (rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
     }
     if (warm_key_space(&entry->key) == TIERS_SPACE_SYSTEM) {
         warm_duplicate_choose_value(view, &entry->item, &row);

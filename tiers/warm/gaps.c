@@ -14,6 +14,7 @@
  */
 #include "warm/gaps.h"
 
+#include "base/damage_site.h"
 #include "warm/block.h"
 #include "warm/cursor.h"
 #include "warm/duplicates.h"
@@ -76,9 +77,14 @@ static int page_load(struct warm_pages *pages, uint64_t number, bool branch, uns
     MDB_val last = warm_val("", 0);
     for (size_t i = branch; i < n && error == 0; i++) {
         const struct warm_node node = warm_page_node(pages, page, i, branch);
-        error = node.flags > NODE_ELSEWHERE || warm_val_compare(&node.key, &last) <= 0
-                    ? TIERS_CORRUPT
-                    : 0;
+        if (node.flags > NODE_ELSEWHERE) {
+            error = DAMAGE_FOUND(TIERS_CORRUPT);
+            break;
+        }
+        if (warm_val_compare(&node.key, &last) <= 0) {
+            error = DAMAGE_FOUND(TIERS_CORRUPT);
+            break;
+        }
         last = node.key;
     }
     if (error) {
@@ -97,9 +103,11 @@ static int page_descend(const struct warm_pages *pages, const unsigned char *pag
                   high = warm_val(at->high.bytes, at->high.len);
     const MDB_val first = n > branch ? warm_page_node(pages, page, branch, branch).key : low;
     const MDB_val last = n > branch ? warm_page_node(pages, page, n - 1, branch).key : low;
-    if (warm_val_compare(&first, &low) < 0 ||
-        (high.mv_size > 0 && warm_val_compare(&last, &high) >= 0)) {
-        return TIERS_CORRUPT;
+    if (warm_val_compare(&first, &low) < 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (high.mv_size > 0 && warm_val_compare(&last, &high) >= 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!branch) {
         return 0;
@@ -163,7 +171,7 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
     MDB_val name = warm_val(WARM_BLOCKS_TREE, strlen(WARM_BLOCKS_TREE)), row;
     if (mdb_get(view->txn, warm->main, &name, &row) != 0 || row.mv_size != TREE_BYTES ||
         mdb_env_get_fd(warm->env, &pages.fd) != 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     const struct tree tree = tree_get(row.mv_data);
     struct descent own, beside;
@@ -215,7 +223,7 @@ static int row_get(MDB_cursor *cursor, MDB_cursor_op move, struct warm_gap_row *
         return 0;
     }
     if (rc == 0 && (row->name.mv_size == 0 || warm_key_is_long(row->name.mv_size))) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return warm_error(rc);
 }
@@ -252,15 +260,20 @@ static int name_check(struct warm_view *view, const struct warm_gap_row *row,
     struct warm_block block;
     struct warm_long_leaf leaf;
     if (warm_long_is_row(&row->name)) {
-        return warm_long_decode(&row->name, &row->data, &leaf) == MDB_CORRUPTED ? TIERS_CORRUPT : 0;
+        if (warm_long_decode(&row->name, &row->data, &leaf) == MDB_CORRUPTED) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return 0;
     }
     if (warm_block_open(&row->name, &row->data, &block) == 0) {
         return 0;
     }
     *needs_page_check = true;
-    return warm_gap_name_is_sound(&row->name, &row->data) || warm_duplicate_exists(view, &row->name)
-               ? 0
-               : TIERS_CORRUPT;
+    if (!warm_gap_name_is_sound(&row->name, &row->data) &&
+        !warm_duplicate_exists(view, &row->name)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return 0;
 }
 
 /* Checks that `before` and `after` are in order with the next rows outwards. This reveals a damaged
@@ -283,8 +296,11 @@ static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
             return error;
         }
     }
-    if (!ascend(&earlier, before) || !ascend(after, &later)) {
-        return TIERS_CORRUPT;
+    if (!ascend(&earlier, before)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (!ascend(after, &later)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }
@@ -312,10 +328,10 @@ int warm_gap_find(struct warm_view *view, const MDB_val *from, bool strictly_aft
         return error;
     }
     if (is_there(&gap->before) && warm_val_compare(&gap->before.name, &bound) >= strictly_after) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) < strictly_after) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }
@@ -335,7 +351,7 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool strictly
     if (is_there(&gap.after) && !warm_long_is_row(&gap.after.name) &&
         is_of_run(&gap.after.name, from) &&
         (found->mv_size == 0 || warm_val_compare(&gap.after.name, found) < 0)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     error = order_check(view->cursors[WARM_TREE_BLOCKS], &gap.before, &gap.after);
     if (error) {
@@ -383,7 +399,7 @@ int warm_gap_check(struct warm_view *view, const MDB_val *from, bool strictly_af
         return 0;
     }
     if (found->mv_size > 0 && warm_val_compare(found, from) < strictly_after) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     int error = rows_check(view, from, strictly_after, found);
     if (!atomic_load(&view->warm->has_long_keys[WARM_TREE_BLOCKS])) {

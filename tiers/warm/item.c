@@ -2,6 +2,7 @@
 #include "warm/item.h"
 
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "record/record.h"
 #include "warm/dictionaries.h"
 
@@ -140,12 +141,12 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     const unsigned char *in = data->mv_data;
     size_t n = data->mv_size;
     if (n < PREFIX_BYTES + 8) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     const unsigned kind = in[0] & ~ITEM_KEPT;
     bool compressed = kind == FRAME || kind == FRAME_CLAIMED;
     if (!compressed && (kind & ~(ITEM_COLD | ITEM_CLAIMED)) != FORMAT_2) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     bool claimed = compressed ? kind == FRAME_CLAIMED : (in[0] & ITEM_CLAIMED) != 0;
     /* Set field by field, because an initializer compiles to a slow `rep stos`. */
@@ -169,9 +170,14 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
         item.until = item.meta.mod_revision + bytes_get_varint_strict(&rest);
     }
     bool complete = !claimed || claims_get(&rest, &item.claims);
-    if (!complete || rest.failed || value_len > TIERS_VALUE_BYTES_MAX ||
-        age > item.meta.mod_revision || item.meta.version == 0) {
-        return TIERS_CORRUPT;
+    if (!complete || rest.failed) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (value_len > TIERS_VALUE_BYTES_MAX) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (age > item.meta.mod_revision || item.meta.version == 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     item.meta.create_revision = item.meta.mod_revision - age;
     item.value_len = (uint32_t)value_len;
@@ -179,24 +185,26 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
         item.location.segment = bytes_get_varint_strict(&rest);
         item.location.offset = bytes_get_varint_strict(&rest);
         uint64_t record_bytes = bytes_get_varint_strict(&rest);
-        if (rest.failed || bytes_left(&rest) > 0 || record_bytes == 0 ||
-            record_bytes > UINT32_MAX) {
-            return TIERS_CORRUPT;
+        if (rest.failed || bytes_left(&rest) > 0) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        if (record_bytes == 0 || record_bytes > UINT32_MAX) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         item.location.bytes = (uint32_t)record_bytes;
     } else if (compressed) {
         if (!frame_get(&rest, &item)) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
     } else {
         if (bytes_left(&rest) != value_len) {
-            return TIERS_CORRUPT;
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         item.value = rest.at;
     }
     size_t header_len = (size_t)(rest.at - in);
     if (little_endian_get(in + 1, CHECK_BYTES) != item_checksum(key, in, header_len)) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     *ret_item = item;
     return 0;

@@ -1,5 +1,6 @@
 /* Counts the earlier versions of keys that the index keeps (tiers/kept.h). The row "kept" of the
  * tree "meta" stores the fields of struct warm_kept, as a row of numbers (warm/row.h). */
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "warm/item.h"
 #include "warm/private.h"
@@ -63,5 +64,8 @@ int warm_kept_load(struct warm *warm, MDB_txn *txn)
     }
     memcpy(&warm->kept, numbers, sizeof(numbers));
     warm->runs->has_kept = warm->kept.n_cold > 0;
-    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
+    if (error == TIERS_NOT_FOUND) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return error;
 }

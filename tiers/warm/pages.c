@@ -1,6 +1,7 @@
 /* Reads LMDB's pages from the file, and checks and decodes their nodes. See warm/pages.h. */
 #include "warm/pages.h"
 
+#include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
 #include "tiers/tiers.h"
@@ -17,15 +18,22 @@
  * pages. */
 #define PAGES_AHEAD_MAX (1u << 20)
 
-int warm_pages_damaged(struct warm_pages *pages, uint64_t page, const char *format, ...)
+int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages, uint64_t page,
+                          const char *format, ...)
 {
     char what[160];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(what, sizeof(what), format, arguments);
     va_end(arguments);
+    struct damage_site site = {""};
+    if (pages->text_names_check) {
+        damage_site_note(file, line);
+        site = damage_site_take();
+    }
     error_text_print(pages->error_text, pages->error_text_size,
-                     "%s is damaged: page %" PRIu64 " %s", pages->name, page, what);
+                     "%s is damaged: page %" PRIu64 " %s%s", pages->name, page, what, site.text);
+    damage_site_note(file, line); /* For callers that write a message of their own */
     return TIERS_CORRUPT;
 }
 

@@ -21,6 +21,7 @@ struct warm_pages {
     uint64_t bytes_read;
     char *error_text; /* Receives the description of a failure. May be NULL */
     size_t error_text_size;
+    bool text_names_check; /* A text about damage ends with the place of the failed check */
 };
 
 /* A node of a branch or leaf page; key and data point into it. */
@@ -33,9 +34,11 @@ struct warm_node {
     size_t bytes;              /* Size of the node in the page */
 };
 
-/* Writes an error text about the damaged page. Returns TIERS_CORRUPT. */
-int warm_pages_damaged(struct warm_pages *pages, uint64_t page, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+/* Writes an error text about the damaged page, and notes the caller as the check that has found it
+ * (base/damage_site.h). Returns TIERS_CORRUPT. */
+#define warm_pages_damaged(...) warm_pages_damaged_at(__FILE__, __LINE__, __VA_ARGS__)
+int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages, uint64_t page,
+                          const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 /* Reads `n` bytes of the file. Returns 0, TIERS_IO, or TIERS_CORRUPT if the file is too short. */
 int warm_pages_read(struct warm_pages *pages, void *bytes, size_t n, uint64_t offset);

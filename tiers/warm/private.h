@@ -167,8 +167,10 @@ int warm_uncached_open(const char *path, void *page, size_t page_bytes);
 int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
                         size_t error_text_size);
 
-/* Translates a result of LMDB (0, an MDB_ code or an errno value) into 0 or a TIERS_ code. */
-int warm_error(int lmdb_error);
+/* Translates a result of LMDB (0, an MDB_ code or an errno value) into 0 or a TIERS_ code. For
+ * TIERS_CORRUPT, notes the caller as the place that has found the damage (base/damage_site.h). */
+#define warm_error(lmdb_error) warm_error_at(lmdb_error, __FILE__, __LINE__)
+int warm_error_at(int lmdb_error, const char *file, int line);
 
 /* Returns the lowest format, at least `format`, that can store this item under a key of this
  * length. */
@@ -196,7 +198,9 @@ void warm_unmap(struct warm_view *view, const void *value, size_t value_len);
  *
  * The transaction may then be repeated, whatever the cause, even after a failed sync. It writes all
  * its pages anew, and no durable page refers to the old ones. */
-int warm_write_error(const struct warm_write *write, int lmdb_error);
+#define warm_write_error(write, lmdb_error)                                                        \
+    warm_write_error_at(write, lmdb_error, __FILE__, __LINE__)
+int warm_write_error_at(const struct warm_write *write, int lmdb_error, const char *file, int line);
 /* Begins a write transaction like warm_write_begin, for a caller that puts and deletes no items. */
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
 /* Completes the new run, and adds it to the list. Call it before the commit. */

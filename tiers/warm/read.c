@@ -6,6 +6,7 @@
  */
 #include "warm/private.h"
 
+#include "base/damage_site.h"
 #include "record/record.h"
 #include "warm/cursor.h"
 #include "warm/direct_read.h"
@@ -103,7 +104,7 @@ int warm_read_begin(struct warm_read *read)
         }
         mdb_txn_reset(view->txn);
     }
-    return TIERS_CORRUPT;
+    return DAMAGE_FOUND(TIERS_CORRUPT);
 }
 
 void warm_read_end(struct warm_read *read)
@@ -268,7 +269,7 @@ int warm_value_checked(struct warm_read *read, enum tiers_space space, const voi
     }
     if (record_digest(space, key, key_len, *ret_value, item->value_len, &item->meta,
                       &item->claims) != item->digest) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "warm/row.h"
 
 #include "base/bytes.h"
+#include "base/damage_site.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -26,9 +27,11 @@ void warm_numbers_encode(const MDB_val *key, const uint64_t *numbers, size_t n, 
 int warm_numbers_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_numbers, size_t n)
 {
     const unsigned char *in = data->mv_data;
-    if (data->mv_size != 8 * n + CHECK_BYTES ||
-        little_endian_get(in + 8 * n, CHECK_BYTES) != row_checksum(key, in, 8 * n)) {
-        return TIERS_CORRUPT;
+    if (data->mv_size != 8 * n + CHECK_BYTES) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (little_endian_get(in + 8 * n, CHECK_BYTES) != row_checksum(key, in, 8 * n)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     for (size_t i = 0; i < n; i++) {
         ret_numbers[i] = little_endian_get(in + 8 * i, 8);
@@ -59,8 +62,11 @@ int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
                             struct warm_segment_row *ret_row)
 {
     uint64_t numbers[NUMBERS_MAX];
-    if (key->mv_size != WARM_SEGMENT_KEY_BYTES || warm_numbers_decode(key, data, numbers, 3) != 0) {
-        return TIERS_CORRUPT;
+    if (key->mv_size != WARM_SEGMENT_KEY_BYTES) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (warm_numbers_decode(key, data, numbers, 3) != 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     *ret_row = (struct warm_segment_row){
         .bytes = numbers[0], .live_bytes = numbers[1], .live_records = numbers[2]};
@@ -91,7 +97,7 @@ int warm_position_decode(const MDB_val *data, struct tiers_position *ret_positio
     const MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     uint64_t numbers[NUMBERS_MAX];
     if (warm_numbers_decode(&key, data, numbers, 3) != 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     *ret_position = (struct tiers_position){
         .index = numbers[0], .revision = numbers[1], .state_hash = numbers[2]};

@@ -2,6 +2,7 @@
  * See warm/runs.h. */
 #include "warm/runs.h"
 
+#include "base/damage_site.h"
 #include "warm/filter.h"
 
 #include <assert.h>
@@ -114,16 +115,20 @@ int warm_runs_load(struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta)
     MDB_val row = {0};
     uint64_t numbers[NUMBERS_MAX];
     const size_t n = mdb_get(txn, meta, &key, &row) == 0 ? row.mv_size / 8 - 1 : 0;
-    if (n < TOTALS || n > NUMBERS_MAX || (n - TOTALS) % NUMBERS_PER_RUN != 0 ||
-        warm_numbers_decode(&key, &row, numbers, n) != 0) {
-        return TIERS_CORRUPT;
+    if (n < TOTALS || n > NUMBERS_MAX || (n - TOTALS) % NUMBERS_PER_RUN != 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (warm_numbers_decode(&key, &row, numbers, n) != 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     memcpy(&runs->totals, numbers, sizeof(runs->totals));
     for (const uint64_t *at = numbers + TOTALS; at < numbers + n; at += NUMBERS_PER_RUN) {
         struct warm_run run = {.id = (uint8_t)at[0], .entries = at[1], .weight = at[2]};
-        if (at[0] > WARM_RUNS_MAX || (run.id == 0) != (runs->n == 0) ||
-            (ids_used(runs) >> run.id & 1) != 0) {
-            return TIERS_CORRUPT;
+        if (at[0] > WARM_RUNS_MAX || (run.id == 0) != (runs->n == 0)) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        if ((ids_used(runs) >> run.id & 1) != 0) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         if (run.id != 0 && (run.filter = warm_filter_new(run.entries)) == NULL) {
             return TIERS_NO_MEMORY;

@@ -15,6 +15,7 @@
  */
 #include "warm/scrub.h"
 
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "record/record.h"
 #include "warm/duplicates.h"
@@ -119,7 +120,8 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
     scrub->pages = (struct warm_pages){.name = scrub->path,
                                        .meta.page_bytes = (uint32_t)page_bytes,
                                        .error_text = scrub->error_text,
-                                       .error_text_size = sizeof(scrub->error_text)};
+                                       .error_text_size = sizeof(scrub->error_text),
+                                       .text_names_check = true};
     if (wipes) {
         scrub->pages.fd = file_open(AT_FDCWD, scrub->path, O_RDWR, 0);
     } else {
@@ -401,10 +403,10 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
         }
     }
     if (!is_intact) {
-        error = warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
         if (warm_block_is_misnamed(data)) {
-            return error;
+            return warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
         }
+        error = warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
         warm_hidden_keys_on_damaged_block(&scrub->hidden_keys, name, data);
         return tolerate_if_allowed(scrub, error);
     }
@@ -781,9 +783,11 @@ static int scrub_pass_end(struct warm_scrub *scrub)
     if (scrub->wipes || scrub->has_tolerated || sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;
     }
+    const int error = DAMAGE_FOUND(TIERS_CORRUPT);
+    const struct damage_site site = damage_site_take();
     snprintf(scrub->error_text, sizeof(scrub->error_text),
-             "%s is damaged: its keys do not match the state hash", scrub->path);
-    return TIERS_CORRUPT;
+             "%s is damaged: its keys do not match the state hash%s", scrub->path, site.text);
+    return error;
 }
 
 int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_piece *ret_piece)

@@ -7,6 +7,8 @@
  */
 #include "warm/private.h"
 
+#include "base/damage_site.h"
+
 #include <string.h>
 
 static int segment_row_get(struct warm_write *write, uint64_t id, struct warm_segment_row *ret_row)
@@ -47,7 +49,7 @@ static int change_put(struct warm_write *write, const struct warm_segment_change
     int64_t bytes = (int64_t)row.live_bytes + change->bytes;
     int64_t records = (int64_t)row.live_records + change->records;
     if (bytes < 0 || records < 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     row.live_bytes = (uint64_t)bytes;
     row.live_records = (uint64_t)records;
@@ -177,7 +179,7 @@ int warm_segment_delete(struct warm_write *write, uint64_t id)
         return error;
     }
     if (row.live_records != 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     unsigned char key_bytes[WARM_SEGMENT_KEY_BYTES];
     warm_segment_key(id, key_bytes);

@@ -14,6 +14,7 @@
  */
 #include "warm/source.h"
 
+#include "base/damage_site.h"
 #include "base/prefetch.h"
 #include "warm/duplicates.h"
 #include "warm/gaps.h"
@@ -111,7 +112,10 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     }
     error = warm_block_seek(&source->block, &key, &source->name, &source->entry);
     /* The block's name is above the key, so the block must have an entry above the key. */
-    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
+    if (error == TIERS_NOT_FOUND) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return error;
 }
 
 /* Moves to the row of an earlier format for the key in source->name. The system keys follow the
@@ -134,7 +138,7 @@ static int row_enter(struct warm_source *source, struct warm_view *view, bool st
         return warm_error(rc);
     }
     if (key.mv_size > TIERS_LONG_KEY_BYTES_MAX) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     warm_name_set(&source->name, space, key.mv_data, key.mv_size);
     source->entry =

@@ -8,6 +8,7 @@
  */
 #include "warm/spill.h"
 
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "warm/layout.h"
 #include "warm/private.h"
@@ -40,7 +41,7 @@ static int pages_spill(struct warm_write *write)
     MDB_val data = {.mv_size = HUGE_VALUE_PAGES * warm->page_bytes};
     int rc = mdb_put(write->view.txn, warm->main, &key, &data, MDB_RESERVE);
     if (rc == 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (rc != MDB_INCOMPATIBLE) {
         return warm_write_error(write, rc);

@@ -15,6 +15,7 @@
  * Damage fails a step with TIERS_CORRUPT. warm_error translates all errors of LMDB.
  */
 #include "base/bytes.h"
+#include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
 #include "base/number.h"
@@ -58,7 +59,7 @@
 /* Room for LMDB's reader table: its header, and a cache line per slot. */
 #define READER_TABLE_BYTES (READERS_MAX * 64 + 4096)
 
-int warm_error(int lmdb_error)
+int warm_error_at(int lmdb_error, const char *file, int line)
 {
     switch (lmdb_error) {
     case 0:
@@ -85,6 +86,7 @@ int warm_error(int lmdb_error)
     case MDB_MAP_RESIZED: /* No other process writes, so a meta page has an impossible size */
     case MDB_CURSOR_FULL:
     case MDB_PAGE_FULL:
+        damage_site_note(file, line);
         return TIERS_CORRUPT;
     case EACCES:
     case EPERM:
@@ -380,7 +382,10 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
     for (size_t i = 0; i < sizeof(trees) / sizeof(*trees) && rc == 0; i++) {
         rc = mdb_dbi_open(txn, trees[i].name, *ret_made ? MDB_CREATE : 0, trees[i].dbi);
     }
-    return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+    if (rc == MDB_NOTFOUND) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return warm_error(rc);
 }
 
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
@@ -418,11 +423,14 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
     MDB_val found;
     int rc = mdb_get(txn, warm->meta, &key, &found);
     if (rc != 0) {
-        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+        if (rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
     }
     const unsigned char *row = found.mv_data;
     if (found.mv_size != FORMAT_ROW_BYTES || memcmp(row, FORMAT_MAGIC, 8) != 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     uint64_t format = little_endian_get(row + 8, 8);
     if (format < WARM_FORMAT || format > WARM_FORMAT_WIDE) {
@@ -456,7 +464,10 @@ static int rows_total(struct warm *warm, MDB_txn *txn)
     MDB_val row;
     const int rc = mdb_get(txn, warm->meta, &key, &row);
     if (rc != (warm->format == WARM_FORMAT_LONG_KEYS ? 0 : MDB_NOTFOUND)) {
-        return rc == 0 || rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+        if (rc == 0 || rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
     }
     int error = 0;
     if (rc == 0) {
@@ -479,7 +490,10 @@ static int runs_load(struct warm *warm, MDB_txn *txn)
     }
     const int rc = warm_run_trees_open(warm, txn, 0);
     if (rc != 0) {
-        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+        if (rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
     }
     atomic_store(&warm->has_long_keys[WARM_TREE_BLOCKS],
                  warm_long_any(txn, warm->trees[WARM_TREE_BLOCKS]));
@@ -499,7 +513,7 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
             return error;
         }
     } else if (rc != MDB_NOTFOUND || warm->runs->totals.keys > 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (warm->format < WARM_FORMAT_RUNS) {
         warm->runs->totals.sum = warm->position.state_hash;
@@ -513,7 +527,7 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
         return warm_next_segment_decode(&found, &warm->next_segment);
     }
     if (rc != MDB_NOTFOUND || rows_count(txn, warm->segments) > 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
 }
@@ -578,7 +592,10 @@ static int dictionaries_load(struct warm *warm, MDB_txn *txn)
     MDB_val row;
     const int rc = warm_dictionaries_get(txn, warm->meta, &row);
     if (rc != 0) {
-        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+        if (rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
     }
     return warm_dictionaries_load(&warm->dictionaries, &row);
 }
@@ -749,7 +766,10 @@ static int scrub_whole_index(struct warm *warm, bool *ret_has_damaged_blocks, ch
     if (error != TIERS_NOT_FOUND) {
         return error;
     }
-    return is_tolerable ? 0 : TIERS_CORRUPT;
+    if (!is_tolerable) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return 0;
 }
 
 /* How much damage an opening accepts: none; damaged blocks and items; or the same, without reading
@@ -762,7 +782,7 @@ static int damage_accept(struct warm *warm)
 {
     warm->adds_up = true;
     if (warm->runs->totals.rows > 0) {
-        return TIERS_CORRUPT;
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (!warm->has_damaged_pages) {
         return 0;
@@ -844,10 +864,26 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
                       error_text_size);
 }
 
+struct damage_site warm_damage_site_append(char *error_text, size_t error_text_size)
+{
+    const struct damage_site site = damage_site_take();
+    if (error_text != NULL) {
+        const size_t len = strnlen(error_text, error_text_size);
+        error_text_print(error_text + len, error_text_size - len, "%s", site.text);
+    }
+    return site;
+}
+
 int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
                       size_t error_text_size)
 {
-    return index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
+    const int error =
+        index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
+    /* A caller without an error text takes the note itself. */
+    if (error == TIERS_CORRUPT && error_text != NULL) {
+        (void)warm_damage_site_append(error_text, error_text_size);
+    }
+    return error;
 }
 
 int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *error_text,

@@ -15,6 +15,7 @@
 #ifndef TIERS_WARM_WARM_H
 #define TIERS_WARM_WARM_H
 
+#include "base/damage_site.h"
 #include "cold/cold.h"
 #include "tiers/tiers.h"
 
@@ -110,6 +111,10 @@ struct warm_segment {
  */
 int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
               struct warm **ret_warm, char *error_text, size_t error_text_size);
+/* Takes this thread's note of the check that has found damage (base/damage_site.h), appends it to
+ * the message in `error_text`, and returns it. Call it after TIERS_CORRUPT from warm_open.
+ * `error_text` may be NULL. */
+struct damage_site warm_damage_site_append(char *error_text, size_t error_text_size);
 /* Opens an index for which warm_open has returned TIERS_CORRUPT. Succeeds if only blocks or items
  * are damaged, and LMDB's trees are sound. */
 int warm_open_tolerant(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,

@@ -70,13 +70,13 @@ static bool quota_short(struct warm *warm)
     return warm_error(cause) == TIERS_NO_SPACE;
 }
 
-int warm_write_error(const struct warm_write *write, int lmdb_error)
+int warm_write_error_at(const struct warm_write *write, int lmdb_error, const char *file, int line)
 {
     if (lmdb_error == EIO &&
         (write->disk_short || disk_short(write->view.warm) || quota_short(write->view.warm))) {
         return TIERS_NO_SPACE;
     }
-    return warm_error(lmdb_error);
+    return warm_error_at(lmdb_error, file, line);
 }
 
 /* Begins an LMDB transaction, and copies the committed list of runs and counts into it. */
