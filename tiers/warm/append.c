@@ -10,6 +10,8 @@
 #include "warm/private.h"
 #include "warm/scrub.h"
 
+#include <assert.h>
+
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part)
 {
     write->view.runs->totals.sum += part;
@@ -42,6 +44,7 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
     if (builder->directory_bytes == 0) {
         return 0;
     }
+    assert(builder->name.bytes[0] == appender->run->id);
     const MDB_val name = warm_val(builder->name.bytes, builder->name.len);
     MDB_val data = {.mv_size =
                         number_most(warm_builder_size(builder),
@@ -74,6 +77,8 @@ int warm_append(struct warm_write *write, struct warm_appender *appender,
 int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsigned char room[8],
                       void **ret_item)
 {
+    assert(!entry->is_elsewhere);
+    assert(entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX);
     const uint64_t id = ++write->view.runs->totals.next_value;
     MDB_val row = {.mv_size = WARM_VALUE_HEAD_BYTES + entry->key.mv_size + entry->item.mv_size};
     warm_segment_key(id, room);

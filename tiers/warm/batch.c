@@ -20,6 +20,8 @@
 #include "warm/lookup.h"
 #include "warm/private.h"
 
+#include <assert.h>
+
 /* Bytes to prefetch at the start of a page. They roughly cover the offsets of its nodes, or the
  * directory of a block. */
 #define HEAD_BYTES 256
@@ -121,6 +123,7 @@ static void node_follow(const struct lookup *lookup, struct lane *lane, bool is_
 
 static unsigned newest_of(uint64_t selected)
 {
+    assert(selected != 0);
     return 63 - (unsigned)__builtin_clzll(selected);
 }
 
@@ -173,6 +176,7 @@ static void lanes_begin(struct warm_batch *batch, const struct warm_runs *runs, 
 void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
                     const struct tiers_key *keys, size_t n)
 {
+    assert(n >= 1 && n <= TIERS_PREFETCH_MAX);
     struct warm_view *view = warm_read_view(read);
     struct lookup lookup = {.residency = residency};
     struct tree tree;

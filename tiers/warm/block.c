@@ -6,6 +6,8 @@
 #include "base/key.h"
 #include "base/number.h"
 
+#include <assert.h>
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -398,6 +400,7 @@ uint64_t warm_block_check_set(const MDB_val *name, const MDB_val *data)
 
 uint64_t warm_builder_end(struct warm_builder *builder, const MDB_val *ret_data)
 {
+    assert(ret_data->mv_size >= warm_builder_size(builder));
     unsigned char *out = ret_data->mv_data;
     little_endian_put(out + ITEM_CHECKS_AT, builder->item_checks, 4);
     little_endian_put(out + DIRECTORY_BYTES_AT, builder->directory_bytes, 2);

@@ -95,6 +95,7 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
     unsigned char *frame = encoder->frame.bytes;
     size_t n;
     if (dictionary != 0) {
+        assert(set->compressor != NULL);
         n = ZSTD_compress_usingCDict(encoder->context, frame, room, value, value_len,
                                      set->compressor);
     } else {
@@ -122,6 +123,7 @@ bool warm_encoder_ready(const struct warm_encoder *encoder)
 int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                        struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent)
 {
+    assert(encoder->samples != NULL);
     int error =
         cold_samples_train(encoder->samples, set->newest, ret_dictionary, ret_saved_percent);
     cold_samples_free(encoder->samples);

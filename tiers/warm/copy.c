@@ -19,6 +19,7 @@
 #include "warm/private.h"
 #include "warm/purge.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -177,6 +178,7 @@ static int share_add(struct warm_copy *copy, const struct cold_location *place)
                 (copy->n_shares++ - i) * sizeof(*copy->shares));
         copy->shares[i] = (struct kept_share){.id = place->segment};
     }
+    assert(i == 0 || copy->shares[i - 1].id < copy->shares[i].id);
     copy->shares[i].bytes += place->bytes;
     copy->shares[i].records++;
     return 0;
@@ -230,6 +232,7 @@ static int segment_take(struct warm_copy *copy, struct warm_copy_row *row)
 
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
 {
+    assert(table < WARM_COPY_TABLES);
     const struct warm_view *view = warm_read_view(copy->read);
     mdb_cursor_close(copy->cursor);
     copy->cursor = NULL;
@@ -364,6 +367,7 @@ static int fill_begin(struct warm_fill *fill)
 
 static int fill_commit(struct warm_fill *fill)
 {
+    assert(fill->write != NULL);
     fill->last = fill->write->last;
     int error = warm_write_commit(fill->write);
     fill->write = NULL;

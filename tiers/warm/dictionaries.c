@@ -121,6 +121,7 @@ bool warm_dictionaries_have_duplicate(MDB_txn *txn, MDB_dbi meta)
 
 static int copy_put(const struct warm_dictionaries *set, MDB_val key, MDB_txn *txn, MDB_dbi meta)
 {
+    assert((set->n == 0) == (set->entries_bytes == 0));
     MDB_val row = {.mv_size = set->entries_bytes + CHECK_BYTES};
     int rc = mdb_put(txn, meta, &key, &row, MDB_RESERVE);
     if (rc == 0) {

@@ -15,6 +15,7 @@
 #include "warm/item.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 _Static_assert(WARM_RUNS_MAX < WARM_DUPLICATE_RUN, "no run has the id of a duplicate");
@@ -294,6 +295,7 @@ bool warm_duplicates_due(const struct warm *warm)
  * there is no such block, advances to the next run id. */
 static int duplicate_next_block(struct warm_write *write, struct warm_name *last_block)
 {
+    assert(last_block->bytes[0] <= WARM_RUNS_MAX);
     if (last_block->len == 0) {
         warm_name_set(last_block, TIERS_SPACE_SYSTEM, NULL, 0);
     }

@@ -6,6 +6,7 @@
 #include "warm/filter.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -27,6 +28,7 @@ static MDB_val words_of(const struct warm_filter *filter)
 int warm_filter_files_row_put(const struct warm_view *view)
 {
     struct warm_runs *runs = view->runs;
+    assert(runs->n <= WARM_RUNS_MAX);
     uint64_t numbers[WARM_RUNS_MAX] = {mdb_txn_id(view->txn)}, any = 0;
     for (size_t i = 1; i < runs->n; i++) {
         struct warm_run *run = &runs->runs[i];
@@ -110,6 +112,7 @@ void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *d
                             uint64_t transaction)
 {
     struct warm_runs *runs = warm->runs;
+    assert(atomic_load(&runs->references) == 1);
     uint64_t numbers[WARM_RUNS_MAX];
     MDB_val key = warm_val(META_FILTERS, strlen(META_FILTERS)), row;
     if (runs->n < 2 || mdb_get(txn, warm->meta, &key, &row) != 0 ||

@@ -21,6 +21,7 @@
 #include "warm/pages.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define XXH_INLINE_ALL
@@ -145,6 +146,7 @@ struct copies {
 static int path_check(struct warm_pages *pages, const struct tree *tree, struct copies copies,
                       MDB_val key, bool is_below, struct descent *at)
 {
+    assert(copies.bytes != NULL && copies.n > 0);
     *at = (struct descent){.key = key, .is_below = is_below, .page = tree->root};
     for (unsigned level = 1; level <= tree->depth; level++) {
         unsigned char *page = copies.bytes + at->page % copies.n * pages->meta.page_bytes;
@@ -308,6 +310,7 @@ static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
 int warm_gap_find(struct warm_view *view, const MDB_val *from, bool strictly_after,
                   struct warm_gap *gap)
 {
+    assert(view->is_fresh[WARM_TREE_BLOCKS]);
     MDB_cursor *cursor = view->cursors[WARM_TREE_BLOCKS];
     const MDB_val bound = warm_short_bound(from);
     strictly_after |= bound.mv_size < from->mv_size;

@@ -16,6 +16,7 @@
 #include "warm/layout.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -137,6 +138,7 @@ static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint6
             at += n > 0 ? n : 1;
         }
     }
+    assert(at <= STEP_PAGES);
     *next_page += at;
     return cause == EOPNOTSUPP ? TIERS_NOT_FOUND : warm_error(cause);
 }

@@ -18,6 +18,7 @@
 /* Builds the key of the row in `node` for the piece of `key` that starts at offset `at`. */
 static void row_make(uint64_t node, const MDB_val *key, size_t at, struct warm_long_row *ret_row)
 {
+    assert(at <= key->mv_size && at % WARM_LONG_PIECE_BYTES == 0);
     const bool is_link = key->mv_size - at > WARM_LONG_PIECE_BYTES;
     const size_t n = is_link ? WARM_LONG_PIECE_BYTES : key->mv_size - at;
     assert(key->mv_size <= WARM_NAME_BYTES_MAX);
@@ -97,6 +98,7 @@ static int path_find(const struct warm_long_keys *keys, const MDB_val *key, stru
     int rc = 0;
     warm_long_row_first(keys->space, key, row);
     while (rc == 0 && warm_long_is_link(row->len)) {
+        assert(row + 1 < ret_path->rows + WARM_LONG_DEPTH_MAX);
         row[1] = row[0];
         rc = warm_long_row_next(keys, key, &row[1]);
         row += rc == 0;
@@ -241,6 +243,7 @@ bool warm_long_any(MDB_txn *txn, MDB_dbi tree)
 static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
                     struct warm_long_row *row)
 {
+    assert(warm_long_is_link(row->len));
     MDB_val row_key = warm_val(row->bytes, row->len);
     uint64_t node = warm_long_node(&row_key), last = 0;
     int rc = node_last(keys->txn, keys->tree, &last);

@@ -25,6 +25,7 @@
 #include "warm/private.h"
 #include "warm/source.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* A run is merged once the newer ones are this many times its size. So an entry is written once more each
@@ -42,6 +43,7 @@
 /* Merges a range and commits. Ends the transaction after a failure too. */
 static int range_step(struct warm_write *write, struct warm_range *range)
 {
+    assert(range->end <= write->view.runs->n);
     write->cause = range->target == 0 ? WARM_CAUSE_MAJOR_MERGE : WARM_CAUSE_MINOR_MERGE;
     const int error = warm_merge_range(write, range);
     if (error) {
@@ -127,9 +129,11 @@ bool warm_minor_due(const struct warm *warm, size_t runs_max)
  * filter that is large enough for all their keys. */
 static int group_begin(struct warm_runs *runs, size_t first)
 {
+    assert(first > 0 && first + GROUP_MIN <= runs->n);
     struct warm_run target = {.id = warm_runs_id_free(runs), .is_filtered = true};
     uint64_t entries = 0;
     for (size_t i = first; i < runs->n; i++) {
+        assert(runs->runs[i].into == 0);
         runs->runs[i].into = target.id;
         entries += runs->runs[i].entries;
     }
@@ -163,6 +167,8 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
     while (runs->runs[range.target].into != 0) {
         range.target--;
     }
+    assert(range.target > 0);
+    assert(runs->runs[range.target].id == runs->runs[range.end - 1].into);
     /* Always start at the lowest key: earlier steps have removed the keys that they merged. */
     warm_name_set(&progress, TIERS_SPACE_USER, NULL, 0);
     return range_step(write, &range);
@@ -303,6 +309,7 @@ bool warm_filters_due(const struct warm *warm)
 static int filter_fill(struct warm_view *view, const struct warm_run *run,
                        struct warm_name *progress, uint64_t *bytes)
 {
+    assert(run->filter != NULL && !run->is_filtered);
     struct warm_source source;
     if (progress->bytes[0] != run->id) {
         warm_name_set(progress, TIERS_SPACE_USER, NULL, 0);

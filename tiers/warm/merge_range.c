@@ -29,6 +29,7 @@
 #include "warm/source.h"
 #include "warm/spill.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* After copying this many of the target's blocks unchanged, the merge jumps to the block of the
@@ -61,6 +62,8 @@ struct merge {
 /* Moves source `i` as warm_source_enter does, and deletes the entered block from the tree. */
 static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool strictly_after)
 {
+    assert(i < merge->n);
+    assert(i == ROWS || merge->sources[i].copy != NULL);
     struct warm_source *source = &merge->sources[i];
     const int error = warm_source_enter(source, &merge->write->view, key, strictly_after);
     if (error && i != ROWS) {
@@ -117,6 +120,7 @@ static int entries_keep(struct merge *merge, size_t i, const MDB_val *below)
 /* Appends an entry to run `i` as a block of its own. */
 static int fence_append(struct merge *merge, size_t i, const struct warm_entry *entry)
 {
+    assert(i >= TARGET && i < merge->n);
     struct warm_appender *appender = &merge->sides[i].appender;
     int error = warm_append_end(merge->write, appender);
     if (error) {
@@ -180,6 +184,7 @@ static int source_advance(struct merge *merge, size_t i)
 /* Appends a row of an earlier format to the target. A large item goes into the tree "values". */
 static int row_take(struct merge *merge, struct warm_entry entry)
 {
+    assert(entry.is_row);
     const MDB_val key = warm_key_plain(&entry.key), stored = entry.item;
     unsigned char room[WARM_VALUE_KEY_BYTES];
     struct warm_item item;
@@ -356,6 +361,7 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
         if (error) {
             return error;
         }
+        assert(merge->sources[i].is_done);
         error = warm_append_end(merge->write, &merge->sides[i].appender);
         if (error) {
             return error;
@@ -366,6 +372,8 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
 
 int warm_merge_range(struct warm_write *write, struct warm_range *range)
 {
+    assert(range->target < range->end && range->end <= WARM_RUNS_MAX);
+    assert(write->view.checked_pages == NULL);
     struct merge merge = {
         .write = write, .n = TARGET + range->end - range->target, .is_major = range->target == 0};
     write->view.warm->unreadable_run = 0;

@@ -2,6 +2,7 @@
  * warm/page_cache.h. */
 #include "warm/page_cache.h"
 
+#include <assert.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 
 uint64_t page_cache_parts(const void *start, size_t part_bytes, unsigned n)
 {
+    assert(n <= 64);
     unsigned char states[PAGES_MAX];
     const unsigned shift = (unsigned)__builtin_ctz((unsigned)getpagesize());
     const size_t head = (uintptr_t)start & ((1u << shift) - 1), bytes = head + n * part_bytes;

@@ -22,6 +22,7 @@
 #include "warm/private.h"
 #include "warm/spill.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* The overhead of a row in the tree "values": its key, its length field and LMDB's headers. */
@@ -200,6 +201,7 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
 static int row_change(struct warm_write *write, const MDB_val *key, const struct old *old,
                       const struct warm_item *item)
 {
+    assert(write->view.runs->n == 0);
     const enum warm_tree tree = (enum warm_tree)warm_key_space(key);
     const MDB_val plain = warm_key_plain(key);
     write->view.runs->totals.rows = write->view.runs->totals.keys;
@@ -417,6 +419,8 @@ int warm_run_end(struct warm_write *write)
     if (error || run->entries == 0) {
         return error;
     }
+    assert(run->filter == NULL);
+    assert(run->entries <= write->hashes_max);
     if ((run->filter = warm_filter_new(run->entries)) == NULL) {
         return TIERS_NO_MEMORY;
     }

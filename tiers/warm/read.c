@@ -83,6 +83,7 @@ int warm_read_begin(struct warm_read *read)
 {
     struct warm_view *view = &read->view;
     assert(!read->begun);
+    assert(view->batch == NULL);
     /* Retry if a commit replaces the list of runs in between. The limit ends the loop if another
      * program changes the file. */
     for (unsigned tries = 0; tries < BEGIN_TRIES_MAX; tries++) {
@@ -224,6 +225,7 @@ static void pages_cache(const struct warm_read *read, void *const pages[], size_
 
 bool warm_pages_fetch(struct warm_read *read, void *const pages[], size_t n, size_t n_cached)
 {
+    assert(n_cached <= n);
     const bool begins = !read->begun;
     pages_cache(read, pages, n_cached);
     if (n == n_cached || (begins && warm_read_begin(read) != 0)) {

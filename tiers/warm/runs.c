@@ -23,6 +23,8 @@ struct warm_runs *warm_runs_copy(const struct warm_runs *runs)
     atomic_init(&copy->references, 1);
     warm_name_set(&copy->progress.next, TIERS_SPACE_USER, NULL, 0);
     if (runs != NULL) {
+        assert(runs->n <= WARM_RUNS_MAX);
+        assert(atomic_load(&runs->references) > 0);
         copy->progress = runs->progress;
         copy->transaction = runs->transaction;
         copy->has_kept = runs->has_kept;
@@ -63,6 +65,9 @@ uint8_t warm_runs_id_free(const struct warm_runs *runs)
 void warm_runs_insert(struct warm_runs *runs, size_t at, const struct warm_run *run)
 {
     assert(runs->n < WARM_RUNS_MAX && at <= runs->n);
+    assert(run->id <= WARM_RUNS_MAX && (ids_used(runs) >> run->id & 1) == 0);
+    assert((run->id == 0) == (at == 0));
+    assert((run->id == 0) == (run->filter == NULL));
     memmove(&runs->runs[at + 1], &runs->runs[at], (runs->n++ - at) * sizeof(*run));
     runs->runs[at] = *run;
     if (run->filter != NULL) {
@@ -111,6 +116,7 @@ uint64_t warm_runs_select(const struct warm_runs *runs, const MDB_val *key)
 
 int warm_runs_load(struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta)
 {
+    assert(runs->n == 0);
     MDB_val key = warm_val(WARM_META_RUNS, strlen(WARM_META_RUNS));
     MDB_val row = {0};
     uint64_t numbers[NUMBERS_MAX];
@@ -140,6 +146,8 @@ int warm_runs_load(struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta)
 
 int warm_runs_put(const struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta)
 {
+    assert(runs->n <= WARM_RUNS_MAX);
+    assert(runs->n == 0 || runs->runs[0].id == 0);
     uint64_t numbers[NUMBERS_MAX];
     size_t n = TOTALS;
     memcpy(numbers, &runs->totals, sizeof(runs->totals));

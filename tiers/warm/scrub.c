@@ -158,6 +158,7 @@ int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub)
 void warm_scrub_close(struct warm_scrub *scrub)
 {
     if (scrub != NULL) {
+        assert(scrub->wipes || scrub->warm->scrub == scrub);
         scrub->warm->scrub = scrub->wipes ? scrub->warm->scrub : NULL;
         (void)close(scrub->pages.fd);
         warm_decoder_free(&scrub->decoder);
@@ -216,6 +217,7 @@ bool warm_scrub_passed(const struct warm_scrub *scrub, const struct warm_view *v
 
 void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t sum)
 {
+    assert(!scrub->wipes);
     scrub->sum += sum;
 }
 
@@ -616,6 +618,7 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
  * zeroes its unused bytes. */
 static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
 {
+    assert(level < scrub->depth);
     struct level *at = &scrub->levels[level];
     bool branch = level + 1 < scrub->depth;
     at->at = 0;
@@ -775,6 +778,7 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
  * that rows are lost. */
 static int scrub_pass_end(struct warm_scrub *scrub)
 {
+    assert(scrub->tree == N_TREES && scrub->last_checked_len == 0);
     uint64_t sum = scrub->sum;
     scrub->tree = 0;
     scrub->hidden_keys.last_sound.len = 0;
@@ -792,6 +796,7 @@ static int scrub_pass_end(struct warm_scrub *scrub)
 
 int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_piece *ret_piece)
 {
+    assert(scrub->tree < N_TREES);
     scrub->piece = (struct warm_scrub_piece){0};
     scrub->pages.bytes_read = 0;
     scrub->decoded_bytes = 0;

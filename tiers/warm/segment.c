@@ -9,6 +9,7 @@
 
 #include "base/damage_site.h"
 
+#include <assert.h>
 #include <string.h>
 
 static int segment_row_get(struct warm_write *write, uint64_t id, struct warm_segment_row *ret_row)
@@ -63,6 +64,7 @@ static bool change_is_none(const struct warm_segment_change *change)
 
 int warm_segment_changes_put(struct warm_write *write)
 {
+    assert(write->n_changes <= WARM_SEGMENT_CHANGES_MAX);
     int error = 0;
     while (write->n_changes > 0 && error == 0) {
         const struct warm_segment_change *change = &write->changes[--write->n_changes];

@@ -21,6 +21,8 @@
 #include "warm/page_cache.h"
 #include "warm/private.h"
 
+#include <assert.h>
+
 #define FETCH_AFTER_BLOCKS 3
 #define FETCHED_MAX        128
 
@@ -67,6 +69,7 @@ static void blocks_fetch(struct warm_source *source, struct warm_view *view)
  * TIERS_NOT_FOUND at the end of the run. */
 static int block_enter(struct warm_source *source, struct warm_view *view, bool strictly_after)
 {
+    assert(source->name.bytes[0] != WARM_SOURCE_ROWS);
     const MDB_val from = warm_val(source->name.bytes, source->name.len);
     const MDB_val key = warm_name_key(&source->name);
     MDB_val data;

@@ -16,6 +16,7 @@
 #include "warm/private.h"
 #include "warm/purge.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define STEP_BYTES (2u << 20)
@@ -159,6 +160,7 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
 /* Sweeps about STEP_BYTES of items. Ends the pass after the last key. */
 static int pass_continue(struct warm_write *write)
 {
+    assert(write->sweep_state.passes > 0);
     struct warm_sweep_state *sweep_state = &write->sweep_state;
     struct sweep sweep = {.write = write};
     int error = warm_read_open(write->view.warm, &sweep.read);

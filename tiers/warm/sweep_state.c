@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "warm/row.h"
 
+#include <assert.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -79,6 +80,7 @@ void warm_sweep_state_load(struct warm_sweep_state *sweep_state, MDB_txn *txn, M
 
 int warm_sweep_state_put(const struct warm_sweep_state *sweep_state, MDB_txn *txn, MDB_dbi meta)
 {
+    assert(sweep_state->last_key_len <= sizeof(sweep_state->last_key));
     const uint64_t numbers[NUMBERS] = {[TRANSACTION] = mdb_txn_id(txn),
                                        [VALUE] = sweep_state->sums.value_bytes,
                                        [STORED] = sweep_state->sums.stored_bytes,

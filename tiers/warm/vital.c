@@ -23,6 +23,7 @@
 #include "warm/pages.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -285,6 +286,7 @@ static bool list_begin(struct vital *vital, const struct warm *warm)
 
 static bool slot_write(struct vital *vital, size_t i, struct slot slot)
 {
+    assert(i <= vital->list.n && i < SLOTS_MAX);
     struct list *list = &vital->list;
     slot.check = XXH3_64bits(vital->page, list->page_bytes);
     list->slots[i] = slot;
@@ -297,6 +299,7 @@ static bool slot_write(struct vital *vital, size_t i, struct slot slot)
  * longer used, because its page may hold a purged key. */
 static bool slots_write(struct vital *vital, bool checks)
 {
+    assert(vital->n_wanted <= SLOTS_MAX);
     struct list *list = &vital->list;
     bool is_taken[SLOTS_MAX + 1] = {0}, is_there[SLOTS_MAX] = {0}, is_written = true;
     for (size_t k = 0; k < vital->n_wanted; k++) {

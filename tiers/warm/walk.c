@@ -14,6 +14,7 @@
 #include "warm/merge.h"
 #include "warm/private.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* A walk that skips this many deleted keys in a row requests a merge of their range. */
@@ -35,6 +36,7 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
         atomic_fetch_add_explicit(&view->warm->lists, 1, memory_order_relaxed);
     }
     walk->n = n_rows + runs->n;
+    assert(walk->n <= 1 + WARM_RUNS_MAX);
     if (walk->n > walk->n_max) {
         free(walk->sources);
         walk->sources = malloc(walk->n * sizeof(*walk->sources));

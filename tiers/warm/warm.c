@@ -951,6 +951,7 @@ bool warm_checked(const struct warm *warm)
 
 void warm_close(struct warm *warm)
 {
+    assert(warm->runs_coming == NULL);
     if (warm->env != NULL) {
         mdb_env_close(warm->env);
     }

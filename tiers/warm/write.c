@@ -21,6 +21,7 @@
 #include "warm/spill.h"
 #include "warm/vital.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -273,11 +274,15 @@ int warm_write_commit(struct warm_write *write)
         warm_write_abort(write);
         return error;
     }
+    assert(write->n_changes == 0);
+    assert(write->appender.builder.directory_bytes == 0);
+    assert(runs != warm->runs && atomic_load(&runs->references) == 1);
     /* Offer the new list of runs first, because a reader may see the commit before mdb_txn_commit
      * returns. */
     runs->has_kept = write->kept.n_cold > 0;
     runs->transaction = mdb_txn_id(write->view.txn);
     pthread_mutex_lock(&warm->mutex);
+    assert(warm->runs_coming == NULL);
     warm->runs_coming = runs;
     pthread_mutex_unlock(&warm->mutex);
     warm_spill_end(write);

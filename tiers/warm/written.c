@@ -11,6 +11,8 @@
 #include "warm/layout.h"
 #include "warm/private.h"
 
+#include <assert.h>
+
 #define FREE_TREE 0
 
 void warm_write_cause_set(struct warm_write *write, enum warm_cause cause)
@@ -41,6 +43,7 @@ static uint64_t freed_pages(const struct warm *warm)
 
 void warm_written_count(const struct warm_write *write, uint64_t used_bytes)
 {
+    assert(write->cause < WARM_CAUSES);
     struct warm *warm = write->view.warm;
     const uint64_t page = warm->page_bytes;
     const uint64_t after = write->usage.used_bytes / page + freed_pages(warm);
