@@ -1,7 +1,8 @@
 /* Moves LMDB's cursors over pages that may be damaged. Any thread.
  *
- * LMDB returns an error if a search ends at a page of the wrong kind. But if it steps there from a neighbour, an
- * assertion fails, and would end the process. One zeroed sector is enough for that. */
+ * LMDB returns an error if a search ends at a page of the wrong kind. But if it steps there from a
+ * neighbour, an assertion fails, and would end the process. One zeroed sector is enough for that.
+ */
 #ifndef TIERS_WARM_CURSOR_H
 #define TIERS_WARM_CURSOR_H
 

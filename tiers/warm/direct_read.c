@@ -1,4 +1,5 @@
-/* Reads pages of blocks with O_DIRECT and Linux AIO, bypassing the page cache. See warm/direct_read.h.
+/* Reads pages of blocks with O_DIRECT and Linux AIO, bypassing the page cache. See
+ * warm/direct_read.h.
  *
  * If the file exceeds memory, each page that enters the page cache must be allocated and mapped,
  * and another page unmapped and reclaimed. That costs more than the read itself. AIO also hands

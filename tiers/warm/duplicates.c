@@ -291,8 +291,8 @@ bool warm_duplicates_due(const struct warm *warm)
            warm_is_alone(warm);
 }
 
-/* Advances `last_block` to the next block of its run that needs a duplicate, and adds that duplicate. If
- * there is no such block, advances to the next run id. */
+/* Advances `last_block` to the next block of its run that needs a duplicate, and adds that
+ * duplicate. If there is no such block, advances to the next run id. */
 static int duplicate_next_block(struct warm_write *write, struct warm_name *last_block)
 {
     assert(last_block->bytes[0] <= WARM_RUNS_MAX);

@@ -2,7 +2,7 @@
  * peer has a copy of the state to rebuild it from.
  *
  *   row                                   its duplicate
- *   a block with system keys              the same block, with WARM_DUPLICATE_RUN added to its run id
+ *   a block with system keys              the same block, under its run id + WARM_DUPLICATE_RUN
  *   a run's first block of kept versions  likewise. Only this block shows where system keys end
  *   a system key's row in "values"        the same row, with the highest bit of its key set
  *   the dictionaries                      see warm/dictionaries.h

@@ -23,8 +23,8 @@ struct warm_finger {
     struct warm_name name;
 };
 
-/* Finds the first block of a run whose name is at least *name, or above *name if `strictly_after` is set.
- * Sets *name to the block's name. Does not read the block. */
+/* Finds the first block of a run whose name is at least *name, or above *name if `strictly_after`
+ * is set. Sets *name to the block's name. Does not read the block. */
 int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name, MDB_val *ret_data);
 /* Finds the key of `name` in the given block. Sets *ret_is_in_gap if the key lies outside the
  * block's range. The block then does not prove that its run lacks the key (warm/gaps.h). */

@@ -254,8 +254,8 @@ bool warm_gap_name_is_sound(const MDB_val *name, const MDB_val *data)
            data->mv_size <= WARM_WIDE_BYTES_MAX && !warm_block_is_misnamed(data);
 }
 
-/* Checks that the name of a row is undamaged. Sets *needs_page_check if the block fails its checksum: the
- * caller must then check the pages too. */
+/* Checks that the name of a row is undamaged. Sets *needs_page_check if the block fails its
+ * checksum: the caller must then check the pages too. */
 static int name_check(struct warm_view *view, const struct warm_gap_row *row,
                       bool *needs_page_check)
 {

@@ -1,8 +1,9 @@
 /* Proves that the tree "blocks" has no row between two neighbours. One thread.
  *
- * A block's check vouches for the keys from its first to its last, and for no others. LMDB has no checksums: if
- * damage in its pages hides a block, a search ends in what looks like a *gap* between two blocks. The key would
- * seem absent, or an older run would answer. So whoever relies on a gap has it checked:
+ * A block's check vouches for the keys from its first to its last, and for no others. LMDB has no
+ * checksums: if damage in its pages hides a block, a search ends in what looks like a *gap* between
+ * two blocks. The key would seem absent, or an older run would answer. So whoever relies on a gap
+ * has it checked:
  *
  * - The rows around it must be in order, and the names of both neighbours must fit their blocks.
  * - If they do not share a leaf, the pages from the root down to both must be well formed and in order.

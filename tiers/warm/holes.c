@@ -111,8 +111,8 @@ static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
     return cause;
 }
 
-/* Punches holes for the marked pages, and advances *next_page. If the file system has no holes, writes
- * zeros with `wipes`, and else returns TIERS_NOT_FOUND. */
+/* Punches holes for the marked pages, and advances *next_page. If the file system has no holes,
+ * writes zeros with `wipes`, and else returns TIERS_NOT_FOUND. */
 static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *next_page)
 {
     mdb_filehandle_t fd;

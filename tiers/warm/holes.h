@@ -1,11 +1,12 @@
-/* Gives free pages back to the file system. LMDB's file never gets shorter, so this punches holes into it.
- * Mover thread, between two write transactions. */
+/* Gives free pages back to the file system. LMDB's file never gets shorter, so this punches holes
+ * into it. Mover thread, between two write transactions. */
 #ifndef TIERS_WARM_HOLES_H
 #define TIERS_WARM_HOLES_H
 
 #include "warm/warm.h"
 
-/* Whether a snapshot, such as that of a checkpoint, has kept LMDB from using pages again for several commits. */
+/* Whether a snapshot, such as that of a checkpoint, has kept LMDB from using pages again for
+ * several commits. */
 bool warm_is_pinned(struct warm *warm);
 
 /* Commits an empty transaction, because LMDB reuses the pages that a commit has freed only after
@@ -19,8 +20,8 @@ uint64_t warm_transaction(const struct warm *warm);
  * still the last one. The errors are those of warm_write_commit. */
 int warm_transaction_leave(struct warm *warm, uint64_t transaction);
 
-/* Punches holes into the next part of the file. *next_page is the page to start at, 0 at first, and is
- * advanced. Returns 0 if more remains, and TIERS_NOT_FOUND at the end of the file or if the file
+/* Punches holes into the next part of the file. *next_page is the page to start at, 0 at first, and
+ * is advanced. Returns 0 if more remains, and TIERS_NOT_FOUND at the end of the file or if the file
  * system has no holes. Fails with TIERS_NO_MEMORY, TIERS_NO_SPACE, TIERS_CORRUPT or TIERS_IO. */
 int warm_holes_step(struct warm *warm, uint64_t *next_page);
 /* Works like warm_holes_step, but writes zeros if the file system has no holes, and syncs the file

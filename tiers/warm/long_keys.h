@@ -87,8 +87,8 @@ int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
 
 /* Gets the encoded item of a key. */
 int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *ret_item);
-/* Finds the first long key that is at least `from`, or above `from` if `strictly_after` is set. `from` may
- * be short or empty. */
+/* Finds the first long key that is at least `from`, or above `from` if `strictly_after` is set.
+ * `from` may be short or empty. */
 int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool strictly_after,
                    MDB_val *ret_key, MDB_val *ret_item);
 /* Whether the tree has long keys, of any space. */

@@ -28,8 +28,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* A run is merged once the newer ones are this many times its size. So an entry is written once more each
- * time that the size of its run grows fourfold. */
+/* A run is merged once the newer ones are this many times its size. So an entry is written once
+ * more each time that the size of its run grows fourfold. */
 #define NEWER_FACTOR 3
 #define GROUP_MIN    (NEWER_FACTOR + 1)
 /* The least weight that a run counts for. Merging smaller runs costs no more than the commit
@@ -304,8 +304,8 @@ bool warm_filters_due(const struct warm *warm)
     return unfiltered_find(warm->runs) >= first_unfrozen(warm);
 }
 
-/* Adds the run's keys after `progress` to its filter, until *bytes is used up. Starts at the first key
- * if `progress` has another run id. Returns TIERS_NOT_FOUND once the filter is complete. */
+/* Adds the run's keys after `progress` to its filter, until *bytes is used up. Starts at the first
+ * key if `progress` has another run id. Returns TIERS_NOT_FOUND once the filter is complete. */
 static int filter_fill(struct warm_view *view, const struct warm_run *run,
                        struct warm_name *progress, uint64_t *bytes)
 {

@@ -14,8 +14,8 @@
 
 #define WARM_MERGE_BYTES (4u << 20)
 
-/* A *minor* merge joins the newest runs once there are four of about one size, and more than `runs_max` in
- * all. */
+/* A *minor* merge joins the newest runs once there are four of about one size, and more than
+ * `runs_max` in all. */
 bool warm_minor_due(const struct warm *warm, size_t runs_max);
 int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
 

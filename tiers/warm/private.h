@@ -141,8 +141,8 @@ struct warm_write {
 };
 
 /* Whether no peer has a copy of the state, so that the index keeps duplicates of important rows
- * (warm/duplicates.h). This also needs warm_wide_begin, because earlier releases would not update the
- * duplicates. */
+ * (warm/duplicates.h). This also needs warm_wide_begin, because earlier releases would not update
+ * the duplicates. */
 static inline bool warm_is_alone(const struct warm *warm)
 {
     return warm->may_overwrite && warm->may_be_wide;
@@ -163,7 +163,8 @@ int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *
 /* Opens a file for reads that bypass the page cache, if the file system supports them. Tests that
  * by a read into `page`, which must be aligned. Returns what file_open returns. */
 int warm_uncached_open(const char *path, void *page, size_t page_bytes);
-/* Locks the directory against other processes. The caller closes *ret_fd, which is set after some failures, too. */
+/* Locks the directory against other processes. The caller closes *ret_fd, which is set after some
+ * failures, too. */
 int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
                         size_t error_text_size);
 

@@ -10,8 +10,8 @@
  * 4. After the last tree, compare the running sum with the stored sum.
  *
  * A damaged value is reported through a callback, and the step goes on. A damaged block or item
- * fails the step with TIERS_CORRUPT, unless warm_scrub_tolerate was called. A damaged branch or leaf
- * page always fails it.
+ * fails the step with TIERS_CORRUPT, unless warm_scrub_tolerate was called. A damaged branch or
+ * leaf page always fails it.
  */
 #include "warm/scrub.h"
 
@@ -640,8 +640,8 @@ static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
     return 0;
 }
 
-/* Descends from the page at `level` to a leaf: with `to_last_checked` to the leaf of the last checked key,
- * otherwise to the first leaf. */
+/* Descends from the page at `level` to a leaf: with `to_last_checked` to the leaf of the last
+ * checked key, otherwise to the first leaf. */
 static int leaf_enter(struct warm_scrub *scrub, unsigned level, bool to_last_checked)
 {
     MDB_val last_checked = last_checked_get(scrub);

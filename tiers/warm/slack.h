@@ -1,8 +1,10 @@
-/* *Slack* is the part of a used page that holds no row. LMDB uses its buffers again without clearing them. So
- * the slack of any page may hold rows of any other page, however long ago they were deleted.
+/* *Slack* is the part of a used page that holds no row. LMDB uses its buffers again without
+ * clearing them. So the slack of any page may hold rows of any other page, however long ago they
+ * were deleted.
  *
- * To be rid of deleted rows: call warm_slack_begin, then make a pass of warm_scrub_open_wiper, then wipe the
- * free pages (warm/holes.h). Mover thread, between two write transactions. */
+ * To be rid of deleted rows: call warm_slack_begin, then make a pass of warm_scrub_open_wiper, then
+ * wipe the free pages (warm/holes.h). Mover thread, between two write transactions.
+ */
 #ifndef TIERS_WARM_SLACK_H
 #define TIERS_WARM_SLACK_H
 

@@ -25,9 +25,9 @@ struct warm_source {
 };
 
 void warm_source_begin(struct warm_source *source, uint8_t run);
-/* Positions the source. With `strictly_after`, moves to the first entry above `key`. Otherwise moves to the
- * start of the first block that ends at or after `key`, so the entry may be below `key`. Among
- * rows, which have no blocks, it then moves to the first row at or after `key`. */
+/* Positions the source. With `strictly_after`, moves to the first entry above `key`. Otherwise
+ * moves to the start of the first block that ends at or after `key`, so the entry may be below
+ * `key`. Among rows, which have no blocks, it then moves to the first row at or after `key`. */
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
                       bool strictly_after);
 

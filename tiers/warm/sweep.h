@@ -1,10 +1,10 @@
-/* The upkeep of compression in the warm tier: dictionaries, and the sweep. Mover thread, between two
- * write transactions, unless a comment says otherwise.
+/* The upkeep of compression in the warm tier: dictionaries, and the sweep. Mover thread, between
+ * two write transactions, unless a comment says otherwise.
  *
- * A pass of the sweep goes through the user keys, and compresses the values that were written without
- * compression or without the newest dictionary. One pass is due when compression begins, and one after
- * each new dictionary. A pass also counts the values of an index that has no sums (warm/sweep_state.h).
- * It continues after a restart.
+ * A pass of the sweep goes through the user keys, and compresses the values that were written
+ * without compression or without the newest dictionary. One pass is due when compression begins,
+ * and one after each new dictionary. A pass also counts the values of an index that has no sums
+ * (warm/sweep_state.h). It continues after a restart.
  */
 #ifndef TIERS_WARM_SWEEP_H
 #define TIERS_WARM_SWEEP_H

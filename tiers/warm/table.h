@@ -43,8 +43,8 @@ struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum wa
 
 int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
                    MDB_val *ret_data);
-/* Finds the first row at or after *key, or strictly after it if `strictly_after` is set. *key may be empty,
- * and is replaced by the row's key. */
+/* Finds the first row at or after *key, or strictly after it if `strictly_after` is set. *key may
+ * be empty, and is replaced by the row's key. */
 int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool strictly_after, MDB_val *key,
                     MDB_val *ret_data);
 /* Moves to the row after the one that the last call has found. Leaves out long keys. */

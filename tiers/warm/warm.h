@@ -1,13 +1,13 @@
 /* The warm tier: one LMDB environment that indexes every key of the store.
  *
- * Each key has an item. The items lie in sorted runs (warm/runs.h), in the trees "blocks" and "values".
- * "segments" has the byte counts of cold segments, and "meta" the format, position, next segment id,
- * dictionaries, sums and the list of runs. Earlier formats have a row for each item, in the trees "user" and
- * "system". They are kept until warm_runs_begin.
+ * Each key has an item. The items lie in sorted runs (warm/runs.h), in the trees "blocks" and
+ * "values". "segments" has the byte counts of cold segments, and "meta" the format, position, next
+ * segment id, dictionaries, sums and the list of runs. Earlier formats have a row for each item, in
+ * the trees "user" and "system". They are kept until warm_runs_begin.
  *
- * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record that
- * the item points to. One transaction changes everything that belongs together: items, live bytes of
- * segments, position.
+ * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record
+ * that the item points to. One transaction changes everything that belongs together: items, live
+ * bytes of segments, position.
  *
  * There is one write transaction at a time, always on the mover thread. Readers never block, and do
  * not block the writer. A commit is durable: LMDB calls fsync.
@@ -124,8 +124,8 @@ void warm_close(struct warm *warm);
  * True if the file was too large to check. */
 bool warm_adds_up(const struct warm *warm);
 /* Sets whether a user key may be changed although its old item is unreadable, as on a node without
- * peers. The index then also keeps duplicates of important rows (warm/duplicates.h). Any thread may call
- * it. */
+ * peers. The index then also keeps duplicates of important rows (warm/duplicates.h). Any thread may
+ * call it. */
 void warm_overwrite_allow(struct warm *warm, bool is_allowed);
 /* Decides whether a change may go on after the look-up of its old item has failed with `error`. If
  * so, marks the index as inexact. Any thread may call it. */
