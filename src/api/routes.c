@@ -1,4 +1,5 @@
-/* See routes.h. */
+/* The route table of the native HTTP API, and the choice between the native, Consul and etcd APIs
+ * by the path of a request. */
 #include "api/routes.h"
 
 #include "api/access/access.h"
@@ -36,7 +37,7 @@
 
 #include <string.h>
 
-/* ---- The parameters of writes ---- */
+/* ---- Query parameters of writes ---- */
 
 #define MEMBER(name) offsetof(struct write_query, name)
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -46,7 +47,7 @@
     }
 
 /* clang-format off */
-/* Release 0.1 took these with every write. */
+/* Release 0.1 accepted these parameters with every write. */
 #define USUAL                                                                                     \
     {"level",     PARAMETER_LEVEL,    MEMBER(idle.level),        0, 0, NULL},                     \
     {"max_stale", PARAMETER_DURATION, MEMBER(idle.stale_ms_max), 0, UINT64_MAX, NULL},            \
@@ -60,7 +61,8 @@
 
 static const struct parameter
     put_list[] = {
-        {"flags", PARAMETER_NUMBER,   MEMBER(flags),  0, UINT64_MAX, NULL}, /* CHANGE_GIVEN_FLAGS */
+        /* "flags" must be first: CHANGE_GIVEN_FLAGS is the bit of the first parameter. */
+        {"flags", PARAMETER_NUMBER,   MEMBER(flags),  0, UINT64_MAX, NULL},
         {"ttl",   PARAMETER_DURATION, MEMBER(ttl_ms), 1, UINT64_C(1) << 42, "a duration from 1ms on, such as 30s or 1h"},
         {"keep",  PARAMETER_FLAG,     MEMBER(keep),   0, 0, NULL},
         {"from",  PARAMETER_NUMBER,   MEMBER(from),   1, UINT64_MAX - 1, "a revision"},
@@ -91,7 +93,7 @@ static const struct parameter_list
 #define TXN_RIGHTS (RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK)
 #define OF_KEY     (HEADER_ETAGS | HEADER_ORIGIN)
 
-/* The most frequent requests come first. */
+/* The table is searched in order, so the most frequent requests come first. */
 static const struct route rows[] = {
     {ROUTE_BELOW("/key/"),                 .methods = READS,    .rights = RIGHT_READ,    .rest_handler = key_get_endpoint, .headers = HEADER_ETAGS},
     {ROUTE_BELOW("/key/"),                 .methods = "PUT",    .rights = RIGHT_WRITE,   .write = key_put_endpoint, .parameters = &of_put, .headers = OF_KEY},
@@ -173,6 +175,7 @@ static const struct route rows[] = {
 };
 /* clang-format on */
 
+/* Responds with 405, and lists the methods that the path supports in the Allow header. */
 static void method_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
 {
     static const char *const methods[] = {"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE"};
@@ -194,7 +197,8 @@ static bool target_has(const h2o_req_t *req, const char *text)
     return h2o_strstr(req->path.base, req->path.len, text, strlen(text)) != SIZE_MAX;
 }
 
-/* A write that also has a report leaves requests with a member or a ticket to that. */
+/* Whether the request goes to the route's write handler. If the route also has a report handler
+ * (/defragment), that handler gets the requests with a `node` or `ticket` parameter. */
 static bool is_write(const h2o_req_t *req, const struct route *route)
 {
     return route->write != NULL &&
@@ -210,7 +214,8 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     } else if (route->headers != HEADER_ETAGS && !preferences_match_holds(req, 0)) {
         respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
                       OUTCOME_NONE);
-    } else if (route->report != NULL && route->handler == NULL) { /* Else only members ask it */
+    } else if (route->report != NULL && route->handler == NULL) {
+        /* If a route has a handler too, its report serves only other members. */
         report_begin(req, loop, route);
     } else {
         route_call(req, loop, route, path);
@@ -237,7 +242,7 @@ const struct route_table native_routes = {
 
 static const struct route_table *table_of(const char *path, size_t length)
 {
-    if (length > 1 && path[1] == 'k') { /* Most requests */
+    if (length > 1 && path[1] == 'k') { /* Fast path for /key, which gets most requests */
         return &native_routes;
     }
     return consul_has_path(path, length) ? &consul_routes
@@ -245,10 +250,13 @@ static const struct route_table *table_of(const char *path, size_t length)
                                          : &native_routes;
 }
 
+/* Sends the error in Consul's or etcd's format, if the request belongs to one of these APIs.
+ * Returns false if nothing was sent. */
 static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message)
 {
-    /* Only browsers get 421. The other APIs would turn it into a status of their own. */
+    /* 421 (host name not allowed) keeps the native format, because only browsers get it. The other
+     * APIs would turn it into a status of their own. */
     return status != 421 && (consul_answer_error(req, loop, status, code, message) ||
                              etcd_answer_error(req, loop, status, code, message));
 }

@@ -1,4 +1,4 @@
-/* Maps paths to endpoints. The HTTP server gets all of src/api from here. */
+/* Maps paths to endpoints. This is the HTTP server's only entry point into src/api. */
 #ifndef TIERKV_API_ROUTES_H
 #define TIERKV_API_ROUTES_H
 
@@ -8,7 +8,8 @@ struct route_table;
 extern const struct route_table native_routes;
 
 extern const struct http_api api_routes;
-/* For a node with wrong data: only the paths that tell how it is. All others get 503. */
+/* Replaces api_routes on a node whose data is known to be wrong. Only /livez, /readyz, /status and
+ * /metrics are served. All other paths get 503. */
 extern const struct http_api api_probes;
 
 #endif

@@ -1,11 +1,12 @@
-/* Users, roles and logins: /users, /roles, /auth, /login and /whoami. Any node answers by itself, since a
- * change holds everywhere once it is acknowledged. Runs on the loop's thread. */
+/* The endpoints for users, roles and logins: /users, /roles, /auth, /login and /whoami. Any node
+ * answers from its own state, because a change is in force on all nodes once it is acknowledged.
+ * Runs on the event loop's thread. */
 #ifndef TIERKV_API_ACCESS_ACCESS_H
 #define TIERKV_API_ACCESS_ACCESS_H
 
 #include "front/http/write.h"
 
-/* `path` is what follows /users/ or /roles/. */
+/* The GET endpoints. `path` is the rest of the URL path after /users/ or /roles/. */
 void users_endpoint(h2o_req_t *req, struct loop *loop);
 void user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 void roles_endpoint(h2o_req_t *req, struct loop *loop);

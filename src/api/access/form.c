@@ -1,4 +1,5 @@
-/* See form.h. No message repeats a value of the body, which may be a password. */
+/* Parses and validates the paths and JSON bodies of requests about users, roles and rules. Error
+ * messages never quote a value of the body, because it may be a password. */
 #include "api/access/form.h"
 
 #include "base/json/body_fault.h"

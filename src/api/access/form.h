@@ -1,5 +1,6 @@
-/* Reads what requests about users and roles say. A function that returns false or NULL has answered the
- * request. Results lie in the request's pool. Runs on the loop's thread. */
+/* Parses and validates the paths and JSON bodies of requests about users, roles and rules. A
+ * function that returns false or NULL has already sent an error response. Results are allocated in
+ * the request's pool. Runs on the event loop's thread. */
 #ifndef TIERKV_API_ACCESS_FORM_H
 #define TIERKV_API_ACCESS_FORM_H
 
@@ -8,7 +9,7 @@
 
 #define FORM_PARTS_MAX 3
 
-/* The parts of a path such as /NAME/roles/ROLE, decoded. */
+/* The percent-decoded segments of a path such as /NAME/roles/ROLE. */
 struct form_path {
     size_t n;
     const char *parts[FORM_PARTS_MAX];
@@ -16,19 +17,21 @@ struct form_path {
 bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
                     struct form_path *ret_path);
 
-/* For reads, which take no parameters. */
+/* Checks that the request has no query parameters, for the reads that accept none. */
 bool form_lacks_query(h2o_req_t *req, struct loop *loop);
 
-/* The body: an object with no other members than those in the list, such as "user, password". An empty
- * body is an empty object. */
+/* Parses the body as a JSON object. `members` lists the allowed fields, such as "user, password".
+ * An empty body counts as an empty object. */
 json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members);
-/* The same with another parser than json_loadb(). */
+/* form_body_by() works like form_body(), but parses with `load` instead of json_loadb(). */
 typedef json_t *form_loader(const char *text, size_t n, size_t flags, json_error_t *ret_error);
 json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, form_loader *load);
-/* The same check for an object within it, which is at `place`. */
+/* Checks that `object` is a JSON object that has only fields listed in `members`. `place` names the
+ * object in the error message. */
 bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object, const char *place,
                         const char *members);
-/* The member "password" as a new password. */
+/* Reads the field "password" of the body, and checks that its length is valid for a new password.
+ */
 bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body,
                    h2o_iovec_t *ret_password);
 /* Answers 400 "invalid_body", and returns false. */

@@ -1,4 +1,5 @@
-/* See role_json.h. */
+/* Converts roles to and from the JSON of /roles. A role has rights on the cluster ("allow") and a
+ * list of grants. A grant gives rights on one range of keys or service names. */
 #include "api/access/role_json.h"
 
 #include "base/base64.h"
@@ -24,7 +25,8 @@ json_t *role_json_write(const struct grants_role *role)
 
 /* ---- Reading ---- */
 
-/* False: the list has something else than names of `known`. */
+/* Converts a JSON array of right names into a bit mask. A NULL list gives 0. Returns false if
+ * `list` is not an array, or has an element that names no right in the mask `known`. */
 static bool rights_read(const json_t *list, unsigned known, unsigned *ret_rights)
 {
     *ret_rights = 0;
@@ -43,8 +45,9 @@ static bool rights_read(const json_t *list, unsigned known, unsigned *ret_rights
     return list == NULL || json_is_array(list);
 }
 
-/* A copy of the member or its twin in base64, with a NUL behind it. No base: it has neither. False: it is
- * not valid. */
+/* Copies the string field `member`, or decodes the field `member` + "_base64", into the pool, and
+ * appends a NUL. ret_bytes->base is NULL if the object has neither field. Returns false if it has
+ * both, or if the value is invalid or too long. */
 static bool bytes_read(h2o_mem_pool_t *pool, const json_t *object, const char *member,
                        size_t bytes_max, h2o_iovec_t *ret_bytes)
 {
@@ -68,7 +71,8 @@ static bool bytes_read(h2o_mem_pool_t *pool, const json_t *object, const char *m
     return bytes.len <= bytes_max;
 }
 
-/* Returns what is wrong; NULL: nothing. */
+/* Reads the range of keys or service names that a grant covers. Returns an error text, or NULL on
+ * success. */
 static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct grant *grant)
 {
     h2o_iovec_t from = {0}, to;
@@ -92,7 +96,7 @@ static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct
         return "needs one of prefix, key, from (with or without to), service and service_prefix";
     }
     if (grant_forms[chosen].space == GRANT_SERVICES) {
-        h2o_strtolower(from.base, from.len); /* Their names are equal whatever the case */
+        h2o_strtolower(from.base, from.len); /* Service names are case-insensitive */
     }
     if (extent == GRANT_ONE) {
         to = h2o_iovec_init(from.base, from.len + 1);
@@ -132,7 +136,8 @@ static bool grant_read(h2o_req_t *req, struct loop *loop, const json_t *object, 
     return true;
 }
 
-/* Of two grants with one range the later one counts. So it gets the rights of the others. */
+/* Adds to grants[last] the rights of all earlier grants with the same range. They would be lost
+ * otherwise, because a later grant replaces an earlier one with the same range. */
 static void rights_join(struct grant *grants, size_t last)
 {
     struct grant *grant = &grants[last];

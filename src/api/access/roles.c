@@ -1,11 +1,11 @@
-/* /roles and /auth: see access.h. */
+/* The endpoints /roles, which manages roles, and /auth, which turns authentication on and off. */
 #include "api/access/access.h"
 #include "api/access/role_json.h"
 #include "api/access/submit.h"
 
 #include <string.h>
 
-/* The role root is there, whether it was added or not. */
+/* Returns the JSON of the built-in role root, which exists even if nobody has added it. */
 static json_t *root_write(void)
 {
     return json_pack("{ss s[s] s[]}", "name", GRANTS_ROOT, "allow", right_name(RIGHT_ADMIN),

@@ -1,4 +1,4 @@
-/* See rule_body.h. A field that is null counts as absent. */
+/* Parses and validates the JSON body of PUT /rules/NAME. A field that is null counts as absent. */
 #include "api/access/rule_body.h"
 
 #include "api/access/form.h"
@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The last three are there so that a client can send back what it has read. */
+/* The fields that the body may have. name, version and usage are accepted so that a client can send
+ * back the response of a GET. */
 #define FIELDS                                                                                     \
     "prefix, suffix, format, schema, bytes, keys, write_bytes_per_second, secret, name, version, " \
     "usage"
@@ -48,7 +49,8 @@ static bool text_read(const struct body *body, const char *name, size_t bytes_ma
     return true;
 }
 
-/* 0 is refused: it could mean "nothing" as well as "no limit". */
+/* Reads an optional limit; an absent field gives 0, which means no limit. An explicit 0 is refused,
+ * because the client could mean "allow nothing" as well as "no limit". */
 static bool limit_read(const struct body *body, const char *name, uint64_t *ret_limit)
 {
     const json_t *value = field(body, name);
@@ -60,6 +62,8 @@ static bool limit_read(const struct body *body, const char *name, uint64_t *ret_
     return true;
 }
 
+/* Stores the optional field "schema" in rule->schema as compact text. Returns false if it has sent
+ * an error response. */
 static bool schema_read(const struct body *body, struct rule *rule)
 {
     const json_t *schema = field(body, "schema");

@@ -1,4 +1,4 @@
-/* See rules.h. */
+/* The endpoints of /rules, which list, read, set and delete the rules for key prefixes. */
 #include "api/access/rules.h"
 
 #include "api/access/form.h"
@@ -63,7 +63,9 @@ static bool may_use(h2o_req_t *req, struct loop *loop, const char *prefix, size_
                           &scope);
 }
 
-/* Whether the caller may read or write a key with the rule's prefix, or a candidate that it makes secret. */
+/* Whether the caller may see the rule: it must be allowed to read or write some key with the rule's
+ * prefix. A secret rule also covers the rollout candidates under .rollout/PREFIX, so a right on
+ * those keys is enough too. */
 static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
 {
     char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
@@ -72,7 +74,8 @@ static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rul
            (rule->is_secret && may_use(req, loop, staged, FORM_STAGE_BYTES + rule->prefix_len));
 }
 
-/* Adds nothing until this node has counted the keys of this version of the rule. */
+/* Appends the field "usage", which tells how much of the rule's quota is used. Appends nothing
+ * until this node has counted the keys for this version of the rule. */
 static void usage_write(struct text *text, const struct rule *rule,
                         const struct replica_quotas *quotas)
 {
@@ -88,7 +91,8 @@ static void usage_write(struct text *text, const struct rule *rule,
     }
 }
 
-/* The schema goes in as the text that it is: all of them may have 16 MiB. */
+/* Appends the rule as a JSON object. The schema's stored text is copied without parsing, because
+ * all schemas together may have 16 MiB. */
 static void rule_write(struct text *text, const struct rule *rule,
                        const struct replica_quotas *quotas, bool with_schema)
 {
@@ -181,13 +185,14 @@ void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
 
 /* ---- Changing ---- */
 
-/* In the request's pool. */
+/* The state of a request that changes a rule. Allocated in the request's pool. */
 struct changing {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
     struct rules_change change;
     bool is_dry;
 };
 
+/* Sends the response once the cluster has applied or refused the change. */
 static void changed(struct runner *runner)
 {
     const struct changing *changing = (struct changing *)runner;
@@ -209,7 +214,8 @@ static void changed(struct runner *runner)
                       operation->lagging);
 }
 
-/* By this node's state. */
+/* Answers a dry run: checks the change against this node's copy of the rules, and changes nothing.
+ */
 static void dry_answer(h2o_req_t *req, struct loop *loop, const struct rules_change *change)
 {
     const struct rules *rules = loop_rules(loop);
@@ -237,7 +243,8 @@ static void change_submit(struct changing *changing)
     runner_run(runner);
 }
 
-/* No rule has the version 0, so that no condition holds by it. */
+/* Converts an If-Match or If-None-Match header into a rule version, where 0 means no condition. No
+ * rule has the ETag "0", so that ETag becomes a version that never matches. */
 static uint64_t condition_of(const struct write_condition *condition)
 {
     return !condition->is_given            ? 0
@@ -246,7 +253,8 @@ static uint64_t condition_of(const struct write_condition *condition)
                                            : condition->etag.revision;
 }
 
-/* NULL: the request was answered. */
+/* Allocates the state for a change, and adds the request's conditions. Returns NULL if it has sent
+ * an error response. */
 static struct changing *changing_new(const struct write_request *write,
                                      const struct rules_change *change)
 {
@@ -262,6 +270,8 @@ static struct changing *changing_new(const struct write_request *write,
     return changing;
 }
 
+/* Continues a PUT after the check of its schema. The caller's right is checked again, because the
+ * request has waited. */
 static void schema_checked(struct request *request, enum form_result result,
                            const struct form_fault *fault)
 {

@@ -1,4 +1,4 @@
-/* /login and /whoami: see access.h. */
+/* The endpoints about the caller itself: /login, /whoami and /whoami/password. */
 #include "api/access/access.h"
 #include "api/access/form.h"
 #include "api/access/submit.h"
@@ -11,7 +11,8 @@
 
 #include <inttypes.h>
 
-/* NULL: the credentials do not hold. */
+/* Responds with the session token `login`. If `login` is NULL, responds that the credentials are
+ * wrong. */
 static void login_answer(h2o_req_t *req, struct loop *loop, const char *login, uint64_t ttl_ms)
 {
     if (login == NULL) {
@@ -32,7 +33,7 @@ static void login_checked(struct request *request, const struct password_answer 
     char login[PASSWORD_LOGIN_BYTES];
     if (answer->result != LOGIN_DONE) {
         password_refuse(req, loop, answer);
-    } else { /* The password may have changed meanwhile */
+    } else { /* password_login() fails if the password has changed during the check. */
         login_answer(req, loop,
                      password_login(loop, &answer->identity, false, login) ? login : NULL,
                      loop->server->options.login_ttl_ms);
@@ -48,6 +49,8 @@ static void login_renew(h2o_req_t *req, struct loop *loop, h2o_iovec_t present)
     login_answer(req, loop, until_ms != 0 ? login : NULL, until_ms - now_ms);
 }
 
+/* POST /login. Issues a session token for a user name and password, which come in the body or by
+ * Basic authentication. A request with only a session token renews that token. */
 void login_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
@@ -88,7 +91,7 @@ static json_t *held_grants_json(const struct held_rights *held)
     return all;
 }
 
-/* NULL: the node has not joined yet. */
+/* Returns the cluster's id as a JSON string, or NULL if this node has not joined yet. */
 static json_t *cluster_id_json(const struct loop *loop)
 {
     struct replica_status status;
@@ -117,7 +120,8 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
         json_array_append_new(roles, json_string(user->roles[i]));
     }
     struct held_rights held;
-    (void)identity_rights(grants, identity, &held); /* The route has checked the identity */
+    /* The result is ignored, because the route has already checked the identity. */
+    (void)identity_rights(grants, identity, &held);
     const bool has_name = grants_name_valid(identity->name, strlen(identity->name));
     respond_object(req, loop,
                    json_pack("{ss ss so sb so so ss* so*}", "user",
@@ -130,7 +134,8 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
                    JSON_COMPACT);
 }
 
-/* A stolen token must not turn into a password. */
+/* PUT /whoami/password changes the caller's own password. The caller must have authenticated with
+ * its password, so that the thief of a token cannot set one. */
 void own_password_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;

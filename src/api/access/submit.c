@@ -1,4 +1,6 @@
-/* See submit.h. */
+/* Submits a change of users and roles to the cluster, and sends the response. Two kinds of change
+ * need a step before that: a new password is hashed, and a token that is to be removed is looked up
+ * by its id. The caller's rights are checked again after either step. */
 #include "api/access/submit.h"
 
 #include "front/http/call_error.h"
@@ -9,9 +11,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* In the request's pool. */
+/* The state of a request that changes users or roles. Allocated in the request's pool. */
 struct changing {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
     struct submission submission;
     struct grants_token token;
 };
@@ -40,6 +42,7 @@ void access_refuse(h2o_req_t *req, struct loop *loop, enum grants_refusal refusa
                   grants_refusal_text(refusal), OUTCOME_NOT_APPLIED);
 }
 
+/* Sends the response once the cluster has applied or refused the change. */
 static void changed(struct runner *runner)
 {
     const struct submission *submission = &((struct changing *)runner)->submission;
@@ -87,7 +90,8 @@ static void change_submit(struct changing *changing)
     runner_run(runner);
 }
 
-/* The request has waited. False: it was answered. */
+/* Checks the caller's rights again after the request has waited. Returns false if it has sent an
+ * error response. */
 static bool is_still_permitted(struct changing *changing)
 {
     struct runner *runner = &changing->runner;
@@ -114,8 +118,12 @@ static void hashed(struct request *request, const struct password_answer *answer
     }
 }
 
-/* This node has applied all tokens that were added before the request came. Without the token the change goes to the
- * log all the same: an earlier request with its id may have removed it. */
+/* Looks up the token to remove by its id, and submits the change. Runs once this node has applied
+ * all changes that were committed before the request arrived.
+ *
+ * The change is submitted even if the token is not found. The request may be a retry with an
+ * Idempotency-Key, whose first attempt has removed the token.
+ */
 static void token_find(struct runner *runner)
 {
     struct changing *changing = (struct changing *)runner;

@@ -1,4 +1,5 @@
-/* /users: see access.h. No answer has a hash, and a secret stands only in the answer that makes it. */
+/* The endpoints of /users, which manage users, their roles and their tokens. No response contains a
+ * hash of a password or token. A token's secret appears only in the response that creates it. */
 #include "api/access/access.h"
 #include "api/access/form.h"
 #include "api/access/submit.h"
@@ -70,8 +71,8 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, const json_t *list,
     return valid || form_refuse(req, loop, "roles must be a list of names, such as [\"app\"]");
 }
 
-/* The path goes on with the user's name, and perhaps with that of a role or a token. False: the request was
- * answered. */
+/* Initializes a submission from the path after /users/, such as NAME, NAME/roles/ROLE or
+ * NAME/tokens/ID. Returns false if it has sent an error response. */
 static bool submission_begin(const struct write_request *write, enum grants_verb verb,
                              struct submission *ret_submission)
 {
@@ -90,7 +91,7 @@ static bool submission_begin(const struct write_request *write, enum grants_verb
     return true;
 }
 
-/* For a request that says all in its path. */
+/* Submits a change that is fully described by the request's path, and needs no body. */
 static void path_submit(const struct write_request *write, enum grants_verb verb)
 {
     struct submission submission;
@@ -139,7 +140,8 @@ void user_revoke_endpoint(const struct write_request *write)
 
 /* ---- Tokens ---- */
 
-/* It must fit into a header field, and must not look like a login. */
+/* Whether a secret that the client has chosen can serve as a token. It must be valid in an HTTP
+ * header, and must not look like a session token from /login. */
 static bool secret_valid(h2o_iovec_t secret)
 {
     for (size_t i = 0; i < secret.len; i++) {

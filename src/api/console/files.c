@@ -1,4 +1,5 @@
-/* See files.h. Every browser takes gzip, so a file is decompressed only when another client first asks. */
+/* Looks up the embedded files of the web console. They are stored with gzip, which every browser
+ * accepts. A file is decompressed only when a client without gzip first asks for it. */
 #include "api/console/files.h"
 
 #include <pthread.h>

@@ -1,4 +1,5 @@
-/* See acl.h. */
+/* Consul's /v1/acl/ endpoints, of which only token/self is supported. Also sends authentication and
+ * permission errors with Consul's status codes and texts. */
 #include "api/consul/acl.h"
 
 #include "api/consul/answer.h"
@@ -9,7 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DISABLED "ACL support disabled" /* With 401. Clients compare the text */
+/* The body of a 401 response. Clients compare it with Consul's text, so it must not change. */
+#define DISABLED "ACL support disabled"
 
 void acl_other_endpoint(h2o_req_t *req, struct loop *loop)
 {
@@ -43,7 +45,8 @@ void acl_self_endpoint(h2o_req_t *req, struct loop *loop)
     } else if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"))) {
         answer_not_allowed(req, loop, "GET");
     } else if (identity->kind == IDENTITY_NONE || identity->kind == IDENTITY_WRONG) {
-        answer_text(req, loop, 403, "ACL not found"); /* Rights are not yet checked for it */
+        /* A caller without valid credentials gets this far while rights are not yet enforced. */
+        answer_text(req, loop, 403, "ACL not found");
     } else {
         const struct grants_user *user =
             identity->kind != IDENTITY_NODE ? grants_user(grants, identity->name) : NULL;
@@ -51,7 +54,8 @@ void acl_self_endpoint(h2o_req_t *req, struct loop *loop)
     }
 }
 
-/* Consul refuses with 403 only. Its clients tell the reasons apart by the beginning of the text. */
+/* Consul uses 403 both for an unknown token and for a missing right. Its clients tell the two apart
+ * by the beginning of the response's text. */
 bool acl_answer_error(h2o_req_t *req, struct loop *loop, const char *code, const char *message)
 {
     const bool is_unknown = strcmp(code, "unauthenticated") == 0;

@@ -1,4 +1,4 @@
-/* See answer.h. */
+/* Sends responses in Consul's format: plain-text errors, JSON bodies and X-Consul-* headers. */
 #include "api/consul/answer.h"
 
 #include "api/consul/query.h"
@@ -17,7 +17,7 @@ static bool is_head(const h2o_req_t *req)
     return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 }
 
-/* Consul's clients know the name as it is spelt here. */
+/* Adds a response header, and keeps the letter case of `name`, which Consul's clients expect. */
 static void field_add(h2o_req_t *req, const char *name, const char *value, size_t value_len)
 {
     h2o_iovec_t lower = h2o_strdup(&req->pool, name, SIZE_MAX);
@@ -69,7 +69,9 @@ void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
     answer_text(req, loop, 500, cause != NULL ? cause : tiers_strerror(error));
 }
 
-/* Clients of Consul follow no redirects. While an old member leads, nobody can ask it for them. */
+/* Reports "not the leader" as "no leader" instead of redirecting, because Consul's clients follow
+ * no redirects. The error occurs only while a member runs an old release, so that requests cannot
+ * be forwarded to the leader. */
 void answer_replica_error(struct request *request, int error)
 {
     respond_replica_error(request, error == REPLICA_NOT_LEADER ? REPLICA_NO_LEADER : error, true);
@@ -84,7 +86,7 @@ void answer_bool(h2o_req_t *req, struct loop *loop, bool value)
 
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)
 {
-    /* Consul's leader reports 0. */
+    /* X-Consul-LastContact is 0 on the leader, as in Consul. */
     const uint64_t age_ms =
         replica_is_leader(loop->server->options.replica) ? 0 : loop_state_age_ms(loop);
 
@@ -116,7 +118,8 @@ static void line_begin(struct text *json, size_t depth)
     }
 }
 
-/* Works on the text, since jansson cannot hold all flags. */
+/* Indents compact JSON, for ?pretty. Works on the text without parsing it, because a key's flags
+ * are unsigned 64-bit numbers, which do not all fit jansson's integers. */
 static void json_indent(struct text *json)
 {
     struct text indented = {0};

@@ -1,4 +1,5 @@
-/* See call.h. */
+/* Connects Consul's endpoints to the key-value core: creates and runs a kv_call for a request, and
+ * turns its error or result into a response. */
 #include "api/consul/call.h"
 
 #include "api/consul/answer.h"
@@ -27,15 +28,18 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
     options = options != NULL ? options : &usual;
     runner->call.freshness = (struct kv_freshness){
         .level = levels[options->level],
-        .is_bounded = true, /* The node must have caught up once */
+        /* Even a stale read requires that this node has caught up with the leader once. */
+        .is_bounded = true,
         .age_ms_max = options->stale_ms_max != 0 ? options->stale_ms_max : UINT64_MAX,
         .hurries = true};
     return runner;
 }
 
-/* Consul answers for an empty list once any key is newer than the index. Spring relies on that: it waits for its
- * folders in turn, and keeps the first index of an empty one. Here, a client that takes each new index wakes only
- * for the neighbours of its folder, and at most once a second. */
+/* The wait sets `widens` for the sake of Spring's client. Consul ends a blocking query on an empty
+ * prefix as soon as any key is newer than the index. Spring relies on that: it polls its folders in
+ * turn, and never updates the index of an empty folder. Here only keys in the parent folder end
+ * such a query, and at most once a second. That limits the wake-ups of clients that do update their
+ * index. */
 void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
                      bool is_prefix)
 {

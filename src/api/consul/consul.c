@@ -1,4 +1,5 @@
-/* See consul.h. Runs on the loop's thread. */
+/* The route table of the Consul-compatible API, and the translation of native errors into Consul's.
+ * Runs on the event loop's thread. */
 #include "api/consul/consul.h"
 
 #include "api/consul/acl.h"
@@ -20,7 +21,8 @@ bool consul_has_path(const char *path, size_t length)
     return text_begins(path, length, "/v1/");
 }
 
-/* Consul knows few codes: clients repeat a request after a 500, but not after a 503. */
+/* Maps the error to one of the few status codes that Consul uses. In particular 503 becomes 500,
+ * because clients retry after a 500, but not after a 503. */
 bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message)
 {
@@ -40,7 +42,8 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
     return true;
 }
 
-/* For the naming service: see struct naming_route. */
+/* These macros fill in a route of the service catalog. Their variadic arguments initialize a struct
+ * naming_route. */
 #define NAMING(methods_, rights_, ...)                                                             \
     .methods = (methods_), .rights = (rights_), .space = GRANT_SERVICES,                           \
     .own = &(const struct naming_route)                                                            \
@@ -55,7 +58,7 @@ static const struct route rows[] = {
     {ROUTE_BELOW("/v1/kv/"), .methods = "GET",    .rights = RIGHT_READ,  .rest_handler = kv_endpoint, .passes_on = true},
     {ROUTE_BELOW("/v1/kv/"), .methods = "DELETE", .rights = RIGHT_WRITE, .rest_handler = kv_endpoint, .passes_on = true},
     {ROUTE_BELOW("/v1/kv/"), .rights = RIGHT_WRITE | RIGHT_LOCK,         .rest_handler = kv_endpoint},
-    /* Consul redirects this path to the empty prefix, and clients then ask by GET. */
+    /* Consul redirects /v1/kv to /v1/kv/, and clients follow with GET. So only GET is served. */
     {ROUTE_AT("/v1/kv"),     .methods = "GET",    .rights = RIGHT_READ,  .rest_handler = kv_endpoint, .passes_on = true},
     {ROUTE_AT("/v1/txn"),    .methods = "PUT",    .rights = RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK, .handler = consul_txn_endpoint},
 
@@ -123,7 +126,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     }
 }
 
-/* In Consul's order. */
+/* Returns the request's token. As in Consul, ?token= takes precedence over X-Consul-Token. */
 static h2o_iovec_t token_find(h2o_req_t *req)
 {
     const h2o_iovec_t token = query_value(req, "token");

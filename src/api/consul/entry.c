@@ -1,4 +1,4 @@
-/* See entry.h. */
+/* Encodes a key with its value and metadata as the JSON object that Consul's /v1/kv returns. */
 #include "api/consul/entry.h"
 
 #include "api/consul/session_id.h"

@@ -1,4 +1,5 @@
-/* See kv.h. Reads the key, and answers GET for one key. */
+/* Consul's /v1/kv/KEY: decodes the key from the path, dispatches by method, and serves the GET of a
+ * single key. Lists are in list.c, and PUT and DELETE in write.c. */
 #include "api/consul/kv.h"
 
 #include "api/consul/answer.h"
@@ -9,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* In the request's pool. */
+/* The state of a GET of one key. Allocated in the request's pool. */
 struct get {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
     uint64_t index;
 };
 
@@ -20,7 +21,7 @@ static void record_release(void *pointer)
     tiers_record_release(*(const struct tiers_record **)pointer);
 }
 
-/* Sends the value from the record's memory. */
+/* Sends the bare value, for ?raw, without copying it. The record is released with the request. */
 static void raw_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
     const struct tiers_record **hook =
@@ -45,6 +46,7 @@ static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_rec
     answer_json(req, loop, &json);
 }
 
+/* Sends the response to a GET once the read of the key has completed. */
 static void found(struct runner *runner)
 {
     const struct get *get = (struct get *)runner;
@@ -61,7 +63,7 @@ static void found(struct runner *runner)
         return;
     }
     h2o_req_t *req = request_take(runner->request);
-    /* Clients use the index of one key for a later cas. */
+    /* The index of an existing key is its own revision, because clients pass it to ?cas later. */
     answer_add_index(req, loop,
                      call->is_over    ? get->index
                      : record != NULL ? tiers_record_meta(record)->mod_revision
@@ -94,7 +96,9 @@ static bool method_is(const h2o_req_t *req, const char *name)
     return h2o_memis(req->method.base, req->method.len, name, strlen(name));
 }
 
-/* Consul ignores unknown parameters. But who sends one of the native API relies on its effect. */
+/* Returns the name of a query parameter that only the native API supports, or NULL if the request
+ * has none. Consul ignores unknown parameters, but these are refused, because the client relies on
+ * their effect. */
 static const char *native_parameter(const h2o_req_t *req)
 {
     static const char *const names[] = {"ttl", "lease", "dry_run", "locked", "from", "revision"};

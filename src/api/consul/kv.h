@@ -1,14 +1,15 @@
-/* /v1/kv/KEY. Runs on the loop's thread. */
+/* Consul's endpoint /v1/kv/KEY, which reads, lists, writes and deletes keys. Runs on the event
+ * loop's thread. */
 #ifndef TIERKV_API_CONSUL_KV_H
 #define TIERKV_API_CONSUL_KV_H
 
 #include "front/loop/loop.h"
 
-/* `path` is what follows /v1/kv/, as it was sent. */
+/* Handles all methods. `path` is the rest of the URL path after /v1/kv/, still percent-encoded. */
 void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 
-/* For kv.c: the parts for reading one key, for reading many, and for changes. The key is decoded and lives in
- * the request's pool. */
+/* The handlers to which kv_endpoint() dispatches. The key or prefix is already decoded, and lives
+ * in the request's pool. */
 void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
 void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix);
 void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);

@@ -1,17 +1,19 @@
-/* GET /v1/kv/PREFIX?recurse and ?keys: see kv.h.
+/* Lists keys for Consul's GET /v1/kv/PREFIX?recurse and ?keys.
  *
- * If a page is not exact, its index is that of its first part. A client that waits for more then sees whatever it
- * has missed. */
+ * A long list is read in parts. If the parts cannot be brought to one revision, the response
+ * carries the index of the first part. The client's next blocking query then returns any change
+ * that the list has missed.
+ */
 #include "api/consul/answer.h"
 #include "api/consul/call.h"
 #include "api/consul/entry.h"
 #include "api/consul/kv.h"
 
-/* In the request's pool. */
+/* The state of a list request. Allocated in the request's pool. */
 struct list {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
     uint64_t index;
-    bool may_be_empty; /* Otherwise there is no list without keys */
+    bool may_be_empty; /* An empty result is sent as [] instead of 404 */
 };
 
 static void row_encode(struct text *json, const struct kv_row *row, bool is_first)
@@ -57,7 +59,7 @@ void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
         (list = consul_call_new(req, loop, &options, sizeof(*list), list_answer)) == NULL) {
         return;
     }
-    if (keys_only) { /* Old clients spell it wrong */
+    if (keys_only) { /* Old clients misspell the parameter as "seperator" */
         separator = query_value(req, query_has(req, "separator") ? "separator" : "seperator");
     }
     list->index = options.index;

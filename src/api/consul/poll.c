@@ -1,4 +1,5 @@
-/* See poll.h. */
+/* The steps that blocking queries of the catalog and of sessions share: wait until this node is up
+ * to date, compare the client's index with its revision, and call the endpoint's `read`. */
 #include "api/consul/poll.h"
 
 #include "api/consul/answer.h"
@@ -8,13 +9,16 @@
 
 void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll)
 {
-    if (atomic_load(&loop->stopping)) { /* Nobody may be there to ask */
+    if (atomic_load(&loop->stopping)) {
+        /* During shutdown read the local state, because the leader may be gone too. */
         poll->options.level = URI_LEVEL_STALE;
     }
     poll->is_last = poll->is_over = true;
     poll_ask(req, loop, poll);
 }
 
+/* Runs once this node's state satisfies the read level. Handles a client whose index is ahead of
+ * this node, and calls poll->read. */
 static void caught_up(struct runner *runner)
 {
     struct poll *poll = runner->call.context;
@@ -24,12 +28,14 @@ static void caught_up(struct runner *runner)
     }
     poll->applied = runner->call.revision;
     if (poll->options.index > poll->applied && poll->options.level != URI_LEVEL_STALE) {
-        /* It is from another cluster, or from before the state was restored. */
+        /* Not even the leader has reached the client's index, so the index comes from another
+         * cluster, or from before a restore. Respond at once. */
         poll->is_last = true;
         poll->is_over = false;
     }
     if (poll->options.index > poll->applied && poll->is_over) {
-        /* The client would take an older state for that of its index, and wait on from there. */
+        /* A stale read has timed out on a lagging node. Fail it: the client would mistake the older
+         * state for the state at its index, and go on waiting from there. */
         answer_text(request_take(runner->request), runner->loop, 500,
                     "This node has not reached the index");
     } else {

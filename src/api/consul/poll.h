@@ -1,33 +1,40 @@
-/* Blocking queries of the catalog and of sessions. Those of keys are kv_wait()'s.
+/* Consul's blocking queries (long polls) for the catalog and for sessions. Blocking queries for
+ * keys use kv_wait() instead.
  *
- * A client names the index that it has seen. The answer comes when something is newer than that, or when the time
- * is over; then with the same index. Any node answers: it asks the leader how far it must be, unless the client
- * wants the node's own state. Runs on the loop's thread. */
+ * A client sends the last index that it has seen. It gets a response when the data is newer than
+ * that index. After a timeout it gets a response with the same index.
+ *
+ * Any node can respond. Unless the read is stale, the node first asks the leader how much of the
+ * log it must apply. Runs on the event loop's thread.
+ */
 #ifndef TIERKV_API_CONSUL_POLL_H
 #define TIERKV_API_CONSUL_POLL_H
 
 #include "api/consul/call.h"
 #include "front/loop/caller.h"
 
-/* First member of the endpoint's struct, which begins as zeros in the request's pool. */
+/* The state of a blocking query. It is the first member of the endpoint's own struct, which is
+ * allocated in the request's pool and zeroed. */
 struct poll {
-    /* This node is new enough: reads and answers, or waits for a topic. The call's context is the poll. */
+    /* Called once this node's state satisfies the read level. The callback either reads and
+     * responds, or waits for a change. It finds the poll in runner->call.context. */
     runner_done *read;
 
     struct query_read options;
-    uint64_t applied; /* The store's revision before `read` */
-    bool is_last;     /* `read` must answer, whatever it finds */
-    bool is_over;     /* Nothing newer has come in time */
+    uint64_t applied; /* The revision that this node had applied when `read` was called */
+    bool is_last;     /* `read` must respond, and may not wait again */
+    bool is_over;     /* The wait has timed out without a change */
     uint64_t until_ms;
 };
 
-/* Reads the query, then begins. */
+/* Parses the query parameters into poll->options, sets the deadline, and calls poll_ask(). */
 void poll_begin(h2o_req_t *req, struct loop *loop, struct poll *poll);
-/* The same with the options that the poll has. */
+/* Waits until this node satisfies the read level in poll->options, and then calls poll->read. */
 void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll);
-/* Nothing newer has come in time: reads once more. */
+/* Ends a wait that has timed out: calls poll->read a last time, which must then respond. */
 void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll);
-/* In `read`, if this node lacks the client's index: the leader tells whether there is such a revision. */
+/* Repeats the poll as a consistent read. `read` calls this if the client's index is ahead of this
+ * node, to learn from the leader whether that revision exists. */
 void poll_confirm(struct runner *runner);
 
 #endif

@@ -1,4 +1,4 @@
-/* See query.h. */
+/* Parses the query parameters of requests to Consul's API. */
 #include "api/consul/query.h"
 
 #include "api/consul/answer.h"
@@ -11,9 +11,10 @@
 
 #define WAIT_MS     300000
 #define WAIT_MS_MAX 600000
-#define WAIT_SPREAD 16 /* The random part is at most this fraction */
+#define WAIT_SPREAD 16 /* Random jitter adds at most 1/16 to the wait time */
 
-/* Finds the first parameter of that name. Returns its value as it was sent. */
+/* Returns the value of the first parameter with this name, still percent-encoded. `base` is NULL if
+ * there is no such parameter. */
 static h2o_iovec_t raw_find(const h2o_req_t *req, const char *name)
 {
     size_t name_len = strlen(name);
@@ -39,7 +40,7 @@ bool query_has(const h2o_req_t *req, const char *name)
     return raw_find(req, name).base != NULL;
 }
 
-/* In a query a plus stands for a blank. A malformed escape leaves the value empty. */
+/* Decodes '+' as a space, and percent escapes. A malformed escape gives an empty value. */
 h2o_iovec_t query_value(h2o_req_t *req, const char *name)
 {
     h2o_iovec_t raw = raw_find(req, name), value;
@@ -95,7 +96,7 @@ bool query_check(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-/* Some clients begin with -1, which means 0. */
+/* Parses ?index. Some clients send -1 in their first request, which counts as no index. */
 static bool index_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_index)
 {
     h2o_iovec_t value = query_value(req, "index");

@@ -1,5 +1,5 @@
-/* Reads the query of a request as Consul does: a parameter counts by its presence, and unknown ones are
- * ignored. Runs on the loop's thread. */
+/* Parses query parameters as Consul does: a flag is set if it is present, whatever its value, and
+ * unknown parameters are ignored. Runs on the event loop's thread. */
 #ifndef TIERKV_API_CONSUL_QUERY_H
 #define TIERKV_API_CONSUL_QUERY_H
 
@@ -7,24 +7,27 @@
 #include "front/loop/loop.h"
 
 bool query_has(const h2o_req_t *req, const char *name);
-/* The first value, decoded, with a NUL behind it. `base` is NULL if there is no such parameter. Lives in the
- * request's pool. */
+/* Returns the value of the first parameter with this name, decoded and NUL-terminated, in the
+ * request's pool. `base` is NULL if there is no such parameter. */
 h2o_iovec_t query_value(h2o_req_t *req, const char *name);
-/* Reads a number of 64 bits. An absent one leaves *ret_number as it is. Returns false if it is no
- * number. The request is then answered. */
+/* Parses a parameter as an unsigned 64-bit number. Leaves *ret_number unchanged if the parameter is
+ * absent. If it is not a number, sends 400 and returns false. */
 bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t *ret_number);
 
-/* What all reads have in common. */
+/* The query parameters that all reads accept. */
 struct query_read {
     enum uri_level level;
-    uint64_t stale_ms_max; /* For URI_LEVEL_STALE; 0: no limit */
-    uint64_t index;        /* Wait for something newer; 0: do not wait */
-    uint64_t wait_ms;      /* With the random part that spreads clients */
+    uint64_t stale_ms_max; /* The maximum age of the state for a stale read; 0: no limit */
+    uint64_t index;        /* Wait for a change after this revision; 0: do not wait */
+    /* The timeout of the wait, with random jitter so that clients do not all return at once. */
+    uint64_t wait_ms;
 };
 
-/* Checks the data centre, which requests of all kinds may name. Returns false if the request was answered. */
+/* Checks that ?dc, which any request may have, names this data centre. Returns false if it has sent
+ * an error response. */
 bool query_check(h2o_req_t *req, struct loop *loop);
-/* The same, and reads what belongs to a read. */
+/* Calls query_check(), and parses the parameters of a read. Returns false if it has sent an error
+ * response. */
 bool query_read_options(h2o_req_t *req, struct loop *loop, struct query_read *ret_options);
 
 #endif

@@ -1,5 +1,9 @@
-/* See session.h. A session is a lease that lasts twice its TTL without a renewal, as in Consul: clients rely on
- * that. Its text has what the client has said about it. state/machine/session.h says what its end does to keys. */
+/* Consul's /v1/session/ endpoints.
+ *
+ * A session is stored as a lease. Without a renewal it lasts twice its TTL, as in Consul, and
+ * clients rely on that. The lease's `kind` string holds the session's properties as JSON fields.
+ * state/machine/session.h describes what happens to the keys of a session that ends.
+ */
 #include "api/consul/session.h"
 
 #include "api/consul/answer.h"
@@ -18,11 +22,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WAITS_MAX 64 /* Each takes memory of the request. Then it is answered, and comes again */
+/* How often one blocking query may start to wait. Each wait allocates from the request's pool. At
+ * the limit the query is answered, and the client sends a new one. */
+#define WAITS_MAX 64
 
-/* ---- Their JSON ---- */
+/* ---- Sessions as JSON ---- */
 
-/* Adds the session, unless it is another lease. */
+/* Appends the session as a JSON object. Appends nothing if the lease is not a session. */
 static void session_write(struct text *json, const struct kv_lease *lease)
 {
     const uint64_t revision = lease->revision > 0 ? lease->revision : 1;
@@ -44,14 +50,16 @@ static void session_write(struct text *json, const struct kv_lease *lease)
     json_object_end(json);
 }
 
-/* In the request's pool. */
+/* The state of a request about sessions. Allocated in the request's pool. */
 struct session {
-    struct poll poll; /* First */
+    struct poll poll; /* Must be first: the call's context is used as either struct */
     struct loop *loop;
     uint64_t lease;
-    const char *id;   /* As the client has sent it */
-    struct text node; /* What the texts of a list must contain; empty: nothing */
-    uint64_t stamp;   /* Before the read: no session has begun or ended after this revision */
+    const char *id; /* The session id or node name from the path */
+    /* A list shows only sessions whose JSON contains this text. If empty, it shows all. */
+    struct text node;
+    /* The revision at which any session last began or ended, noted before the read. */
+    uint64_t stamp;
     unsigned n_waits;
 };
 
@@ -60,7 +68,8 @@ static void session_disposed(void *pointer)
     free(((struct session *)pointer)->node.bytes);
 }
 
-/* Runs the call that was begun. The poll, or a write, has seen to the read level. */
+/* Runs the prepared call, and then `done`. Reads use this node's local state, because the poll or
+ * an earlier write has already brought it up to date. */
 static void run(struct runner *runner, runner_done *done)
 {
     runner->call.freshness = (struct kv_freshness){.level = KV_STALE};
@@ -87,7 +96,7 @@ static void sessions_send(struct runner *runner, const struct kv_lease *leases, 
                                                       : session->stamp);
     struct blob *blob = kv_call_blob(&runner->call, &json);
     if (blob != NULL) {
-        blob->has_secrets = true; /* Clients treat the id of a session as one */
+        blob->has_secrets = true; /* Clients treat session ids as secrets */
     }
     consul_call_answer(runner, "[", blob, "]");
 }
@@ -113,7 +122,8 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
     }
 }
 
-/* Whether the client knows what has changed up to that revision. It then waits for the next change. */
+/* Starts to wait if the request is a blocking query whose index is at least `changed`, the revision
+ * of the last relevant change. Returns false if the caller must respond now. */
 static bool waits(struct runner *runner, uint64_t changed)
 {
     struct session *session = runner->call.context;
@@ -153,7 +163,8 @@ static void found(struct runner *runner)
     const struct session *session = runner->call.context;
     const struct kv_lease *lease = &runner->call.lease;
     const uint64_t changed = lease->exists ? lease->revision : session->stamp;
-    /* A restore brings back a session that the client may have seen end. */
+    /* A restore can bring back a session that the client has seen end. So every session counts as
+     * changed at `first`, the revision before which this node knows no changes. */
     const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
 
     if (!consul_call_failed(runner) && !waits(runner, changed > first ? changed : first)) {
@@ -170,7 +181,8 @@ static void info_read(struct runner *runner)
     run(runner, found);
 }
 
-/* The answer describes the session, which this node may not have yet. */
+/* Responds to a renewal with the session's description. If this node has not yet applied the
+ * session's creation, it first repeats the lookup as a consistent read. */
 static void renewed_found(struct runner *runner)
 {
     struct kv_call *call = &runner->call;
@@ -224,8 +236,12 @@ static void list_read(struct runner *runner)
 
 /* ---- The end of a session ---- */
 
-/* The leader frees the session's keys after its end. The command succeeds until none is left, so that it is
- * repeated: the client then reads them as free. A disk may be too slow for that. */
+/* Continues a destroy request after the lease was revoked.
+ *
+ * The leader releases the session's keys in the background, and a revoke succeeds as long as such
+ * keys remain. So the revoke is repeated until it fails, and the client then reads all keys as
+ * unlocked. In case a disk is slow, the repetition stops after half of the request timeout.
+ */
 static void ended(struct runner *runner)
 {
     struct kv_call *call = &runner->call;
@@ -311,8 +327,9 @@ static void session_destroy(struct runner *runner)
 
 /* ---- Endpoints ---- */
 
-/* Decodes the rest of the path. If it is empty or malformed, the request is answered with `missing`, and NULL
- * is returned. `missing` NULL: the path has no rest. */
+/* Allocates the request's state, and decodes the session id or node name in `rest`. If that is
+ * empty or malformed, sends 400 with the text `missing`, and returns NULL. Pass NULL for `missing`
+ * if the path has no such argument. */
 static struct session *session_new(h2o_req_t *req, struct loop *loop, const char *rest,
                                    size_t length, const char *missing)
 {
@@ -330,7 +347,8 @@ static struct session *session_new(h2o_req_t *req, struct loop *loop, const char
     return session;
 }
 
-/* `session` NULL: the request was answered. */
+/* Starts a read, which may block. Does nothing if `session` is NULL: session_new() has then sent an
+ * error response. */
 static void read_start(h2o_req_t *req, struct session *session, runner_done *read)
 {
     if (session != NULL) {

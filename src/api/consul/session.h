@@ -1,4 +1,5 @@
-/* /v1/session/…: sessions, which hold keys as locks. Runs on the loop's thread. */
+/* Consul's /v1/session/ endpoints. A session is a lease with which a client locks keys. Runs on the
+ * event loop's thread. */
 #ifndef TIERKV_API_CONSUL_SESSION_H
 #define TIERKV_API_CONSUL_SESSION_H
 
@@ -6,7 +7,8 @@
 
 void session_create_endpoint(h2o_req_t *req, struct loop *loop);
 void session_list_endpoint(h2o_req_t *req, struct loop *loop);
-/* `rest` is the id of the session, or the name of the node, as it was sent. */
+/* In these endpoints `rest` is the end of the URL path, still percent-encoded: a session id, or a
+ * node name for session_node_endpoint(). */
 void session_renew_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
 void session_destroy_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
 void session_info_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);

@@ -1,5 +1,5 @@
-/* See session_body.h. Members are found whatever the case of their letters: clients differ. Members that nobody
- * knows are ignored, as in Consul. */
+/* Parses the JSON body of PUT /v1/session/create. Field names are case-insensitive, because clients
+ * differ in their spelling. Unknown fields are ignored, as in Consul. */
 #include "api/consul/session_body.h"
 
 #include "base/duration.h"
@@ -17,7 +17,7 @@
 #define DELAY_MS_DEFAULT 15000
 #define CHECK_OF_NODE    "serfHealth"
 
-/* NULL: there is none, or it is null. */
+/* Returns the field with this name in any letter case, or NULL if it is absent or null. */
 static json_t *member(json_t *root, const char *name)
 {
     const char *key;
@@ -39,7 +39,8 @@ static const char *text_of(json_t *root, const char *name)
     return text != NULL ? text : "";
 }
 
-/* Numbers below 1000 are seconds, others nanoseconds. */
+/* Parses a duration, which is a string such as "15s", or a number. A number below 1000 means
+ * seconds, and any other number nanoseconds. */
 static bool duration_read(const json_t *value, uint64_t *ret_ms)
 {
     const char *text = json_string_value(value);
@@ -51,7 +52,7 @@ static bool duration_read(const json_t *value, uint64_t *ret_ms)
     return text != NULL && duration_parse(DURATION_GO, *text != '\0' ? text : "0", ret_ms);
 }
 
-/* The name of a member that has another type than it should; NULL: there is none. */
+/* Returns the name of the first field that has a wrong JSON type, or NULL. */
 static const char *mistyped_find(json_t *root)
 {
     static const struct {
@@ -72,7 +73,7 @@ static const char *mistyped_find(json_t *root)
 
 static int refuse(char error_text[static 160], int status, const char *format, const char *value)
 {
-    /* The formats are constants of this file. */
+    /* The format is safe: all callers pass a string literal. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
     snprintf(error_text, 160, format, value);
@@ -101,10 +102,13 @@ static int times_read(json_t *root, struct session_body *body, char error_text[s
     return 0;
 }
 
+/* Encodes the session's properties for session_body.text. The caller frees the result. Returns NULL
+ * if out of memory. */
 static char *text_make(json_t *root, const struct session_body *body, const char *node)
 {
     json_t *checks = member(root, "NodeChecks"), *older = member(root, "Checks");
-    char ttl[32]; /* Clients compute their renewals from the text */
+    /* A numeric TTL is stored as a string like "15s", from which clients time their renewals. */
+    char ttl[32];
 
     checks = checks != NULL ? checks : older;
     checks = checks != NULL ? json_incref(checks) : json_pack("[s]", CHECK_OF_NODE);
@@ -120,7 +124,8 @@ static char *text_make(json_t *root, const struct session_body *body, const char
     json_decref(checks);
     json_decref(object);
     if (text != NULL) {
-        text[0] = ','; /* In place of the brace */
+        /* Remove both braces, so that the fields can follow "ID" in another object. */
+        text[0] = ',';
         text[strlen(text) - 1] = '\0';
     }
     return text;

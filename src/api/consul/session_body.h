@@ -1,5 +1,5 @@
-/* Reads the body of PUT /v1/session/create, and makes the text that the session's lease keeps. No I/O; any
- * thread. */
+/* Parses the body of PUT /v1/session/create, and encodes the properties that are stored with the
+ * session's lease. Does no I/O, and is safe on any thread. */
 #ifndef TIERKV_API_CONSUL_SESSION_BODY_H
 #define TIERKV_API_CONSUL_SESSION_BODY_H
 
@@ -10,12 +10,14 @@
 struct session_body {
     uint64_t ttl_ms; /* 0: the session lasts until it is destroyed */
     uint64_t delay_ms;
-    bool deletes; /* Its keys end with it */
-    /* Members of the session's JSON object behind its id: ,"Name":… without the closing brace. From malloc */
+    bool deletes; /* The keys that the session has locked are deleted when it ends */
+    /* The fields of the session's JSON object that follow "ID", with a leading comma and without
+     * braces: ,"Name":"x",… The caller frees this string. */
     char *text;
 };
 
-/* `node` is this node's name. Returns 0, or the status of an error with its text. */
+/* Parses the body into *ret_body. `node` is this node's name, the default for the field "Node".
+ * Returns 0, or an HTTP status code with a message in `error_text`. */
 int session_body_read(const char *bytes, size_t n, const char *node,
 
                       struct session_body *ret_body, char error_text[static 160]);

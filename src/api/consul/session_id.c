@@ -1,5 +1,6 @@
-/* See session_id.h. The first half of the UUID is the lease's number, the second one a hash of it. So a UUID of
- * another origin names no lease. No id names the timer of a check. */
+/* Converts between lease ids and Consul's session ids, which are UUIDs. The first half of the UUID
+ * is the lease id, and the second half is a hash of it. So a UUID that was made elsewhere maps to
+ * no lease. The leases that serve as timers of health checks are never accepted as sessions. */
 #include "api/consul/session_id.h"
 
 #include "state/naming/item.h"

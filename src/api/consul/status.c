@@ -1,4 +1,5 @@
-/* See status.h. */
+/* Consul's endpoints that describe the cluster and this node: /v1/status/, /v1/catalog/datacenters,
+ * and self, host and members below /v1/agent/. */
 #include "api/consul/status.h"
 
 #include "api/consul/answer.h"
@@ -12,11 +13,11 @@
 #include <inttypes.h>
 #include <sys/utsname.h>
 
-/* The version of Consul whose answers these are. Some clients compare it. */
+/* The version of Consul that this API imitates. Some clients check it. */
 #define CONSUL_VERSION  "1.21.0"
 #define CONSUL_REVISION "tierkv"
 #define SESSION_TTL_MIN 1000000000 /* Nanoseconds */
-#define MEMBER_FAILED   4          /* A status of Serf */
+#define MEMBER_FAILED   4          /* "failed" in Serf, Consul's membership protocol */
 
 void status_leader_endpoint(h2o_req_t *req, struct loop *loop)
 {
@@ -89,7 +90,7 @@ void agent_members_endpoint(h2o_req_t *req, struct loop *loop)
     answer_value(req, loop, members);
 }
 
-/* go-micro asks this to choose a live address. */
+/* GET /v1/agent/host. The go-micro framework calls it to find out which server address is alive. */
 void agent_host_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct utsname system = {0};
@@ -105,7 +106,7 @@ void datacenters_endpoint(h2o_req_t *req, struct loop *loop)
     answer_value(req, loop, json_pack("[s]", loop->server->options.datacenter));
 }
 
-/* What `consul info` prints. All values must be texts. */
+/* Returns the "Stats" object, which `consul info` prints. All its values must be strings. */
 static json_t *stats_json(const struct replica_status *status)
 {
     return json_pack("{s:{s:s, s:s}, s:{s:o, s:o, s:o, s:o}}", "consul", "server", "true", "leader",
@@ -116,7 +117,8 @@ static json_t *stats_json(const struct replica_status *status)
                      json_sprintf("%" PRIu64, status->last_log_index));
 }
 
-/* The settings that Nomad reads. -1 is Consul's number for a port that is off. */
+/* Returns the "DebugConfig" object, with the settings that Nomad reads. In Consul, port -1 means
+ * that the listener is disabled. */
 static json_t *debug_config_json(const char *dns_listen)
 {
     struct address dns;

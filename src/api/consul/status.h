@@ -1,4 +1,4 @@
-/* What clients ask about the cluster and the node that they talk to. Runs on the loop's thread. */
+/* Consul's endpoints that describe the cluster and this node. Runs on the event loop's thread. */
 #ifndef TIERKV_API_CONSUL_STATUS_H
 #define TIERKV_API_CONSUL_STATUS_H
 

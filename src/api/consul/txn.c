@@ -1,6 +1,9 @@
-/* See txn.h: translates to kv_txn() with the plan of txn_plan.h, and back.
+/* Consul's PUT /v1/txn: parses the operations, runs them as one transaction (txn_plan.h), and
+ * encodes the results.
  *
- * Failure: 409 with all operations that do not hold, or 403 if the caller lacks the right for one. */
+ * A failed transaction gets 409 with a list of all operations that failed, or 403 if the caller
+ * lacks the right for an operation.
+ */
 #include "api/consul/txn.h"
 
 #include "api/consul/answer.h"
@@ -33,6 +36,7 @@ static void succeed(struct runner *runner)
     consul_call_answer(runner, "{\"Results\":[", kv_call_blob(call, &json), "],\"Errors\":null}");
 }
 
+/* Sends 409 with one error for each operation that has failed. */
 static void fail(struct runner *runner)
 {
     const struct txn_state *state = runner->call.context;
@@ -45,7 +49,7 @@ static void fail(struct runner *runner)
             continue;
         }
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* They are constants of txn_plan.c */
+#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* The formats are literals in txn_plan.c */
         snprintf(what, sizeof(what), state->failures[i], (int)state->body.ops[i].key_len,
                  state->body.ops[i].key);
 #pragma GCC diagnostic pop

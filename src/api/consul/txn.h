@@ -1,4 +1,4 @@
-/* PUT /v1/txn. Runs on the loop's thread. */
+/* Consul's transaction endpoint, PUT /v1/txn. Runs on the event loop's thread. */
 #ifndef TIERKV_API_CONSUL_TXN_H
 #define TIERKV_API_CONSUL_TXN_H
 

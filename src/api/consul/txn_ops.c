@@ -1,4 +1,5 @@
-/* See txn_ops.h. Numbers are read as texts: flags may have 64 bits. */
+/* Parses the JSON body of PUT /v1/txn into a list of operations. Numbers are converted from their
+ * text here, because a key's flags may use all 64 bits. */
 #include "api/consul/txn_ops.h"
 
 #include "api/consul/session_id.h"
@@ -29,7 +30,7 @@ static const char *const verbs[] = {
     [TXN_DELETE_TREE] = "delete-tree",
 };
 
-/* Whatever the case of its letters. NULL: there is none, or it is null. */
+/* Returns the field with this name in any letter case, or NULL if it is absent or null. */
 static const struct body_member *member(const struct body_object *object, const char *name)
 {
     for (size_t i = 0; i < object->n; i++) {
@@ -117,7 +118,7 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
     return true;
 }
 
-/* An element is {"KV":{…}}. */
+/* Parses one element of the array, of the form {"KV":{…}}, and appends its operation to `body`. */
 static bool element_read(struct txn_ops *body, const char *text, size_t n, size_t value_bytes_max,
                          struct body_error *error)
 {
@@ -174,7 +175,8 @@ static bool elements_read(struct txn_ops *body, const struct body_object *root,
     return true;
 }
 
-/* The reader knows objects. So the array becomes the member of one. */
+/* The body is a JSON array, but body_object_read() parses only objects. So the body is first
+ * wrapped as {"":BODY}. */
 bool txn_ops_read(const char *bytes, size_t n, size_t value_bytes_max, struct txn_ops *ret_body,
                   struct body_error *ret_error)
 {

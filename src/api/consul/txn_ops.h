@@ -1,4 +1,5 @@
-/* Reads the body of PUT /v1/txn. No I/O; any thread. */
+/* Parses the body of Consul's PUT /v1/txn into a list of operations. Does no I/O, and is safe on
+ * any thread. */
 #ifndef TIERKV_API_CONSUL_TXN_OPS_H
 #define TIERKV_API_CONSUL_TXN_OPS_H
 
@@ -41,21 +42,22 @@ struct txn_op {
     size_t key_len, value_len;
     uint64_t flags, index;
     bool has_session;
-    uint64_t lease; /* Of the session; 0: there can be none */
-    /* For txn_plan.c */
+    uint64_t lease; /* The session's lease id; 0: the session id is absent or invalid */
+    /* The remaining fields are set by txn_plan.c. */
     struct kv_span span;
-    size_t at;            /* Of the key in a list of different keys */
-    struct kv_read *tree; /* What get-tree has read */
+    size_t at;            /* The key's index in txn_state.keys */
+    struct kv_read *tree; /* The keys that a get-tree operation has read */
     bool writes;
 };
 
 struct txn_ops {
     struct txn_op *ops;
     size_t n;
-    struct body_object *objects; /* One for each; they hold the texts */
+    struct body_object *objects; /* The parsed JSON of each operation; owns its key and value */
 };
 
-/* Returns false if the body is refused. txn_ops_free() in both cases. */
+/* Parses the body. Returns false and sets *ret_error if it is invalid. The caller must call
+ * txn_ops_free() in either case. */
 bool txn_ops_read(const char *bytes, size_t n, size_t value_bytes_max, struct txn_ops *ret_body,
                   struct body_error *ret_error);
 void txn_ops_free(struct txn_ops *body);

@@ -1,8 +1,17 @@
-/* See txn_plan.h.
+/* Runs Consul's transactions optimistically, as the four callbacks of a kv_plan (core/kv/txn.h):
  *
- * A transaction fails as a whole if one operation does, and then writes nothing. Otherwise the command guards
- * what the operations depend on. Under contention that is as little as can be: a key that is only set, deleted
- * or shown needs no guard, and is then written even if that seems to change nothing. */
+ * 1. permit() checks the caller's rights.
+ * 2. decide() reads the keys, and simulates the operations on copies of them. If one operation
+ *    fails, the whole transaction fails, and writes nothing.
+ * 3. command() builds the write: the changes, and guards. A guard is a condition that a key is
+ *    still as it was read. If a guard fails, the core starts again.
+ * 4. answer() runs the operations once more to collect their results.
+ *
+ * Under contention the command has as few guards as possible. A key that is only set, deleted or
+ * returned then gets no guard. A write to it is sent even if it seems to change nothing.
+ *
+ * A "tree" is Consul's word for all keys with a prefix.
+ */
 #include "api/consul/txn_plan.h"
 
 #include "api/consul/entry.h"
@@ -10,24 +19,29 @@
 #include <stdlib.h>
 
 #define NO_SESSION "invalid session for key \"%.*s\""
-/* Without a history, the results of keys that are only written are exact for so many attempts. */
+/* If the node keeps no history, a key that is only written stays guarded for this many attempts.
+ * Later attempts drop the guard, so the metadata returned for that key may be inexact. */
 #define ATTEMPTS_GUARDED 2
 
-/* What a decision takes from a key. Later ones include earlier ones. */
+/* How much the transaction depends on a key: not at all, only for a result, on whether the key
+ * exists, or on its exact revision. Each level includes the levels before it. */
 enum txn_need { NEEDS_NOTHING, NEEDS_RESULT, NEEDS_EXISTENCE, NEEDS_REVISION };
 
 struct txn_key {
     struct kv_span span;
     enum txn_need need;
-    bool
-        is_hidden; /* The caller may not read it: it has no results, and no write of it is left out */
-    bool is_written, is_asked; /* See struct kv_read */
+    /* The caller may not read the key. So it appears in no result, and is written even if that
+     * changes nothing. */
+    bool is_hidden;
+    bool is_written, is_asked; /* Whether any operation writes the key, or gets it */
     struct kv_read *read;      /* NULL: it is not read */
-    struct kv_row now;         /* After the operations so far */
+    struct kv_row now;         /* The key's state after the operations so far */
 };
 
 static const struct {
-    unsigned rights; /* All of them. A tree that is read leaves out what the caller may not see */
+    /* The caller needs all of these rights. get-tree needs none, because it omits the keys that the
+     * caller may not read. */
+    unsigned rights;
     enum txn_need need;
 } verbs[] = {
     [TXN_SET] = {RIGHT_WRITE, NEEDS_NOTHING},
@@ -63,14 +77,15 @@ static enum kv_error permit(struct kv_call *call)
     return KV_OK;
 }
 
-/* ---- One operation after the other ---- */
+/* ---- Simulating the operations ---- */
 
 static bool exists(const struct kv_row *row)
 {
     return row->mod_revision != 0;
 }
 
-/* Why the operation fails, as in Consul; a format for the key. NULL: it does not. */
+/* Checks the operation against the key's state `now`. Returns NULL if it succeeds. Otherwise
+ * returns Consul's error message, as a printf format that takes the key. */
 static const char *obstacle(const struct txn_op *op, const struct kv_row *now)
 {
     switch (op->verb) {
@@ -107,7 +122,7 @@ static const char *obstacle(const struct txn_op *op, const struct kv_row *now)
     }
 }
 
-/* Whether the command goes without a guard of the key's revision. */
+/* Whether the command omits the guard that the key's revision is unchanged. */
 static bool is_loose(const struct kv_call *call, const struct txn_key *key)
 {
     return key->need == NEEDS_NOTHING
@@ -115,7 +130,8 @@ static bool is_loose(const struct kv_call *call, const struct txn_key *key)
                : key->need < NEEDS_REVISION && call->txn.is_contended;
 }
 
-/* A write that changes nothing is left out. */
+/* Whether the operation needs a change in the command. A write that would change nothing is
+ * skipped, but only if the key is guarded and the caller may read it. */
 static bool writes(const struct kv_call *call, const struct txn_op *op, const struct txn_key *key)
 {
     const struct kv_row *now = &key->now;
@@ -157,7 +173,8 @@ static enum kv_error result_add(struct kv_call *call, struct kv_row row, bool wi
                                                             : KV_NO_ROOM;
 }
 
-/* Marks the rows of a tree that earlier operations have deleted as trees. NULL: there is no room. */
+/* Returns a flag for each row that a get-tree has read, which is true if an earlier delete-tree of
+ * this transaction covers the row. Returns NULL if out of memory. */
 static bool *tree_prune(struct kv_call *call, const struct txn_op *op)
 {
     const struct txn_state *state = call->context;
@@ -177,7 +194,9 @@ static bool *tree_prune(struct kv_call *call, const struct txn_op *op)
     return is_deleted;
 }
 
-/* Merges the rows that were read with the keys that the transaction names, which it may have changed. */
+/* Adds the results of a get-tree. Merges two sorted lists: the rows that were read, and the keys
+ * that the transaction names. The latter take precedence, because the transaction may have changed
+ * them. */
 static enum kv_error tree_show(struct kv_call *call, const struct txn_op *op)
 {
     const struct txn_state *state = call->context;
@@ -220,7 +239,8 @@ static enum kv_error key_run(struct kv_call *call, struct txn_op *op, uint64_t r
                : KV_OK;
 }
 
-/* Changes get that revision. */
+/* Simulates all operations in order, starting from the keys as they were read. Changed keys get
+ * `revision`. Collects the results if state->is_answering is set, and otherwise the failures. */
 static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
 {
     struct txn_state *state = call->context;
@@ -247,9 +267,10 @@ static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
     return error;
 }
 
-/* ---- The plan ---- */
+/* ---- The callbacks of the plan ---- */
 
-/* False: there is no room. */
+/* Asks the core for a read, and marks the transaction as undecided if the rows have not arrived
+ * yet. Returns false if out of memory. */
 static bool need(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
 {
     wanted.keep = SIZE_MAX;
@@ -259,13 +280,17 @@ static bool need(struct kv_call *call, struct kv_read wanted, struct kv_read **r
     return *ret_read != NULL;
 }
 
+/* Asks the core for all keys and trees that the operations must read. Returns false if out of
+ * memory. */
 static bool reads_need(struct kv_call *call)
 {
     struct txn_state *state = call->context;
     bool has_room = true;
 
     for (struct txn_key *key = state->keys; key < state->keys + state->n_keys && has_room; key++) {
-        /* Without a history, a key that is shown has to be guarded. */
+        /* The core keeps a read with `is_shown` exact, and without a history it does that with a
+         * guard. So a key that must stay unguarded gets the flag only if the history is in use
+         * (`is_contended`). */
         const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_loose(call, key);
         key->read = NULL;
         has_room = (key->is_hidden && key->need == NEEDS_NOTHING) ||
@@ -288,6 +313,8 @@ static bool reads_need(struct kv_call *call)
     return has_room;
 }
 
+/* Simulates the operations once all reads have arrived, and decides whether the transaction must
+ * write. */
 static enum kv_error decide(struct kv_call *call)
 {
     struct txn_state *state = call->context;
@@ -311,7 +338,8 @@ static enum kv_error decide(struct kv_call *call)
         }
         const struct kv_row row = kv_read_row(state->keys[op->at].read);
         if (entry_is_data(&row) && !kv_has(call, RIGHT_WRITE, span_scope(&op->span))) {
-            call->txn.writes = false; /* It is refused once that is confirmed */
+            /* answer() denies the request once the core has confirmed that the read is current. */
+            call->txn.writes = false;
             state->refused = &op->span;
             return error;
         }
@@ -395,7 +423,7 @@ void txn_plan_refused(const struct kv_call *call)
     }
 }
 
-/* ---- The beginning ---- */
+/* ---- Starting a transaction ---- */
 
 static int ops_compare(const void *left, const void *right)
 {
@@ -403,7 +431,8 @@ static int ops_compare(const void *left, const void *right)
                          (*(const struct txn_op *const *)right)->span.from);
 }
 
-/* Lists the different keys, and the sessions that lock. False: out of memory. */
+/* Fills state->keys with the distinct keys of the operations, in sorted order, and options->uses
+ * with the sessions that take locks. Returns false if out of memory. */
 static bool keys_list(struct arena *arena, struct txn_state *state, struct kv_txn_options *options)
 {
     const size_t n_ops = state->body.n;

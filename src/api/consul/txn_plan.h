@@ -1,30 +1,39 @@
-/* The plan (kv/txn.h) of Consul's transactions: what the operations find and change, one after the other. Each
- * sees what earlier ones have changed. No I/O. */
+/* Runs the operations of a Consul transaction through kv_txn(), as a plan in the sense of
+ * core/kv/txn.h. The operations run in order, and each sees the changes of the earlier ones. Does
+ * no I/O. */
 #ifndef TIERKV_API_CONSUL_TXN_PLAN_H
 #define TIERKV_API_CONSUL_TXN_PLAN_H
 
 #include "api/consul/txn_ops.h"
 #include "core/kv/kv.h"
 
-/* call->context. The caller sets `body`; the rest begins as zeros. */
+/* The state of one transaction, to which call->context points. The caller zeroes it, and sets
+ * `body`. */
 struct txn_state {
     struct txn_ops body;
 
     struct kv_rows results;
-    /* For each operation: why it fails, as a format for its key; or NULL */
+    /* For each operation its error message, as a printf format that takes the key; or NULL. */
     const char **failures;
     bool has_failed;
 
-    /* For txn_plan.c */
-    struct txn_key *keys; /* All different ones in order, without prefixes: see txn_op.at */
+    /* The remaining fields are private to txn_plan.c. */
+
+    /* The distinct keys of the operations, sorted. Prefixes are not included. */
+    struct txn_key *keys;
     size_t n_keys;
-    const struct kv_span *refused; /* A key with data that the caller may only lock */
-    bool is_answering; /* The reads may have been rebased: the operations do what they did before */
+    /* A key that the caller tries to lock, although the key holds data that the caller may not
+     * overwrite; or NULL. */
+    const struct kv_span *refused;
+    /* Set while the results are collected. The rows may have been updated since the decision, so
+     * the operations repeat their earlier outcome without checking their conditions again. */
+    bool is_answering;
 };
 
-/* Begins the call. */
+/* Prepares the call to run the transaction in state->body. The caller then runs the call. */
 void txn_plan_begin(struct kv_call *call, struct txn_state *state);
-/* After KV_REFUSED: notes the failure of that lock. */
+/* Records in state->failures which lock operation the cluster has refused, and why. Call it if the
+ * transaction has ended with KV_REFUSED. */
 void txn_plan_refused(const struct kv_call *call);
 
 #endif

@@ -1,12 +1,16 @@
-/* PUT and DELETE /v1/kv/KEY: see kv.h. A PUT is a transaction with the plan of this file.
+/* Consul's PUT and DELETE /v1/kv/KEY. A PUT runs as a transaction, whose plan (core/kv/txn.h) is in
+ * this file.
  *
- * In Consul a PUT that changes nothing takes no index, and wakes nobody. So the present value is read first. If it
- * differs, the write carries a guard that the key is still as it was read, for a few attempts. A value that cannot
- * be read counts as different.
+ * In Consul, a PUT that changes nothing gets no new index, and wakes no blocking query. So the
+ * current value is read first. If it differs, the write carries a guard: a condition that the key
+ * is still as it was read. After ATTEMPTS_GUARDED conflicts the write goes without the guard. A
+ * damaged value counts as different.
  *
- * A caller that may not read the key always writes: the index must not tell whether it has guessed the value.
+ * A caller that may not read the key always writes. Otherwise the index would reveal whether it has
+ * guessed the value.
  *
- * Conditions and locks are checked by the state machine, so that their answers are final. */
+ * The state machine checks ?cas and locks when it applies the write, so their results are final.
+ */
 #include "api/consul/answer.h"
 #include "api/consul/call.h"
 #include "api/consul/entry.h"
@@ -22,9 +26,9 @@
 
 #define ATTEMPTS_GUARDED 8
 
-/* In the request's pool. */
+/* The state of a PUT. Allocated in the request's pool. */
 struct put {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be first: callbacks cast the runner or its call to this struct */
     struct kv_change change;
     struct kv_span span;
     struct kv_lease_use use;
@@ -32,9 +36,9 @@ struct put {
     uint64_t cas;
     h2o_iovec_t session;
 
-    /* Of an attempt */
+    /* decide() sets these fields again in each attempt. */
     struct kv_read *read; /* NULL: the key is not read */
-    bool is_equal;        /* The key is as the client wants it */
+    bool is_equal;        /* The PUT would change nothing */
     bool only_locks;      /* The caller may lock the key, but not write it */
 };
 
@@ -47,7 +51,8 @@ static void finish(struct request *request, bool result)
 
 /* ---- The plan of a PUT ---- */
 
-/* A condition tells of the key. */
+/* Checks the caller's rights. ?cas also needs RIGHT_READ, because its result reveals something
+ * about the key. */
 static enum kv_error permit(struct kv_call *call)
 {
     const struct put *put = (struct put *)call;
@@ -59,7 +64,8 @@ static enum kv_error permit(struct kv_call *call)
                : call->error;
 }
 
-/* A lock writes the value. So RIGHT_LOCK alone takes no key that holds data. */
+/* Whether a caller with only RIGHT_LOCK tries to lock a key that holds data. That is denied,
+ * because a lock overwrites the value. */
 static bool takes_data(const struct put *put)
 {
     const struct kv_row row = put->only_locks ? kv_read_row(put->read) : (struct kv_row){0};
@@ -67,6 +73,7 @@ static bool takes_data(const struct put *put)
     return entry_is_data(&row);
 }
 
+/* Reads the key if necessary, and decides whether the PUT needs a write. */
 static enum kv_error decide(struct kv_call *call)
 {
     struct put *put = (struct put *)call;
@@ -93,10 +100,13 @@ static enum kv_error decide(struct kv_call *call)
                         (!put->has_cas || put->cas == row.mod_revision) &&
                         (!locks || (row.claims.holder == change->lease && call->conflicts == 0));
     }
-    /* A holder that changes nothing wakes nobody. But only the state machine knows that its session lasts. */
+    /* A lock needs a command even if its holder changes nothing, because only the state machine
+     * knows whether the session is still alive. That command has only guards, so it wakes no
+     * blocking query. */
     txn->writes = !takes_data(put) && (locks || !put->is_equal);
     txn->is_final = put->has_cas;
-    /* While a member has release 0.1, keys have no leases that could be lost. */
+    /* While a member runs release 0.1, fall back to a plain put. It would drop the key's lease, but
+     * such a cluster has no leases. */
     txn->is_plain = txn->is_too_early && change->type == KV_CHANGE_PUT && !put->has_cas;
     return KV_OK;
 }
@@ -131,7 +141,7 @@ static enum kv_error answer(struct kv_call *call)
                                                            : call->error;
 }
 
-/* ---- The answer to a PUT ---- */
+/* ---- The response to a PUT ---- */
 
 static void session_refuse(struct runner *runner)
 {
@@ -141,7 +151,8 @@ static void session_refuse(struct runner *runner)
     answer_text(request_take(runner->request), runner->loop, 500, text);
 }
 
-/* The key is held or delayed. Clients make a new session if theirs is over, also then. */
+/* Responds to an acquire that failed because the key is locked or in its lock delay. If the session
+ * has also ended, reports that instead of false, so that the client creates a new session. */
 static void session_found(struct runner *runner)
 {
     if (runner->call.error == KV_OK && !runner->call.lease.exists) {
@@ -164,7 +175,9 @@ static void put_done(struct runner *runner)
         finish(runner->request, false);
     } else if (call->cause == REPLICA_NO_LEASE) {
         session_refuse(runner);
-    } else { /* This node has applied the refusal */
+    } else {
+        /* Check whether the session still exists. A local read is enough, because this node has
+         * applied the refused command. */
         call->error = KV_OK;
         call->freshness = (struct kv_freshness){.level = KV_STALE};
         runner->done = session_found;
@@ -175,7 +188,9 @@ static void put_done(struct runner *runner)
 
 /* ---- Requests ---- */
 
-/* The message has only these parameters: another one may be a token. */
+/* Checks that the query has at most one of the parameters in `names`. Otherwise sends 400, and
+ * returns false. The message quotes only these parameters, because the rest of the query may
+ * contain a token. */
 static bool conditions_agree(h2o_req_t *req, struct loop *loop, const char *const names[3])
 {
     size_t n = 0;
@@ -195,7 +210,8 @@ static bool conditions_agree(h2o_req_t *req, struct loop *loop, const char *cons
     return n <= 1;
 }
 
-/* A condition tells of the key. False: the request was answered. */
+/* Checks that the caller has `right` on the scope. ?cas also needs RIGHT_READ, because its result
+ * reveals something about the key. Returns false if it has sent an error response. */
 static bool write_may(h2o_req_t *req, struct loop *loop, unsigned right, struct scope scope)
 {
     return caller_may(req, loop, right, scope) &&
@@ -261,7 +277,7 @@ void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     }
 }
 
-/* An absent key is as the client wants it. */
+/* Sends the response to a DELETE. A failed ?cas still gives true if the key does not exist. */
 static void deleted(struct runner *runner)
 {
     const struct kv_call *call = &runner->call;

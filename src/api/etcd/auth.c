@@ -1,4 +1,5 @@
-/* See auth.h. */
+/* etcd's Auth service: logins, and reading and changing users and roles. All APIs share the same
+ * users and roles, which the code calls `grants`. */
 #include "api/etcd/auth.h"
 
 #include "front/loop/newcomer.h"
@@ -12,7 +13,7 @@ static struct etcd_auth *auth_of(const struct kv_call *call)
     return call->context;
 }
 
-/* A name that no user or role can have becomes empty. */
+/* Copies a user's or role's name as a C string. An invalid name is copied as "". */
 static void auth_name_copy(struct kv_bytes name, char ret_name[static GRANTS_NAME_BYTES_MAX + 1])
 {
     const size_t n = grants_name_valid(name.at, name.n) ? name.n : 0;
@@ -21,7 +22,8 @@ static void auth_name_copy(struct kv_bytes name, char ret_name[static GRANTS_NAM
     ret_name[n] = '\0';
 }
 
-/* The grants may be gone before the answer is written. False: out of memory. */
+/* Copies bytes into the call's arena, because the snapshot of users and roles may be freed before
+ * the response is written. Returns false if out of memory. */
 static bool bytes_keep(struct kv_call *call, const void *bytes, size_t n,
                        struct kv_bytes *ret_bytes)
 {
@@ -80,7 +82,7 @@ static enum kv_step authenticate(struct kv_call *call)
     return kv_go(call, logged_in, KV_STEP_OUTSIDE);
 }
 
-/* ---- Questions ---- */
+/* ---- Reading users and roles ---- */
 
 static bool names_open(struct kv_call *call, size_t n)
 {
@@ -115,7 +117,9 @@ static enum kv_step user_tell(struct kv_call *call, const struct grants_user *us
     return done(call, has_room);
 }
 
-/* etcd has fewer rights. The permission names more than the grant allows, never less. */
+/* Adds a role's grant to the response as an etcd permission. etcd has only READ and WRITE, so the
+ * permission may show more rights than the grant has, but never fewer. Returns false if out of
+ * memory. */
 static bool permission_add(struct kv_call *call, const struct grant *grant)
 {
     static const struct kv_bytes zero = {"", 1}, none = {0};
@@ -153,7 +157,7 @@ static enum kv_step role_tell(struct kv_call *call, const struct grants_role *ro
     return done(call, has_room);
 }
 
-/* Whether the question is about the caller's own user, or one of its roles. */
+/* Whether the request reads the caller's own user, or one of the caller's roles. */
 static bool is_own(struct kv_call *call, const char *name)
 {
     const struct client_identity *identity = call->identity;
@@ -171,6 +175,8 @@ static bool is_own(struct kv_call *call, const char *name)
            strcmp(identity->name, name) == 0;
 }
 
+/* Checks the caller's right, and fills in the response to a read. Runs once this node has caught up
+ * with the leader. */
 static enum kv_step question_confirmed(struct kv_call *call)
 {
     struct etcd_auth *auth = auth_of(call);
@@ -203,7 +209,7 @@ static enum kv_step question_begin(struct kv_call *call)
     return kv_confirm(call, question_confirmed);
 }
 
-/* ---- Changes. The state machine decides whether one is made ---- */
+/* ---- Permissions in requests ---- */
 
 static bool is_zero_byte(struct kv_bytes bytes)
 {
@@ -217,7 +223,8 @@ static bool is_range(const struct etcd_permission *permission)
             bytes_compare(permission->key, permission->range_end) < 0);
 }
 
-/* `room` gets the end of a single key. */
+/* Converts an etcd permission into a grant. For a single key, the end of the range is built in
+ * `room`, to which the grant then points. */
 static struct grant grant_of(const struct etcd_permission *permission,
                              unsigned char room[static GRANTS_BOUND_BYTES_MAX])
 {
@@ -241,7 +248,7 @@ static struct grant grant_of(const struct etcd_permission *permission,
     return grant;
 }
 
-/* ---- The change ---- */
+/* ---- Changes, which the state machine accepts or refuses ---- */
 
 static enum etcd_error refusal_error(struct kv_call *call, uint64_t refusal)
 {
@@ -266,7 +273,8 @@ static enum etcd_error refusal_error(struct kv_call *call, uint64_t refusal)
     if (refusal != GRANTS_NO_ADMIN || auth_of(call)->verb != AUTH_ENABLE) {
         return ETCD_INVALID_AUTH_CHANGE;
     }
-    /* After the second, etcdctl gives the user its role and asks again. */
+    /* The two errors must differ: after ETCD_NO_ROOT_ROLE, etcdctl gives the user root its role,
+     * and retries. */
     return grants_user(call->host->grants(call), GRANTS_ROOT) == NULL ? ETCD_NO_ROOT_USER
                                                                       : ETCD_NO_ROOT_ROLE;
 }
@@ -307,7 +315,8 @@ static enum kv_step change_send(struct kv_call *call)
     unsigned char end[GRANTS_BOUND_BYTES_MAX];
     struct grant grant;
 
-    if (!kv_permit(call, RIGHT_ADMIN, (struct scope){0})) { /* A hash may have taken long */
+    /* Check the right again, because hashing the password may have taken long. */
+    if (!kv_permit(call, RIGHT_ADMIN, (struct scope){0})) {
         return KV_STEP_DONE;
     }
     auth_name_copy(auth->name, name);
@@ -320,7 +329,9 @@ static enum kv_step change_send(struct kv_call *call)
     if (auth->verb == AUTH_USER_GRANT || auth->verb == AUTH_USER_REVOKE) {
         change.roles = roles;
     } else if (auth->verb == AUTH_USER_ADD && change.adds_root && strcmp(name, GRANTS_ROOT) == 0) {
-        roles[0] = GRANTS_ROOT; /* Or the founder would lose its rights with this change */
+        /* The caller has all rights by its certificate only until the user root exists. Give that
+         * user the role root at once, or the caller would lose its rights. */
+        roles[0] = GRANTS_ROOT;
         change.roles = roles;
     } else if (auth->verb == AUTH_ROLE_GRANT || auth->verb == AUTH_ROLE_REVOKE) {
         grant = grant_of(&auth->permission, end);
@@ -391,7 +402,7 @@ static enum kv_step auth_change_begin(struct kv_call *call)
         call->outside = hash_begin;
         return kv_go(call, password_known, KV_STEP_OUTSIDE);
     }
-    /* Anybody could log in with an empty password. So it stands for none. */
+    /* An empty password is stored as no password, because anybody could log in with it. */
     auth_of(call)->password_hash = auth->verb == AUTH_USER_PASSWORD ? "" : NULL;
     return change_send(call);
 }

@@ -1,11 +1,12 @@
-/* etcd's Auth service, on the users and roles that all APIs share. A permission READ is the rights read and
- * watch; WRITE is write and lock. Part of a call. */
+/* etcd's Auth service, built on the users and roles that all APIs share. etcd's permission READ
+ * maps to the rights read and watch, and WRITE to write and lock. */
 #ifndef TIERKV_API_ETCD_AUTH_H
 #define TIERKV_API_ETCD_AUTH_H
 
 #include "api/etcd/call.h"
 
-/* Begins the work. `auth` gets the answer, and must last as long as the call. */
+/* Prepares the call to run the request in `auth`, which also receives the result. `auth` must live
+ * as long as the call. */
 void etcd_call_auth(struct kv_call *call, struct etcd_auth *auth);
 
 #endif

@@ -1,16 +1,18 @@
-/* See call.h. */
+/* Turns etcd's requests for keys, compaction and leases into calls of the key-value core, and maps
+ * the core's errors to etcd's. Serves both gRPC and the JSON gateway. */
 #include "api/etcd/call.h"
 #include "tiers/repair.h"
 
 #include <stdatomic.h>
 #include <string.h>
 
-/* In seconds, as etcd has them. */
+/* The limits of a lease's TTL in seconds, the same as in etcd. */
 #define TTL_MIN 2
 #define TTL_MAX INT64_C(9000000000)
 
-/* TierKV drops its history by itself. So a compaction only says what etcd's clients are not told any more. The
- * replica sets it, for the only node of this process. */
+/* The revision of the last etcd compaction. A compaction frees nothing, because TierKV trims its
+ * history by itself. It only hides older revisions from etcd's clients. The replica sets this
+ * variable, which can be global because a process runs one node. */
 static _Atomic uint64_t compacted;
 
 uint64_t etcd_call_floor(void)
@@ -30,7 +32,7 @@ void etcd_call_open(struct kv_call *call)
     call->floor = &compacted;
 }
 
-/* ---- Outcomes ---- */
+/* ---- Errors and response headers ---- */
 
 enum kv_step etcd_call_fail(struct kv_call *call, enum etcd_error error)
 {
@@ -165,7 +167,8 @@ bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REF
 
 struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
 {
-    /* Copying the replica's status for each answer would cost more than the rest. */
+    /* Each thread caches the header. Copying the replica's status each time would cost more than
+     * the rest of the response. */
     static _Thread_local struct {
         const struct replica *replica;
         uint64_t version;
@@ -188,8 +191,10 @@ struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
     return header;
 }
 
-/* ---- Keys. Only the memory budget bounds an answer: clients take a short page for the last one ---- */
+/* ---- Keys ---- */
 
+/* Only the memory budget limits the size of a response, here and in etcd_call_txn(). The server
+ * must not shorten a page, because clients treat a short page as the last one. */
 void etcd_call_range(struct kv_call *call, const struct kv_range *request,
                      void (*encode)(struct text *text, const struct kv_row *row, bool is_first))
 {
@@ -253,7 +258,8 @@ static enum kv_step ttl_refuse(struct kv_call *call)
     return etcd_call_fail(call, ETCD_LEASE_TTL_TOO_LARGE);
 }
 
-/* A lease lasts at least one and a half election timeouts, so that it outlasts an election. */
+/* Raises a short TTL to one and a half election timeouts, so that the lease survives an election.
+ */
 void etcd_call_lease_grant(struct kv_call *call, int64_t ttl, int64_t id)
 {
     const int64_t election =
@@ -274,7 +280,7 @@ void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys)
     kv_lease_look(call, (uint64_t)id, keys ? SIZE_MAX : 0, false);
 }
 
-/* Clients learn by the absent TTL of a renewal that the lease is over. */
+/* The renewal of an expired lease gets TTL 0, by which clients learn that the lease has ended. */
 struct etcd_lease_answer etcd_lease_of(const struct kv_call *call, bool is_look)
 {
     const struct kv_lease *lease = &call->lease;

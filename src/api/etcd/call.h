@@ -1,5 +1,5 @@
-/* etcd's requests as calls of the core (kv/kv.h), and their outcomes in etcd's words, whatever form they came
- * in. Runs on the loop's thread. */
+/* Turns etcd's requests into calls of the key-value core (core/kv/kv.h), and maps their errors to
+ * etcd's. Serves both gRPC and the JSON gateway. Runs on the event loop's thread. */
 #ifndef TIERKV_API_ETCD_CALL_H
 #define TIERKV_API_ETCD_CALL_H
 
@@ -8,38 +8,43 @@
 #include "front/loop/refusal.h"
 #include "front/loop/runner.h"
 
-/* Follows runner_open(). */
+/* Sets the options that all etcd calls share. Call it after runner_open(). */
 void etcd_call_open(struct kv_call *call);
 
-/* These begin the work. The requests must last as long as the call. */
+/* Each of these functions prepares the call, which the caller then runs. `request` must live as
+ * long as the call. */
 void etcd_call_range(struct kv_call *call, const struct kv_range *request,
                      void (*encode)(struct text *text, const struct kv_row *row, bool is_first));
 void etcd_call_txn(struct kv_call *call, const struct kv_branch *request);
 void etcd_call_compact(struct kv_call *call, int64_t revision);
-/* ttl in seconds; id 0: a new one is chosen. */
+/* Grants a lease for `ttl` seconds. If `id` is 0, the server chooses one. */
 void etcd_call_lease_grant(struct kv_call *call, int64_t ttl, int64_t id);
 void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys);
 
-/* The last step of one of etcd's own calls. */
+/* Fails the call with an etcd error. A step function returns this function's result. */
 enum kv_step etcd_call_fail(struct kv_call *call, enum etcd_error error);
-/* Of a call that is done. */
+/* Returns the etcd error of a finished call, or ETCD_OK. */
 enum etcd_error etcd_call_error(const struct kv_call *call);
-/* If a rule has refused the call: a text that says more than that of its error. */
+/* If a rule for a key prefix has refused the write, etcd_call_refusal() puts a detailed message
+ * into `ret_text`, and returns true. */
 #define ETCD_REFUSAL_BYTES (REFUSAL_TEXT_BYTES + sizeof("etcdserver: "))
 bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REFUSAL_BYTES]);
 enum etcd_error etcd_call_error_of_replica(int status);
-/* After ETCD_NO_IDENTITY and ETCD_INVALID_TOKEN, clients with a password log in and try again. */
+/* Maps the result of a permission check to an etcd error. After ETCD_NO_IDENTITY or
+ * ETCD_INVALID_TOKEN, clients that have a password log in and retry. */
 enum etcd_error etcd_call_error_of_verdict(struct loop *loop, const struct caller *caller,
                                            enum verdict verdict);
 
-/* The header of an answer, as of that revision. */
+/* Returns etcd's ResponseHeader for this node, with the given revision. */
 struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision);
-/* The answer of a grant or a renewal; `is_look`: of LeaseTimeToLive. */
+/* Returns the response to LeaseGrant or LeaseKeepAlive, or to LeaseTimeToLive if `is_look` is set.
+ */
 struct etcd_lease_answer etcd_lease_of(const struct kv_call *call, bool is_look);
 
-/* Revisions before this one count as compacted. Any thread. */
+/* Returns the revision of the last etcd compaction. Earlier revisions count as compacted. Safe on
+ * any thread. */
 uint64_t etcd_call_floor(void);
-/* For replica_options.on_compacted. */
+/* Records the revision of a compaction. This is the callback for replica_options.on_compacted. */
 void etcd_call_compacted(void *context, uint64_t revision);
 
 #endif

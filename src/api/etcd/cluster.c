@@ -1,7 +1,10 @@
-/* See cluster.h.
+/* The node's status, the list of members, and membership changes, for etcd's Cluster and
+ * Maintenance services.
  *
- * A change may take long, and the replica has a timeout of its own for it. The request keeps what the replica
- * borrows, since the client may go away before. */
+ * A membership change may take long, so the replica's own timeout applies instead of the request's.
+ * The replica borrows the struct replica_change. That struct is kept in request->lent, so it stays
+ * valid if the client disconnects.
+ */
 #include "api/etcd/cluster.h"
 
 #include "front/loop/defragment.h"
@@ -11,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* call->context of a change. */
+/* The requested membership change, to which call->context points. */
 struct member_change {
     enum replica_operation_type type;
     uint64_t id;
@@ -67,9 +70,9 @@ const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revi
                : "only the present revision has a hash: ask for revision 0";
 }
 
-/* ---- The list ---- */
+/* ---- The list of members ---- */
 
-/* The scheme is https if this node requires TLS. */
+/* Writes the URL for `address` into `url`. The scheme is https if this node requires TLS. */
 static struct kv_bytes url_make(const struct kv_call *call, enum tls_side side, const char *address,
                                 char *url, size_t size)
 {
@@ -80,7 +83,8 @@ static struct kv_bytes url_make(const struct kv_call *call, enum tls_side side, 
     return (struct kv_bytes){url, strlen(url)};
 }
 
-/* A follower may not have applied the change that it answers. */
+/* If the call has removed or promoted a member, the list is adjusted to show that, because a
+ * follower may not have applied the change yet. */
 void cluster_members(const struct kv_call *call, struct cluster_members *ret_members)
 {
     const struct member_change *change = call->context;
@@ -134,7 +138,7 @@ static enum kv_step changed(struct kv_call *call)
     switch (call->status) {
     case 0:
         return KV_STEP_DONE;
-    case REPLICA_NOT_LEADER: /* The leader is too old to be asked */
+    case REPLICA_NOT_LEADER: /* The leader runs a release that accepts no forwarded changes */
         return etcd_call_fail(call, ETCD_NOT_LEADER);
     case REPLICA_NO_MEMBER:
         return etcd_call_fail(call, ETCD_NO_MEMBER);
@@ -147,7 +151,7 @@ static enum kv_step changed(struct kv_call *call)
     }
 }
 
-/* What etcd refuses before it begins. */
+/* Checks the preconditions of a membership change, and returns the error that etcd would. */
 static enum etcd_error change_check(const struct replica_status *status,
                                     const struct replica_member *member,
                                     enum replica_operation_type type)
@@ -177,7 +181,8 @@ static enum kv_step change_begin(struct kv_call *call)
     const enum etcd_error error = change_check(&status, member, change->type);
     if ((error != ETCD_OK || status.role != REPLICA_LEADER) && error != ETCD_NO_LEADER &&
         !call->is_confirmed) {
-        return kv_confirm(call, change_begin); /* This node may lack a change of the members */
+        /* This node's member list may be outdated. Catch up with the leader, and check again. */
+        return kv_confirm(call, change_begin);
     }
     if (error != ETCD_OK) {
         return etcd_call_fail(call, error);

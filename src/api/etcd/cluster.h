@@ -1,5 +1,5 @@
-/* What etcd's clients ask and change about the cluster, whatever protocol they speak. Runs on the loop's
- * thread. */
+/* The node's status, the list of members, and membership changes, for etcd's API over both gRPC and
+ * JSON. Runs on the event loop's thread. */
 #ifndef TIERKV_API_ETCD_CLUSTER_H
 #define TIERKV_API_ETCD_CLUSTER_H
 
@@ -11,13 +11,13 @@ enum cluster_health { HEALTH_SERVING = 1, HEALTH_NOT_SERVING, HEALTH_SERVICE_UNK
 struct cluster_state {
     struct etcd_header header;
     const char *version;
-    const char *error; /* NULL: none */
+    const char *error; /* The error that Status reports; or NULL */
     uint64_t db_bytes, db_bytes_in_use;
-    uint32_t hash;     /* Equal on members that have applied the same */
+    uint32_t hash;     /* Hash of the data; equal on members at the same log index */
     int64_t compacted; /* The revision of the last compaction; -1: there was none */
-    unsigned alarm;    /* 1: the disk is full */
+    unsigned alarm;    /* 1 (etcd's NOSPACE) if the disk is full; else 0 */
     bool is_learner;
-    uint64_t health; /* Not set by cluster_state() */
+    uint64_t health; /* An enum cluster_health. cluster_state() does not set it */
     struct replica_status replica;
 };
 
@@ -25,12 +25,12 @@ struct cluster_member {
     uint64_t id;
     const char *name;
     struct kv_bytes peer_url, json_url;
-    struct kv_bytes rpc_url; /* Empty: it serves no gRPC */
+    struct kv_bytes rpc_url; /* Empty if the member serves no gRPC */
     bool is_learner;
     char urls[2][sizeof("https://") + sizeof(((struct replica_member *)0)->http_address)];
 };
 
-/* It points into itself. */
+/* The list of members for a response. Do not copy this struct: it contains pointers into itself. */
 struct cluster_members {
     const struct cluster_member *members;
     size_t n;
@@ -39,16 +39,20 @@ struct cluster_members {
 };
 
 void cluster_state(struct loop *loop, struct cluster_state *ret_state);
-/* A node serves while it knows a leader. */
+/* Returns HEALTH_SERVING if this node knows a leader, and otherwise HEALTH_NOT_SERVING. */
 enum cluster_health cluster_health(struct loop *loop);
-/* For the answer to one of the calls below. */
+/* Lists the members for the response to a finished cluster_list() or cluster_change(). */
 void cluster_members(const struct kv_call *call, struct cluster_members *ret_members);
-/* Why there is no hash of that revision, for the code 11; NULL: there is one. 0 is the present. */
+/* Checks the revision of a HashKV request, where 0 means the current one. Returns NULL if it has a
+ * hash, and otherwise the message for gRPC's status OUT_OF_RANGE. */
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision);
 
-/* These begin a call that has a runner. */
+/* Prepares a call for MemberList. Here and in cluster_change(), the call must be part of a struct
+ * runner. */
 void cluster_list(struct kv_call *call, bool linearizable);
-/* REPLICA_REMOVE, REPLICA_PROMOTE or REPLICA_TRANSFER to the member with that id. A follower asks the leader. */
+/* Prepares a call that removes or promotes the member with this id, or makes it the leader. `type`
+ * is REPLICA_REMOVE, REPLICA_PROMOTE or REPLICA_TRANSFER. A follower forwards the change to the
+ * leader. */
 void cluster_change(struct kv_call *call, enum replica_operation_type type, int64_t id);
 
 #endif

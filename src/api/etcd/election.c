@@ -1,4 +1,14 @@
-/* See election.h. A candidate waits only for the one before it, so that a release wakes one call. */
+/* etcd's Lock and Election services. Lock and Campaign take these steps:
+ *
+ * 1. Grant a lease, unless the request names one.
+ * 2. Put the candidate's key NAME/LEASE with that lease, unless the key exists.
+ * 3. Read all keys below NAME/. The candidate has won if its key is the oldest.
+ * 4. Otherwise watch the key that was created just before its own, and repeat step 3. So a release
+ *    wakes only one waiter.
+ *
+ * The call fails if the candidate's key has disappeared, for example with its lease. If the client
+ * disconnects while it waits, its key is deleted.
+ */
 #include "api/etcd/election.h"
 
 #include "api/etcd/call.h"
@@ -9,11 +19,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of the lease that a candidate gets if it names none. */
+/* The TTL of the lease that is granted if the request names none. */
 #define TTL_DEFAULT_S 60
 #define SUFFIX_BYTES  sizeof("/-ffffffffffffffff")
 
-/* The name with something behind it. False: out of memory. */
+/* Concatenates the election's name and `suffix` in the call's arena. Returns false if out of
+ * memory. */
 static bool name_join(struct kv_call *call, const char *suffix, struct kv_bytes *ret_key)
 {
     const struct kv_bytes name = election_of(call)->name;
@@ -33,7 +44,7 @@ static bool name_join(struct kv_call *call, const char *suffix, struct kv_bytes 
 
 /* ---- Rights ---- */
 
-/* The lease that a candidate's key names. 0: it is no such key. */
+/* Returns the lease id in a candidate's key NAME/LEASE, or 0 if the key has another form. */
 static int64_t key_lease(struct kv_bytes key)
 {
     char suffix[SUFFIX_BYTES] = "", *end;
@@ -50,7 +61,8 @@ static int64_t key_lease(struct kv_bytes key)
     return end == suffix + (key.n - at) ? (int64_t)lease : 0;
 }
 
-/* The right lock is for the keys of candidates. Any other key needs the right write. */
+/* Checks the rights to put or delete election->key. RIGHT_LOCK is enough for a candidate's key
+ * NAME/LEASE. Any other key also needs RIGHT_WRITE. */
 static bool key_permit(struct kv_call *call)
 {
     const struct election *election = election_of(call);
@@ -68,7 +80,8 @@ static unsigned rights_to_wait(const struct election *election)
     return election->verb == ELECTION_OBSERVE ? RIGHT_WATCH : RIGHT_LOCK;
 }
 
-/* Only who asks for the leader gets a value. */
+/* Checks the rights on the keys of all candidates. Only Leader and Observe return a value, so only
+ * they need RIGHT_READ. */
 static bool candidates_permit(struct kv_call *call)
 {
     const struct election *election = election_of(call);
@@ -81,7 +94,8 @@ static bool candidates_permit(struct kv_call *call)
 
 /* ---- The caller's key ---- */
 
-/* Puts or deletes the key. Except for an unlock, it must have been created at election->revision. */
+/* Puts or deletes election->key, and continues with `then`. Except for an unlock, the write happens
+ * only if the key's create revision equals election->revision. */
 static enum kv_step key_write(struct kv_call *call, enum kv_op_type type,
                               enum kv_step (*then)(struct kv_call *call))
 {
@@ -95,7 +109,8 @@ static enum kv_step key_write(struct kv_call *call, enum kv_op_type type,
         election->compares[n++] = (struct kv_compare){
             .target = KV_COMPARE_CREATE, .key = election->key, .number = election->revision};
     }
-    if ((type != KV_PUT || election->revision != 0) && /* The right lock changes no other key */
+    /* Without RIGHT_WRITE, an existing key must be attached to the lease in its name. */
+    if ((type != KV_PUT || election->revision != 0) &&
         !kv_has(call, RIGHT_WRITE, scope_key(election->key.at, election->key.n))) {
         election->compares[n++] = (struct kv_compare){
             .target = KV_COMPARE_LEASE, .key = election->key, .number = key_lease(election->key)};
@@ -150,7 +165,9 @@ static enum kv_step candidates_read(struct kv_call *call)
     return kv_confirm(call, candidates_confirmed);
 }
 
-/* An observer sees each revision, as far as the history has it. */
+/* Continues when the watch has ended. Observe reads the candidates at the revision of the change,
+ * so it misses no leader as long as the history has that revision. The other calls read the current
+ * state. */
 static enum kv_step candidates_changed(struct kv_call *call)
 {
     switch (call->watch.end) {
@@ -170,7 +187,8 @@ static enum kv_step candidates_changed(struct kv_call *call)
     }
 }
 
-/* Doubles the room, so that a long wait takes a bounded part of the arena. */
+/* Makes election->bounds hold at least n bytes. It grows by doubling, so that many waits use a
+ * bounded part of the arena. Returns false if out of memory. */
 static bool bounds_reserve(struct kv_call *call, size_t n)
 {
     struct election *election = election_of(call);
@@ -182,8 +200,8 @@ static bool bounds_reserve(struct kv_call *call, size_t n)
     return election->bounds != NULL;
 }
 
-/* Waits for a change of this candidate's key; NULL: of any. It keeps nothing else of the candidates, since
- * each of them may be waiting, too. */
+/* Waits for a change of this candidate's key, or of any candidate's if `candidate` is NULL. Frees
+ * the list of candidates first: otherwise each of many waiters would hold a copy of it. */
 static enum kv_step candidate_watch(struct kv_call *call, const struct kv_row *candidate)
 {
     struct election *election = election_of(call);
@@ -209,6 +227,8 @@ static enum kv_step leader_watch(struct kv_call *call)
     return candidate_watch(call, &election_of(call)->leader);
 }
 
+/* Finishes Leader or Observe with the oldest candidate. If there is none, or the client already
+ * knows it, Observe waits for a change. */
 static enum kv_step leader_tell(struct kv_call *call, const struct kv_rows *kvs)
 {
     struct election *election = election_of(call);
@@ -228,6 +248,8 @@ static enum kv_step leader_tell(struct kv_call *call, const struct kv_rows *kvs)
     return KV_STEP_DONE;
 }
 
+/* Takes the next step of Lock or Campaign, given the keys of all candidates: puts the caller's key,
+ * waits for its predecessor, or finishes because the caller has won. */
 static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
 {
     struct election *election = election_of(call);
@@ -240,7 +262,8 @@ static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
         return entered ? etcd_call_fail(call, ETCD_SESSION_EXPIRED)
                        : key_write(call, KV_PUT, candidates_read);
     }
-    if (own->claims.lease != (uint64_t)election->lease && /* It is no candidate's */
+    /* A key that is not attached to the caller's lease is ordinary data, and needs RIGHT_WRITE. */
+    if (own->claims.lease != (uint64_t)election->lease &&
         !kv_permit(call, RIGHT_WRITE, scope_key(own->key.at, own->key.n))) {
         call->abandoned.n = 0;
         return KV_STEP_DONE;
@@ -278,7 +301,7 @@ static enum kv_step candidates_fetched(struct kv_call *call)
                : turn_wait(call, &call->fetch.rows);
 }
 
-/* ---- The beginning ---- */
+/* ---- Starting a call ---- */
 
 static enum kv_step keys_name(struct kv_call *call)
 {
@@ -312,7 +335,8 @@ static enum kv_step election_begin(struct kv_call *call)
     if (verb == ELECTION_RESIGN || verb == ELECTION_UNLOCK) {
         return key_write(call, KV_DELETE, NULL);
     }
-    if (!name_join(call, "/", &from) || !name_join(call, "0", &to) || /* The byte after the slash */
+    /* '0' is the byte after '/', so the range has all keys below NAME/. */
+    if (!name_join(call, "/", &from) || !name_join(call, "0", &to) ||
         !span_make(&call->arena, from, to, &election->candidates)) {
         return etcd_call_fail(call, ETCD_TOO_LARGE);
     }

@@ -1,32 +1,33 @@
-/* etcd's services Lock and Election. A candidate puts the key NAME/LEASE with its lease, and leads once no key
- * below NAME/ is older. A lock is an election without values. Clients that follow this recipe by themselves,
- * such as etcdctl, take part in the same elections. Part of a call. */
+/* etcd's Lock and Election services. A candidate puts the key NAME/LEASE with its lease, and leads
+ * once no key below NAME/ is older. A lock is an election without values. Clients that implement
+ * this protocol themselves, such as etcdctl, take part in the same elections. */
 #ifndef TIERKV_API_ETCD_ELECTION_H
 #define TIERKV_API_ETCD_ELECTION_H
 
 #include "core/kv/call.h"
 
-/* In call->arena. The caller fills in what the request has, and finds the answer here. */
+/* The state of one request, allocated in call->arena. The caller fills in the request's fields, and
+ * reads the result from here. The comment at each verb lists them, as "inputs -> outputs". */
 struct election {
     struct kv_bytes name, key, value;
-    int64_t revision; /* At which the key was created */
+    int64_t revision; /* The create revision of `key` */
     int64_t lease;
-    struct kv_row leader; /* The answer of ELECTION_LEADER and ELECTION_OBSERVE */
+    struct kv_row leader; /* The result of ELECTION_LEADER and ELECTION_OBSERVE */
 
-    /* For election.c */
+    /* The remaining fields are set by election.c. */
     enum election_verb {
         ELECTION_LOCK,     /* name, lease -> key */
-        ELECTION_UNLOCK,   /* key */
+        ELECTION_UNLOCK,   /* key -> nothing */
         ELECTION_CAMPAIGN, /* name, lease, value -> key, revision, lease */
-        ELECTION_PROCLAIM, /* key, revision, lease, value */
-        ELECTION_RESIGN,   /* key, revision */
+        ELECTION_PROCLAIM, /* key, revision, lease, value -> nothing */
+        ELECTION_RESIGN,   /* key, revision -> nothing */
         ELECTION_LEADER,   /* name -> leader */
-        ELECTION_OBSERVE,  /* The same. After each answer, the call can be run again for the next */
+        ELECTION_OBSERVE,  /* name -> leader. Run the call again to get the next change */
     } verb;
     bool entered; /* The candidate's key was put or found */
     struct kv_span candidates, watched;
-    struct kv_view view; /* Of `watched` */
-    char *bounds;        /* Of `watched`, in the call's arena */
+    struct kv_view view; /* Wraps `watched` for call->watch */
+    char *bounds;        /* Holds the start and end key of `watched`; in the call's arena */
     size_t bounds_bytes;
     struct kv_compare compares[2];
     struct kv_op op;
@@ -37,7 +38,7 @@ static inline struct election *election_of(const struct kv_call *call)
     return call->context;
 }
 
-/* Begins the work. */
+/* Prepares the call to run `verb` on the election. The caller then runs the call. */
 void etcd_call_election(struct kv_call *call, enum election_verb verb, struct election *election);
 
 #endif

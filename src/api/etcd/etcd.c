@@ -1,4 +1,5 @@
-/* See etcd.h. Runs on the loop's thread. */
+/* The entry point of etcd's JSON gateway: finds the method for a path below /v3/, serves /version
+ * and /health, and sends the server's errors in etcd's format. Runs on the event loop's thread. */
 #include "api/etcd/etcd.h"
 
 #include "api/etcd/rights.h"
@@ -65,7 +66,7 @@ static void health_answer(h2o_req_t *req, struct loop *loop)
     }
 }
 
-/* A cluster's version has no patch number. */
+/* Serves /version. The cluster's version is the server's with the patch number set to 0. */
 static void version_answer(h2o_req_t *req, struct loop *loop)
 {
     enum { TEXT_BYTES = 80 };
@@ -142,7 +143,9 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
         return false;
     }
     if (status == 431 || (status == 413 && guard_body_may_be_cut(req))) {
-        return false; /* Over HTTP/1 these come before any API sees the request */
+        /* Keep the native format for oversized headers and bodies. Over HTTP/1 these errors are
+         * sent before any API sees the request. */
+        return false;
     }
     if (strcmp(code, "unauthenticated") == 0) {
         run_answer_refusal(

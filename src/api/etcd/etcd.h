@@ -1,6 +1,6 @@
-/* The JSON gateway of etcd: /v3, /v3beta, /v3alpha, /version and /health.
- * docs/reference/compatibility.md says what is there. A path that is not there is answered as by
- * etcd. */
+/* etcd's JSON gateway: /v3, /v3beta, /v3alpha, /version and /health.
+ * docs/reference/compatibility.md lists the supported paths. An unknown path gets the same response
+ * as from etcd. */
 #ifndef TIERKV_API_ETCD_ETCD_H
 #define TIERKV_API_ETCD_ETCD_H
 
@@ -9,11 +9,13 @@
 /* Whether the path belongs to this API. */
 bool etcd_has_path(const char *path, size_t length);
 void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
-/* Answers a path that is not there. */
+/* Sends etcd's 404 response for an unknown path. */
 void etcd_unknown(h2o_req_t *req, struct loop *loop);
-/* The paths of all routes behind /v3/, from 0 on. A * stands for any rest. NULL: there are no more. */
+/* Returns the path after /v3/ of the route with this index, or NULL after the last route. A
+ * trailing * matches any rest. */
 const char *etcd_route_path(size_t number);
-/* For struct http_api. */
+/* Sends an error of the native API in etcd's format. Returns false, and sends nothing, if the path
+ * does not belong to etcd's API, or the error must keep its native format. */
 bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                        const char *message);
 

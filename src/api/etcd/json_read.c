@@ -1,4 +1,5 @@
-/* See json_read.h. */
+/* Decodes the JSON requests of etcd's gateway into structs, as described by the tables of schema.h.
+ */
 #include "api/etcd/json_read.h"
 
 #include "base/base64.h"
@@ -57,7 +58,8 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
     }
     body = json_loadb(text + mark, n - mark, JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY, &error);
     if (body == NULL) {
-        const char *quote = strstr(error.text, " near '"); /* It may be a password */
+        /* Cut off the input that jansson quotes in its message, because it may be a password. */
+        const char *quote = strstr(error.text, " near '");
         json_fault(reader, "invalid JSON at byte %d: %.*s", error.position,
                    (int)(quote != NULL ? (size_t)(quote - error.text) : strlen(error.text)),
                    error.text);
@@ -76,9 +78,9 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
     return body;
 }
 
-/* ---- Members ---- */
+/* ---- Fields ---- */
 
-/* min_mod_revision -> minModRevision */
+/* Converts snake_case to camelCase, such as min_mod_revision to minModRevision. */
 static void name_to_camel(const char *name, char ret_name[NAME_BYTES])
 {
     size_t n = 0;
@@ -113,7 +115,7 @@ static int64_t number_read(struct json_reader *reader, const json_t *value, cons
     if (json_is_integer(value)) {
         return json_integer_value(value);
     }
-    if (json_is_real(value)) { /* 1e3 */
+    if (json_is_real(value)) { /* An integer may be written as 1e3 */
         double real = json_real_value(value);
         if (real > -9.2e18 && real < 9.2e18 && (double)(int64_t)real == real) {
             return (int64_t)real;
@@ -180,7 +182,7 @@ static struct kv_bytes text_read(struct json_reader *reader, const json_t *value
     return (struct kv_bytes){text, text != NULL ? json_string_length(value) : 0};
 }
 
-/* By its name or its integer. -1: the enum has no such value. */
+/* Returns the enum value that `value` gives by name or by number, or -1 if there is none. */
 static int enum_find(const struct etcd_enum *values, const json_t *value)
 {
     for (int i = 0; values->names[i] != NULL; i++) {
@@ -289,7 +291,8 @@ static void field_read(struct json_reader *reader, const json_t *json,
     }
 }
 
-/* Unless the choice is given, the first field of the oneof that is an object counts. */
+/* Reads the message's protobuf oneof. With CHOICE_GIVEN, another field has already selected the
+ * alternative. Otherwise the first alternative that is present as a JSON object is used. */
 static void choice_read(struct json_reader *reader, const struct etcd_message *type,
                         const json_t *json, char *object)
 {

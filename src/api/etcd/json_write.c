@@ -1,4 +1,5 @@
-/* See json_write.h. */
+/* Encodes responses and errors in the JSON of etcd's gateway, as described by the tables of
+ * schema.h. */
 #include "api/etcd/json_write.h"
 
 #include "base/json/text.h"

@@ -1,4 +1,4 @@
-/* See message.h. */
+/* Looks up the gRPC status code and the message of an etcd error. */
 #include "api/etcd/message.h"
 
 int etcd_error_code(enum etcd_error error)

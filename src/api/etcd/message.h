@@ -1,11 +1,12 @@
-/* What etcd's protocol has beside the requests of the core (kv/request.h), as plain structs. Bytes belong to the
- * arena of the request. */
+/* etcd's errors, and plain structs for those of its messages that core/kv/request.h does not cover.
+ * All byte strings live in the request's arena. */
 #ifndef TIERKV_API_ETCD_MESSAGE_H
 #define TIERKV_API_ETCD_MESSAGE_H
 
 #include "core/kv/request.h"
 
-/* X(identifier, gRPC's code, text). Clients compare the texts. */
+/* All errors, as X(identifier, gRPC status code, message). Clients recognize errors by their exact
+ * messages. */
 #define ETCD_ERRORS(X)                                                                             \
     X(ETCD_EMPTY_KEY, 3, "etcdserver: key is not provided")                                        \
     X(ETCD_KEY_NOT_FOUND, 3, "etcdserver: key not found")                                          \
@@ -35,7 +36,7 @@
     X(ETCD_RANGE_CHANGES, 8,                                                                       \
       "etcdserver: the answer is too large to read during writes without a history "               \
       "(history-bytes): set a limit, or a lower one")                                              \
-    /* At "larger than max", tierkv import asks for a smaller page */                              \
+    /* Keep "larger than max": it makes tierkv import retry with a smaller page */                 \
     X(ETCD_NO_ROOM, 8,                                                                             \
       "etcdserver: the answer is too large for the memory of this member (buffers-bytes-max): "    \
       "set a limit, or a lower one, or raise that setting (answer larger than max)")               \
@@ -108,12 +109,12 @@ enum etcd_error {
 int etcd_error_code(enum etcd_error error);
 const char *etcd_error_text(enum etcd_error error);
 
-/* Of transactions inside a transaction. Whoever reads a request checks it. */
+/* The maximum nesting depth of transactions. Each decoder of requests must enforce it. */
 #define ETCD_DEPTH_MAX 32
 
 enum etcd_alarm_action { ETCD_ALARM_GET, ETCD_ALARM_ACTIVATE };
 
-/* Any request that has only numbers. */
+/* The struct shared by all requests that have only numbers and flags, such as LeaseGrant. */
 struct etcd_numbers {
     int64_t id, ttl, revision;
     enum etcd_alarm_action action;
@@ -122,7 +123,8 @@ struct etcd_numbers {
 
 /* ---- Users and roles ---- */
 
-/* X(identifier, method of gRPC, path of JSON, the rights of its row: see rights.h) */
+/* The methods of the Auth service, as X(identifier, gRPC method, JSON path after auth/, rights).
+ * The caller needs one of the rights. */
 #define AUTH_CALLS(X)                                                                              \
     X(AUTH_AUTHENTICATE, "Authenticate", "authenticate", RIGHTS_PUBLIC)                            \
     X(AUTH_STATUS, "AuthStatus", "status", RIGHTS_ANY)                                             \
@@ -156,27 +158,27 @@ struct etcd_permission {
     struct kv_bytes key, range_end;
 };
 
-/* A request of the Auth service, and its answer. */
+/* A request to the Auth service, followed by the fields of its response. */
 struct etcd_auth {
     enum etcd_auth_verb verb;
-    struct kv_bytes name; /* Of the user or the role */
+    struct kv_bytes name; /* The name of the user or role */
     struct kv_bytes password, role;
-    struct kv_bytes ignored; /* A hash of the password */
+    struct kv_bytes ignored; /* Receives a password hash sent by the client, which is never used */
     bool no_password, has_permission;
     struct etcd_permission permission;
 
-    const char *password_hash; /* For auth.c */
+    const char *password_hash; /* The hash of `password`, which auth.c computes */
 
     bool enabled;
     uint64_t version;
     struct kv_bytes token;
-    struct kv_bytes *names; /* Of users or roles */
+    struct kv_bytes *names; /* The listed user or role names */
     size_t n_names;
     struct etcd_permission *permissions;
     size_t n_permissions;
 };
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 struct etcd_header {
     uint64_t cluster_id, member_id, revision, raft_term;
@@ -184,7 +186,7 @@ struct etcd_header {
 
 struct etcd_lease_answer {
     uint64_t id;
-    int64_t ttl, granted_ttl; /* -1: there is no such lease */
+    int64_t ttl, granted_ttl; /* In seconds. `ttl` is -1 if LeaseTimeToLive finds no lease */
     struct kv_bytes *keys;
     size_t n_keys;
 };

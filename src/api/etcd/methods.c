@@ -1,4 +1,6 @@
-/* See methods.h. */
+/* The table of all etcd methods, for both gRPC and JSON, and their adapters. A *_begin() function
+ * starts a call of the core, and *_result() returns the struct of its response. An *_answer()
+ * function responds at once. */
 #include "api/etcd/methods.h"
 
 #include "api/etcd/auth.h"
@@ -15,7 +17,8 @@ static void range_begin(struct kv_call *call, const struct etcd_asked *asked)
     etcd_call_range(call, &asked->request.range, asked->encode);
 }
 
-/* The keys are in the page's blob. */
+/* Returns the fields of a Range response. Rows that were encoded during the read are not included:
+ * they are in call->page.blob. */
 static const void *range_result(struct kv_call *call, union etcd_response *room)
 {
     room->result = (struct kv_result){
@@ -34,7 +37,7 @@ static const void *txn_result(struct kv_call *call, union etcd_response *room)
     return &call->result;
 }
 
-/* A put or a delete is a transaction with one operation. */
+/* Starts a Put or DeleteRange, as a transaction with one operation. */
 static void op_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
     struct kv_op *op = arena_take(&call->arena, sizeof(*op));
@@ -167,7 +170,8 @@ static void status_answer(struct loop *loop, const union etcd_request *request,
     state_tell(loop, &etcd_status_response, answer);
 }
 
-/* A node that refuses writes for want of disk space has etcd's alarm. It ends when there is space again. */
+/* Serves Alarm. Reports etcd's alarm NOSPACE while this node refuses writes for lack of disk space.
+ * The alarm ends by itself when there is space again. */
 static void alarm_answer(struct loop *loop, const union etcd_request *request,
                          struct etcd_answer *answer)
 {
@@ -221,7 +225,8 @@ static void defragment_call_begin(struct kv_call *call, const struct etcd_asked 
     defragment_begin(call, defragment_ended);
 }
 
-/* As etcd, it tells only the health of the whole server. */
+/* Serves gRPC's health check. Like etcd, it reports only on the whole server, not on a named
+ * service. */
 static void health_answer(struct loop *loop, const union etcd_request *request,
                           struct etcd_answer *answer)
 {
@@ -316,7 +321,7 @@ const struct etcd_method etcd_methods[] = {
 
     AUTH_CALLS(AUTH)
 
-    /* All other routes of these groups. */
+    /* All other JSON paths below these prefixes are refused as unimplemented. */
     {.route = "auth/*", .refusal = ABSENT},
     {.route = "cluster/*", .refusal = ABSENT},
     {.route = "maintenance/*", .refusal = ABSENT},

@@ -7,61 +7,66 @@
 #include "front/grpc/call.h"
 #include "front/loop/loop.h"
 
-/* What the fields of a response are taken from, unless the call has them. */
+/* Storage for a response whose fields cannot be encoded directly from the call. */
 union etcd_response {
     struct kv_result result;
     struct etcd_lease_answer lease;
     struct cluster_members members;
 };
 
-/* The outcome of a method that needs no call. */
+/* The response of a method that is answered at once, without a call of the core. */
 struct etcd_answer {
-    int code; /* gRPC's */
+    int code; /* The gRPC status code */
     const char *refusal;
     bool has_header;
     bool is_empty_in_json;
-    const struct etcd_message *type; /* Of the fields. NULL: there are none */
-    struct cluster_state state;      /* The header and the fields */
+    const struct etcd_message *type; /* Describes the response's fields; NULL: it has none */
+    struct cluster_state state;      /* The values of the header and the fields */
 };
 
-/* A request as it was read. */
+/* A decoded request, as passed to etcd_method.begin. */
 struct etcd_asked {
-    int verb;                                                                   /* The method's */
-    void (*encode)(struct text *text, const struct kv_row *row, bool is_first); /* See kv_list */
+    int verb; /* Copied from etcd_method.verb */
+    /* Encodes one row of a Range response in the client's protocol, JSON or protobuf. */
+    void (*encode)(struct text *text, const struct kv_row *row, bool is_first);
     union etcd_request request;
 };
 
 struct etcd_method {
-    struct grpc_method rpc; /* First. Without a path, gRPC does not have the method */
+    /* Must be first. Its path is NULL if the method is not served over gRPC. */
+    struct grpc_method rpc;
     size_t path_length;
-    const char *route; /* Behind /v3/; a * stands for any rest. NULL: JSON does not have it */
-    const struct etcd_message *request, *response; /* NULL: it has no fields */
+    /* The JSON gateway's path after /v3/, where * matches any rest. NULL if the method is not
+     * served as JSON. */
+    const char *route;
+    const struct etcd_message *request, *response; /* NULL: the message has no fields */
     int verb;
-    bool json_lacks_header; /* In the response to a call, as in etcd */
+    bool json_lacks_header; /* The JSON response has no "header", as in etcd */
 
-    /* Either the core works on it. `result` returns the struct of the response; NULL: call->context */
+    /* For a method that runs as a call of the core: `begin` prepares the call, and `result` returns
+     * the struct of its response. If `result` is NULL, that struct is call->context. */
     void (*begin)(struct kv_call *call, const struct etcd_asked *asked);
     const void *(*result)(struct kv_call *call, union etcd_response *room);
-    /* Or it is answered at once. `ret_answer` begins as zeros */
+    /* For a method that responds at once: fills in *ret_answer, which the caller has zeroed. */
     void (*answer)(struct loop *loop, const union etcd_request *request,
                    struct etcd_answer *ret_answer);
-    /* Or it is always refused as unimplemented */
+    /* For an unsupported method: the message of its UNIMPLEMENTED error. */
     const char *refusal;
 
-    /* Streams */
-    const struct grpc_method *rpc_stream; /* In place of `rpc` */
+    /* The remaining fields are for streaming methods. */
+    const struct grpc_method *rpc_stream; /* If set, its handlers replace those of `rpc` */
     void (*json_stream)(h2o_req_t *req, struct loop *loop);
     bool json_repeats; /* The body may have several requests, and each gets its response */
 };
 
-/* The struct of the response to a call that has succeeded. */
+/* Returns the struct from which the response to a successful call is encoded. */
 static inline const void *etcd_result_of(const struct etcd_method *method, struct kv_call *call,
                                          union etcd_response *room)
 {
     return method->result != NULL ? method->result(call, room) : call->context;
 }
 
-/* The most frequent come first. */
+/* All methods. The table is searched in order, so the most frequent ones come first. */
 extern const struct etcd_method etcd_methods[];
 extern const size_t etcd_methods_n;
 

@@ -1,11 +1,11 @@
-/* See proto.h. */
+/* Reads and writes single fields in the wire format of Protocol Buffers. */
 #include "api/etcd/proto.h"
 
 #include "base/bytes.h"
 
 #include <string.h>
 
-/* The low three bits before each field. */
+/* The wire types, which are the low three bits of a field's tag. */
 enum { WIRE_NUMBER = 0, WIRE_8_BYTES = 1, WIRE_BYTES = 2, WIRE_4_BYTES = 5 };
 
 /* ---- Reading ---- */
@@ -107,7 +107,8 @@ void proto_put_bytes(struct text *text, unsigned field, struct kv_bytes bytes)
     }
 }
 
-/* Most inner messages are shorter than 128 bytes, so that one byte is kept free for the length. */
+/* Reserves one byte for the length, because most nested messages are shorter than 128 bytes.
+ * proto_end() moves a longer message to make room. */
 size_t proto_begin(struct text *text, unsigned field)
 {
     char head[VARINT_BYTES_MAX + 1];

@@ -1,4 +1,7 @@
-/* See access_check.h. */
+/* Checks a caller's rights for a change of the service catalog. Applies the change's steps to a
+ * copy of the catalog, and requires RIGHT_WRITE on every service that they affect. A final step
+ * lists these services, so that the state machine refuses the change if it affects others by then.
+ */
 #include "api/consul/naming/access_check.h"
 
 #include "api/consul/naming/agent.h"
@@ -8,14 +11,16 @@
 #include <string.h>
 #include <strings.h>
 
-/* Of the names in the last step. A change of more services needs the right on all. */
+/* The limit for the service names in the final step. A change that affects more services needs the
+ * right on all services. */
 #define NAMES_BYTES_MAX 32768
 #define MEMBER_SERVICE  "consul"
 
 struct trial {
     struct access_check *access;
     struct catalog_txn draft;
-    struct naming_item limit; /* Its tags are the services that are permitted so far */
+    /* The item of the final step. Its tags list the services checked so far. */
+    struct naming_item limit;
     size_t names_bytes;
     char names[NAMES_BYTES_MAX];
 };
@@ -31,7 +36,7 @@ static bool service_permit(void *context, const char *service)
     struct trial *trial = context;
     const size_t size = strlen(service) + 1;
     if (*service == '\0' || naming_has_tag(&trial->limit, service)) {
-        return true; /* A step that only names an id has no name */
+        return true; /* Already checked, or a step that has only the service's id and no name */
     }
     if (size > NAMES_BYTES_MAX - trial->names_bytes) {
         trial->access->lacking = SERVICES_ALL;
@@ -43,8 +48,9 @@ static bool service_permit(void *context, const char *service)
     return may_write(trial->access, services_scope(service, trial->access->name));
 }
 
-/* The client with that address may register any service on this node later. The service then has the
- * node's address and its checks. */
+/* Whether the item sets an address or a node-wide check on a node that may belong to another
+ * client. That client may later register any service on the node, and the service would inherit the
+ * address and the check. */
 static bool prepares_for_others(const struct trial *trial, const struct naming_item *item)
 {
     const bool is_of_node = item->kind == NAMING_NODE
@@ -54,7 +60,9 @@ static bool prepares_for_others(const struct trial *trial, const struct naming_i
            naming_may_be_agent(trial->access->replica, item->node);
 }
 
-/* Members are not stored. So a step that seems to change nothing hides the member behind another node. */
+/* Whether the item is a node that would replace a cluster member in the catalog. Members are shown
+ * in the catalog without being stored. So a stored node with the same name hides the member, even
+ * if the step seems to change nothing. */
 static bool hides_member(const struct trial *trial, const struct naming_item *item)
 {
     const struct naming_item *service =
@@ -63,7 +71,8 @@ static bool hides_member(const struct trial *trial, const struct naming_item *it
            strcmp(service->name, MEMBER_SERVICE) == 0;
 }
 
-/* What a step names needs the right even if it stays as it is. Only a node need not be one's own. */
+/* Checks the rights for one step. A service or check that the step names needs the right even if it
+ * stays unchanged. An unchanged node needs no right on the services that it hosts. */
 static bool step_permit(struct trial *trial, enum naming_verb verb, const struct naming_item *item)
 {
     const struct naming_catalog *catalog = &trial->draft.catalog;
@@ -86,13 +95,15 @@ static uint64_t timer_new(void *context)
     return NAMING_TIMER_FIRST;
 }
 
+/* Applies the steps to the trial's copy of the catalog, and checks the rights for each step and for
+ * all resulting changes. Returns false only if a right is missing. */
 static bool steps_try(struct trial *trial, const struct form *form)
 {
     for (size_t i = 0; i < form->steps.size; i++) {
         const struct naming_item item = form_step_item(form, i);
         const enum naming_verb verb = form_step_verb(form, i);
         if (*item.node == '\0') {
-            break; /* It is not valid */
+            break; /* The step's item is invalid */
         }
         if (!step_permit(trial, verb, &item)) {
             return false;
@@ -102,7 +113,7 @@ static bool steps_try(struct trial *trial, const struct form *form)
             return true;
         }
         if (refusal != NAMING_ACCEPTED) {
-            break; /* The state machine has the last word */
+            break; /* Leave the refusal to the state machine, whose catalog may be newer */
         }
     }
     return naming_reach_of_txn(&trial->draft, service_permit, trial);
@@ -139,7 +150,7 @@ static bool is_hidden(const struct naming_catalog *catalog, const struct naming_
                       const struct naming_item *check)
 {
     if (check == NULL || strcmp(check->id, NAMING_MEMBER_CHECK) == 0) {
-        return false; /* Sessions name this one by default */
+        return false; /* serfHealth is never hidden, because sessions use it by default */
     }
     const struct naming_item *service =
         naming_find(catalog, NAMING_SERVICES, check->node, check->service);

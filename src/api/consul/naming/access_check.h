@@ -1,8 +1,11 @@
-/* Whether a caller may carry out the steps of a form.
+/* Checks whether a caller may make a change to the service catalog. The change is a list of steps
+ * in a struct form.
  *
- * This node tries them on its own catalog, and checks the right on each service that they concern. The
- * catalog may change before they are applied. So a last step lists these services, and the command is refused
- * if it then concerns another one. Runs on the loop's thread. */
+ * This node tries the steps on a copy of its catalog, and checks the right on each service that
+ * they affect. The catalog may change before the steps are applied. So a final step lists the
+ * checked services, and the command is refused if it affects any other. Runs on the event loop's
+ * thread.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_ACCESS_CHECK_H
 #define TIERKV_API_CONSUL_NAMING_ACCESS_CHECK_H
 
@@ -10,21 +13,22 @@
 #include "security/services.h"
 
 struct access_check {
-    /* Set by the caller */
+    /* Inputs, set by the caller */
     const struct grants *grants;
     const struct client_identity *identity;
     const struct replica *replica;
-    const char *agent; /* The client's node */
-    /* After a refusal: where the identity lacks RIGHT_WRITE */
+    const char *agent; /* The name of the client's own node in the catalog */
+    /* Output after a refusal: the services on which the identity lacks RIGHT_WRITE */
     struct scope lacking;
     char name[NAMING_ID_BYTES_MAX];
 };
 
-/* True: it may, and the form has got that last step. */
+/* Returns false if the identity lacks a right for the form's steps. Otherwise appends the final
+ * step that lists the checked services, or sets the form's error if out of memory. */
 bool access_check_steps(struct access_check *access, const struct naming_catalog *catalog,
                         struct form *form);
-/* For the session checks of a session: the first step that names a check which the identity may not read.
- * SIZE_MAX: none does. */
+/* Checks the steps that bind a session to health checks. Returns the index of the first step whose
+ * health check the identity may not read, or SIZE_MAX if there is none. */
 size_t access_check_session(const struct access_check *access, const struct naming_catalog *catalog,
                             const struct form *form);
 

@@ -1,4 +1,5 @@
-/* See agent.h. */
+/* Chooses the catalog node for requests to /v1/agent/. TierKV has no Consul agents, so the node is
+ * named after the client's address. */
 #include "api/consul/naming/agent.h"
 
 #include "runtime/address.h"
@@ -22,14 +23,16 @@ const char *naming_client_address(h2o_req_t *req)
         return inet_ntop(AF_INET, &peer.four.sin_addr, text, INET6_ADDRSTRLEN);
     }
     if (peer.any.sa_family != AF_INET6) {
-        return ""; /* The client is gone. No node has this name */
+        return ""; /* The client has disconnected. The empty name matches no node */
     }
     const struct in6_addr *six = &peer.six.sin6_addr;
     return IN6_IS_ADDR_V4MAPPED(six) ? inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN)
                                      : inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
 }
 
-/* Release 0.2 named the node by the loopback address. Its clients must still find what they registered there. */
+/* Whether the catalog has a client's node with this address as its name. Release 0.2 named the node
+ * of a local client by its loopback address, and such clients must still find their registrations.
+ */
 static bool has_registered(const struct loop *loop, const char *address)
 {
     struct naming_catalog catalog = {0};
@@ -51,7 +54,9 @@ const char *naming_agent(h2o_req_t *req, const struct loop *loop)
         return address;
     }
     replica_status(loop->server->options.replica, &status);
-    if (status.cluster_version == 1) { /* A member of release 0.2 may yet make that node */
+    if (status.cluster_version == 1) {
+        /* Keep the loopback name while a member may run release 0.2, which still creates such
+         * nodes. */
         return address;
     }
     return address_parse(status.raft_address, &here) && !networks_is_loopback(here.host)

@@ -1,4 +1,5 @@
-/* See endpoints.h. */
+/* The handlers of /v1/agent/, /v1/catalog/ and /v1/health/. Each turns its request into a query of
+ * the service catalog (reads.c), or into the steps of a change (writes.c). */
 #include "api/consul/naming/endpoints.h"
 
 #include "api/consul/answer.h"
@@ -164,7 +165,7 @@ void naming_catalog_deregister(struct naming_call *call)
     catalog_write(call, registration_out_of_catalog);
 }
 
-/* ---- Paths ---- */
+/* ---- Dispatch ---- */
 
 static bool is_from_browser(const h2o_req_t *req)
 {
@@ -173,7 +174,8 @@ static bool is_from_browser(const h2o_req_t *req)
     return agent != NULL && h2o_strstr(agent->base, agent->len, H2O_STRLIT("Mozilla/")) == 0;
 }
 
-/* Any web page can make a browser send a GET, so browsers must write by PUT. */
+/* Returns the methods that this client may use on the route. Some writes accept GET, but not from a
+ * browser, because any web page can make a browser send a GET (CSRF). */
 static const char *methods_allowed(const h2o_req_t *req, const struct route *route)
 {
     return strstr(route->methods, "PUT") != NULL && is_from_browser(req) ? "PUT" : route->methods;

@@ -1,5 +1,6 @@
-/* The paths of Consul's naming service: /v1/agent/, /v1/catalog/ and /v1/health/. This folder only
- * translates; src/state/naming has the rules. Runs on the loop's thread. */
+/* Consul's endpoints for service discovery: /v1/agent/, /v1/catalog/ and /v1/health/. This
+ * directory only translates requests and responses. The catalog's logic is in src/state/naming.
+ * Runs on the event loop's thread. */
 #ifndef TIERKV_API_CONSUL_NAMING_ENDPOINTS_H
 #define TIERKV_API_CONSUL_NAMING_ENDPOINTS_H
 
@@ -8,11 +9,15 @@
 
 struct naming_call;
 
-/* The `own` of a route. */
+/* Describes one endpoint of the catalog. The field `own` of its struct route points here. */
 struct naming_route {
-    const char *argument; /* What follows the path, for a message. NULL: nothing */
+    /* The name of the argument at the end of the path, such as "service ID", for the error message.
+     * NULL if the path has no argument. */
+    const char *argument;
     void (*begin)(struct naming_call *call);
-    int what; /* The subject of a read, the kind of an item, or the status of a heartbeat */
+    /* An argument for `begin`: an enum naming_subject for a read, an enum naming_kind for a
+     * deregistration, or an enum naming_status for a heartbeat. */
+    int what;
     enum render_shape shape;
 };
 

@@ -1,4 +1,5 @@
-/* See expression.h. A recursive descent; the first error stays in the form, and ends all loops.
+/* A recursive descent parser for Consul's ?filter= expressions. The first error is recorded in
+ * parser->form, and stops the parsing. A function named *_take() consumes input. The grammar:
  *
  *   any        = all {"or" all}
  *   all        = term {"and" term}
@@ -6,7 +7,8 @@
  *   loop       = ("any" | "all") selector "as" name ["," name] "{" any "}"
  *   comparison = value ["not"] "in" selector | selector "is" ["not"] "empty"
  *              | selector ("==" | "!=" | ["not"] "contains" | ["not"] "matches") value
- *   selector   = name {"." name | "[" string "]"} | a JSON pointer in quotes */
+ *   selector   = name {"." name | "[" string "]"} | a JSON pointer in quotes
+ */
 #include "api/consul/naming/expression.h"
 
 #include "base/utf8.h"
@@ -18,7 +20,7 @@
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define BARE_LETTERS NAME_LETTERS "."
 
-/* The names that a loop gives to the place and the value of an element. */
+/* The variables of an `any` or `all` loop, which name an element's key or index, and its value. */
 struct binding {
     const struct binding *outer;
     const struct expression *loop;
@@ -31,10 +33,10 @@ struct parser {
     const struct selector *selectors;
     struct regexes *regexes;
     size_t depth;
-    const struct binding *scope; /* The innermost, or NULL */
+    const struct binding *scope; /* The variables of the innermost loop, or NULL */
 };
 
-/* ---- Words ---- */
+/* ---- Tokens ---- */
 
 static bool has_failed(const struct parser *parser)
 {
@@ -78,7 +80,8 @@ static bool is_quote(char c)
     return c == '"' || c == '`';
 }
 
-/* Double quotes have the escapes of JSON, and back quotes none. */
+/* Parses a quoted string. Within double quotes JSON's escapes apply. Within back quotes there are
+ * no escapes. */
 static const char *string_take(struct parser *parser)
 {
     const char *begin = parser->at, *end = begin + 1;
@@ -112,7 +115,8 @@ static const char *value_take(struct parser *parser)
 
 /* ---- Selectors ---- */
 
-/* The next name of a selector. NULL: it has ended. */
+/* Parses the next part of a selector, .name or ["name"]. Returns the name, or NULL at the
+ * selector's end. */
 static const char *step_take(struct parser *parser)
 {
     if (*parser->at == '.') {
@@ -130,7 +134,8 @@ static const char *step_take(struct parser *parser)
     return name;
 }
 
-/* The next name of a JSON pointer. NULL: it has ended. */
+/* Returns the next segment of a JSON pointer, unescaped, and advances *pointer. Returns NULL at the
+ * pointer's end. */
 static const char *segment_take(struct parser *parser, const char **pointer)
 {
     if (**pointer != '/') {
@@ -173,7 +178,8 @@ static void unknown_fail(struct parser *parser, const char *begin, const struct 
     fail_at(parser, begin, why);
 }
 
-/* The table in which a selector's first name is looked up. */
+/* Returns the table in which to look up a selector's first name: the variables of an enclosing loop
+ * if one has this name, or else the top-level selectors. */
 static const struct selector *roots_find(const struct parser *parser, const char *name,
                                          struct expression *comparison)
 {
@@ -186,6 +192,8 @@ static const struct selector *roots_find(const struct parser *parser, const char
     return parser->selectors;
 }
 
+/* Parses a selector such as Service.Meta.version, and resolves it into comparison->selector, ->key
+ * and ->member. */
 static void selector_take(struct parser *parser, struct expression *comparison)
 {
     const char *begin = blanks_skip(parser);
@@ -227,7 +235,8 @@ static enum selector_kind kind_of(const struct expression *comparison)
                                                    : SELECTOR_TEXT;
 }
 
-/* Returns what is wrong, or NULL. */
+/* Checks that the operator `verb` applies to this kind of selector. Returns an error text, or NULL.
+ */
 static const char *verb_check(enum selector_kind kind, enum expression_verb verb)
 {
     switch (kind) {
@@ -256,7 +265,8 @@ static bool is_among(const char *text, const char *const words[static 4])
            strcmp(text, words[2]) == 0 || strcmp(text, words[3]) == 0;
 }
 
-/* Gives the value its selector's type. Returns what is wrong, or NULL. */
+/* Converts the comparison's value into a regular expression, an integer or a boolean, if the
+ * operator or the selector requires that. Returns an error text, or NULL. */
 static const char *value_convert(struct parser *parser, struct expression *comparison)
 {
     const char *text = comparison->text, *why = NULL;
@@ -332,7 +342,7 @@ static void comparison_take(struct parser *parser, struct expression *comparison
     }
 }
 
-/* ---- Logic ---- */
+/* ---- Boolean operators and loops ---- */
 
 static struct expression *expression_new(struct parser *parser)
 {
@@ -343,7 +353,7 @@ static struct expression *expression_new(struct parser *parser)
 
 static struct expression *parts_take(struct parser *parser, enum expression_verb verb);
 
-/* Takes what follows an opening parenthesis or brace. */
+/* Parses the expression after an opening parenthesis or brace, and the `closing` character. */
 static struct expression *group_take(struct parser *parser, const char *closing)
 {
     if (parser->depth == EXPRESSION_DEPTH_MAX) {
@@ -359,7 +369,8 @@ static struct expression *group_take(struct parser *parser, const char *closing)
     return group;
 }
 
-/* Before `in`, the word is a value. */
+/* Consumes the keyword `word`, which is "any" or "all". If "in" or "not" follows, the word is an
+ * unquoted value instead, and nothing is consumed. */
 static bool quantifier_take(struct parser *parser, const char *word)
 {
     const char *begin = parser->at;
@@ -370,7 +381,8 @@ static bool quantifier_take(struct parser *parser, const char *word)
     return false;
 }
 
-/* A single name is the key of a map, or the value of a list. */
+/* Parses the one or two loop variables after "as". A single variable stands for the key in a map,
+ * but for the value in a list. */
 static void names_take(struct parser *parser, const struct selector *collection,
                        struct selector names[static 3])
 {
@@ -391,7 +403,7 @@ static void names_take(struct parser *parser, const struct selector *collection,
     names[0].name = first;
 }
 
-/* "All fit" becomes "none does not fit". */
+/* Parses a loop after its keyword. `all X { P }` is stored as `not any X { not P }`. */
 static struct expression *loop_take(struct parser *parser, bool is_all)
 {
     struct expression *loop = expression_new(parser);

@@ -1,4 +1,5 @@
-/* Parses the text of Consul's ?filter= into a tree whose selectors and values are checked. No I/O. */
+/* Parses Consul's ?filter= into a syntax tree, and validates its selectors (field paths such as
+ * Service.Tags) and values. Does no I/O. */
 #ifndef TIERKV_API_CONSUL_NAMING_EXPRESSION_H
 #define TIERKV_API_CONSUL_NAMING_EXPRESSION_H
 
@@ -7,12 +8,12 @@
 #include "base/form/regex.h"
 
 #define EXPRESSION_BYTES_MAX 4096
-#define EXPRESSION_DEPTH_MAX 32 /* Of parentheses and braces */
+#define EXPRESSION_DEPTH_MAX 32 /* Nesting depth of parentheses and braces */
 
 enum expression_verb {
-    EXPRESSION_ANY, /* Of its parts */
+    EXPRESSION_ANY, /* "or": at least one of `parts` is true */
     EXPRESSION_ALL,
-    EXPRESSION_SOME, /* Its one part holds for an element of its selector */
+    EXPRESSION_SOME, /* A loop: `parts` is true for at least one element of `selector` */
     EXPRESSION_EQUALS,
     EXPRESSION_CONTAINS,
     EXPRESSION_IS_EMPTY,
@@ -21,22 +22,31 @@ enum expression_verb {
 
 struct expression {
     enum expression_verb verb;
-    bool is_negated;                 /* By `not` before it */
-    struct expression *parts, *next; /* Its first part, and the next part of its parent */
+    bool is_negated;                 /* The result is inverted, as by a leading `not` */
+    struct expression *parts, *next; /* The first child, and the next sibling */
 
-    /* Of a comparison. EXPRESSION_SOME has `loop` and `selector` too */
-    size_t loop;       /* The depth of the loop that it is, or whose element it reads; 0: none */
-    bool is_opposite;  /* As != is of ==. It differs from `is_negated` with several checks */
-    bool is_of_checks; /* It must hold for one of an instance's checks */
+    /* The fields below describe a comparison. EXPRESSION_SOME uses `loop` and `selector` too. */
+
+    /* In a loop: its nesting depth. In a comparison: the depth of the loop whose variable it reads,
+     * or 0. */
+    size_t loop;
+    /* The operator is negated, as in != and `not in`. Unlike `is_negated`, this applies to each of
+     * an instance's checks separately. */
+    bool is_opposite;
+    /* The selector is below `Checks`: the comparison is true if any of the instance's checks
+     * matches. */
+    bool is_of_checks;
     const struct selector *selector;
-    const char *key;               /* In the selector's map; NULL: the whole */
-    const struct selector *member; /* Of the object with that key, or NULL */
+    const char *key;               /* The key to look up, if the selector is a map; or NULL */
+    const struct selector *member; /* The field of the object at `key`; or NULL */
     const char *text;
-    uint64_t number; /* Also a boolean */
+    uint64_t number; /* The value to compare with, if it is an integer or a boolean */
     const struct pattern *pattern;
 };
 
-/* The tree lives in the form's pool, and its patterns in `regexes`. NULL: the form has failed, and names the place. */
+/* Parses a filter. The tree is allocated in the form's pool, and its compiled patterns belong to
+ * `regexes`. On failure returns NULL, and sets the form's error, which gives the position of a
+ * syntax error. */
 const struct expression *expression_parse(struct form *form, h2o_iovec_t text,
                                           const struct selector *selectors,
                                           struct regexes *regexes);

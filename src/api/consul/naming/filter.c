@@ -1,5 +1,9 @@
-/* See filter.h. As in Consul, a comparison with `Checks.` holds if it does for any check. A key that a map lacks is
- * empty, but equals, contains and matches nothing. */
+/* Evaluates a parsed ?filter= expression on entries of the service catalog. All work is charged to
+ * a budget of steps, which bounds the processor time of one filter.
+ *
+ * As in Consul, a comparison with `Checks.` is true if it is true for any check. For a key that a
+ * map lacks, `is empty` is true, and ==, `contains` and `matches` are false.
+ */
 #include "api/consul/naming/filter.h"
 
 #include "api/consul/naming/expression.h"
@@ -9,19 +13,21 @@
 
 #define STEP_BYTES 16
 
-/* Where a loop stands. */
+/* The current element of an `any` or `all` loop. */
 struct element {
-    const struct naming_match *match; /* Its check is the element */
+    /* match->check holds the element, even if that is a tag or a metadata pair. */
+    const struct naming_match *match;
     uint64_t index;
 };
 
 struct filter {
-    struct naming_condition condition; /* First */
+    struct naming_condition condition; /* Must be first: callbacks cast it to this struct */
     const struct expression *expression;
     struct regexes *regexes;
     const char *datacenter;
-    size_t steps_left;                                 /* 0: exhausted */
-    struct element elements[EXPRESSION_DEPTH_MAX + 1]; /* By the depth of their loops */
+    size_t steps_left; /* The remaining budget; 0: exhausted */
+    /* Indexed by the nesting depth of the loop. */
+    struct element elements[EXPRESSION_DEPTH_MAX + 1];
 };
 
 static bool spend(struct filter *filter, size_t n_steps)
@@ -30,9 +36,9 @@ static bool spend(struct filter *filter, size_t n_steps)
     return filter->steps_left > 0;
 }
 
-/* ---- Values. These ignore `is_opposite` ---- */
+/* ---- Comparing values. The callers apply `is_opposite` ---- */
 
-/* `text` is NULL for a missing key. */
+/* Whether a string satisfies the comparison. `text` is NULL for a key that the map lacks. */
 static bool text_fits(struct filter *filter, const struct expression *comparison, const char *text)
 {
     if (comparison->verb == EXPRESSION_IS_EMPTY) {
@@ -47,7 +53,8 @@ static bool text_fits(struct filter *filter, const struct expression *comparison
                : regexes_match(filter->regexes, comparison->pattern, text, &filter->steps_left);
 }
 
-/* Looks at every `stride`th text. NULL: none is the wanted one. */
+/* Returns the string in `texts` that equals `wanted`, or NULL. A `stride` of 2 searches only the
+ * keys of key-value pairs. */
 static const char *texts_find(struct filter *filter, struct naming_texts texts, size_t stride,
                               const char *wanted)
 {
@@ -73,6 +80,7 @@ static bool texts_fit(struct filter *filter, const struct expression *comparison
                : texts_find(filter, texts, stride, comparison->text) != NULL;
 }
 
+/* Evaluates a comparison on TaggedAddresses, which the catalog stores as JSON text. */
 static bool addresses_fit(struct filter *filter, const struct expression *comparison,
                           const char *json)
 {
@@ -161,7 +169,7 @@ static bool comparison_holds(struct filter *filter, const struct expression *com
         return value_fits(filter, comparison, match) != comparison->is_opposite;
     }
     struct search search = {filter, comparison, false};
-    if (spend(filter, 32)) { /* Two searches of an index */
+    if (spend(filter, 32)) { /* The cost of the two index lookups that find the checks */
         naming_select_checks(catalog, match, check_try, &search);
     }
     return comparison->is_of_checks ? search.found : search.found == comparison->is_opposite;
@@ -191,6 +199,8 @@ static bool element_try(void *context, const struct naming_match *element)
     return round->filter->steps_left > 0 && !round->found;
 }
 
+/* Whether the loop's body is true for at least one of the checks, tags or metadata pairs that the
+ * loop selects. */
 static bool loop_holds(struct round round)
 {
     const struct selector *selector = round.loop->selector;

@@ -1,7 +1,10 @@
-/* Consul's ?filter= as the condition of a query. No I/O; one thread at a time.
+/* Turns Consul's ?filter= into a condition for a catalog query. Does no I/O. Only one thread may
+ * use a filter at a time.
  *
- * One pass through the catalog has FILTER_STEPS_MAX steps. A step is a comparison, an item of a regular expression, or
- * some bytes of text. A filter that runs out of steps matches nothing more, and its request must fail. */
+ * Each pass through the catalog has a budget of FILTER_STEPS_MAX steps. A step is a comparison, an
+ * item of a regular expression, or a few bytes of text. A filter that runs out of steps matches
+ * nothing more, and its request must fail.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_FILTER_H
 #define TIERKV_API_CONSUL_NAMING_FILTER_H
 
@@ -10,14 +13,16 @@
 
 #define FILTER_STEPS_MAX 4000000
 
-/* Lives in the form's pool, and borrows `datacenter`. NULL: the text is empty, such answers have no filter, or the
- * form has failed. */
+/* Parses `text` into a condition, which lives in the form's pool and borrows `datacenter`. Returns
+ * NULL if the text is empty, if responses of this shape support no filter, or after setting the
+ * form's error. */
 struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
                                     const char *datacenter);
 
-/* In both, `condition` may be NULL. */
+/* The next two functions accept a NULL `condition`. */
 
-/* Call it after each pass. False: the filter is exhausted. */
+/* Refills the budget of steps. Call it after each pass through the catalog. Returns false, and
+ * refills nothing, if the filter has run out of steps. */
 bool filter_pass_end(struct naming_condition *condition);
 /* Whether any pass ran out of steps. */
 bool filter_is_exhausted(const struct naming_condition *condition);

@@ -1,4 +1,5 @@
-/* See form.h. */
+/* Reads the JSON fields of a request to the service catalog by Consul's rules, and collects the
+ * steps of the resulting command. A struct form holds these steps and the first error. */
 #include "api/consul/naming/form.h"
 
 #include "base/duration.h"
@@ -13,7 +14,8 @@
 #include <string.h>
 
 #define BODY_BYTES_MAX (512 * 1024)
-#define STEPS_MAX      (NAMING_CHECKS_MAX + 4) /* With a node, a service, and two removals */
+/* The most steps in one request: its checks, plus a node, a service and two removals. */
+#define STEPS_MAX (NAMING_CHECKS_MAX + 4)
 
 void form_fail(struct form *form, int status, const char *format, ...)
 {
@@ -97,7 +99,7 @@ const char *form_output(struct form *form, const char *text)
                       : form_print(form, "%s ... (captured %zu of %zu bytes)", copy, n, whole);
 }
 
-/* ---- Members ---- */
+/* ---- JSON fields ---- */
 
 static void root_release(void *pointer)
 {
@@ -236,7 +238,7 @@ uint16_t form_u16(struct form *form, json_t *object, const char *name)
     return (uint16_t)number;
 }
 
-/* Numbers are nanoseconds. */
+/* Reads a duration, which is a string such as "10s", or a number of nanoseconds. */
 uint64_t form_duration_ms(struct form *form, json_t *object, const char *name)
 {
     const json_t *value = member_find(object, name);

@@ -1,4 +1,5 @@
-/* See probed_check.h. */
+/* Parses and validates the definition of an HTTP, TCP or gRPC health check. The leader runs these
+ * checks. */
 #include "api/consul/naming/probed_check.h"
 
 #include "base/text.h"
@@ -20,8 +21,10 @@ static bool consists_of(const char *text, const char *letters)
     return *text != '\0' && text[strspn(text, letters)] == '\0';
 }
 
-/* ---- Requests ---- */
+/* ---- The request that the check sends ---- */
 
+/* Converts the field "Header", a map from names to lists of values, into one header line for each
+ * value. */
 static const char *headers_read(struct form *form, json_t *object)
 {
     json_t *all = form_member(form, object, "Header", JSON_OBJECT);
@@ -41,7 +44,8 @@ static const char *headers_read(struct form *form, json_t *object)
                 break;
             }
             text_add_string(&lines, name);
-            text_add_string(&lines, *value != '\0' ? ": " : ";"); /* libcurl's empty header */
+            /* "Name;" is libcurl's syntax for a header with an empty value. */
+            text_add_string(&lines, *value != '\0' ? ": " : ";");
             text_add_string(&lines, value);
             text_add_string(&lines, "\n");
         }
@@ -66,7 +70,8 @@ static void http_read(struct form *form, json_t *object, struct check_definition
     }
 }
 
-/* `name` is TCP or GRPC. As in Go, an empty host is this machine. */
+/* Reads the target of a TCP or gRPC check from the field `name`, which is "TCP" or "GRPC". As in
+ * Go, an empty host means localhost. */
 static void connection_read(struct form *form, json_t *object, const char *name,
                             struct check_definition *definition)
 {
@@ -134,9 +139,12 @@ static void numbers_read(struct form *form, json_t *object, struct check_definit
     }
 }
 
-/* ---- The rule ---- */
+/* ---- Allowed targets ---- */
 
-/* For a client on this machine. Returns what no check of it may call: any member may become the leader. */
+/* Records this member's machine as the origin of a check that a client has registered over
+ * loopback. Returns the networks that the check must not call: loopback if some member runs on
+ * another machine, because that member may become the leader and run the check. Otherwise returns
+ * "". */
 static const char *machine_read(struct form *form, const struct replica *replica,
                                 struct check_definition *definition)
 {
@@ -157,8 +165,12 @@ static const char *machine_read(struct form *form, const struct replica *replica
     return "";
 }
 
-/* To Consul's agent 0.0.0.0 and :: mean the machine of its client. Nomad's own checks rely on that.
- * `member_host` is for a client on loopback, if the leader may run elsewhere: it also replaces localhost. */
+/* Returns the URL with the host 0.0.0.0 or :: replaced by the client's address. With a Consul agent
+ * these hosts mean the client's machine, and Nomad's own checks rely on that.
+ *
+ * `member_host` is not NULL if the client is on loopback and the leader may run on another machine.
+ * It is then used instead of the client's address, and replaces loopback hosts too.
+ */
 static const char *target_complete(struct form *form, const char *url, const char *member_host)
 {
     const char *machine = member_host != NULL ? member_host : form->client;

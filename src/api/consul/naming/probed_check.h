@@ -1,13 +1,16 @@
-/* Reads the members of an HTTP, TCP or gRPC check by Consul's rules. Runs on the loop's thread. */
+/* Parses the JSON definition of an HTTP, TCP or gRPC health check by Consul's rules. Runs on the
+ * event loop's thread. */
 #ifndef TIERKV_API_CONSUL_NAMING_PROBED_CHECK_H
 #define TIERKV_API_CONSUL_NAMING_PROBED_CHECK_H
 
 #include "api/consul/naming/form.h"
 
-/* Sets the type, the flag and the definition of the check, whose node is the client's address. False: the object
- * names none of these targets.
+/* Sets check->type, ->flags and ->details from the JSON object. The check belongs to the client's
+ * node. Returns false if the object has none of the fields HTTP, TCP and GRPC.
  *
- * A target that is an IP address is refused here if checks/rule.h forbids it. The leader resolves names. */
+ * A target that is an IP address is refused here if core/checks/rule.h forbids it. Host names are
+ * resolved later, by the leader.
+ */
 bool probed_check_read(struct form *form, json_t *object, const struct http_server_options *options,
                        struct naming_item *check);
 

@@ -1,5 +1,12 @@
-/* See reads.h. A request with an index is answered at once if its topic was touched after that revision.
- * Otherwise the client has the present answer, and waits until the answer's fingerprint changes. */
+/* Serves reads of the service catalog, including blocking queries.
+ *
+ * Each query has a topic, for which the registry (state/naming/registry.h) records the revision of
+ * the last change. A request with ?index is answered at once if its topic has changed after that
+ * index. Otherwise the client already has the current result, and waits until the result's hash
+ * (its fingerprint) changes.
+ *
+ * A response that does not fit the memory budget waits for memory, and is then rendered again.
+ */
 #include "api/consul/naming/reads.h"
 
 #include "api/consul/answer.h"
@@ -18,24 +25,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONDITIONS_MAX   64         /* Of one kind */
-#define PRETTY_BYTES_MAX (1u << 20) /* As in answer.c */
+#define CONDITIONS_MAX   64         /* How often a query may repeat ?tag, ?node-meta or ?filter */
+#define PRETTY_BYTES_MAX (1u << 20) /* ?pretty is ignored for larger responses */
 
-/* In the request's pool. */
+/* The state of one read of the catalog. Allocated in the request's pool. */
 struct reading {
-    struct poll poll; /* First */
+    struct poll poll; /* Must be first: the call's context is used as either struct */
     struct form form;
     struct response_cache_question asked;
     struct loop *loop;
     const struct caller *caller;
-    uint64_t fingerprint; /* Of what the client has */
-    uint64_t sight;       /* Fingerprint of the services that it could read then */
-    struct room *room;    /* Its answer has waited for this; else NULL */
-    uint64_t index;       /* Of that answer */
+    uint64_t fingerprint; /* Hash of the result that the client already has */
+    uint64_t sight;       /* Hash of the caller's read rights when the wait began */
+    struct room *room;    /* Memory reserved for the response after a wait; or NULL */
+    uint64_t index;       /* The X-Consul-Index of a response that waits for memory */
 };
 
-/* Takes the catalog, then the grants: they are at least as new. The filter is valid until the loop next asks
- * for its grants. Returns the revision. */
+/* Takes a snapshot of the catalog, and returns its revision. Also sets the filter that hides the
+ * services which the caller may not read. Users and roles are read second, so they are at least as
+ * new as the catalog. The filter is valid until the next call of loop_grants(). */
 static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret_catalog)
 {
     struct response_cache_question *asked = &reading->asked;
@@ -45,7 +53,8 @@ static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret
     return revision;
 }
 
-/* 0: nothing of the answer is hidden. */
+/* Returns a hash that changes when the caller's rights show or hide other services of this query.
+ * Returns 0 if nothing is hidden. */
 static uint64_t sight_of(const struct reading *reading)
 {
     const struct services_reader *reader = &reading->asked.reader;
@@ -55,12 +64,14 @@ static uint64_t sight_of(const struct reading *reading)
                : view_fingerprint(reader->grants, reader->identity, SERVICES_ALL) | 1;
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
                         const struct naming_catalog *catalog, uint64_t revision, uint64_t index);
 
-/* The catalog may have changed meanwhile. With an earlier index the client then only asks once more. */
+/* Sends the response after a wait for memory. It uses the current catalog, but the index from
+ * before the wait. If the catalog has changed since, that costs the client only one more request.
+ */
 static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
 {
     struct reading *reading = own;
@@ -93,6 +104,8 @@ static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
 }
 
+/* Renders the result, and sends it with `index` as X-Consul-Index. If the memory budget has no
+ * room, waits for memory once, and continues in room_found(). */
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
                         const struct naming_catalog *catalog, uint64_t revision, uint64_t index)
 {
@@ -173,7 +186,8 @@ static void waited_read(struct runner *runner)
     waited_answer(runner->call.context, request_take(runner->request));
 }
 
-/* This node was new enough when the request came, so it looks again only for max_stale. */
+/* Responds when a blocking query's wait has ended. This node satisfied the read level when the
+ * request arrived, so only ?max_stale needs a second check. */
 static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
 {
     struct reading *reading = context;
@@ -190,7 +204,8 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
     }
 }
 
-/* Whether the client has what the catalog of this revision answers, and wants to wait. */
+/* Whether the request is a blocking query whose ?index or ?hash shows that the client already has
+ * the current result. */
 static bool is_known(const struct reading *reading, h2o_req_t *req,
                      const struct naming_catalog *catalog, uint64_t revision)
 {
@@ -205,7 +220,8 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
                                  naming_topic_of_query(&reading->asked.query)) <= index;
 }
 
-/* Notes what the client has. False: its filter is exhausted, so it cannot wait. */
+/* Saves the hashes of the current result and of the caller's rights, to detect a change later.
+ * Returns false if ?filter has exceeded its work limit, in which case the request must not wait. */
 static bool known_note(struct reading *reading, const struct naming_catalog *catalog,
                        uint64_t revision)
 {
@@ -241,9 +257,10 @@ static void catalog_read(struct runner *runner)
     naming_catalog_free(&catalog);
 }
 
-/* ---- Conditions ---- */
+/* ---- Query parameters ---- */
 
-/* All values of a parameter but empty ones. Pairs are written NAME:VALUE. */
+/* Returns all non-empty values of a repeated query parameter. With `are_pairs`, each value has the
+ * form NAME:VALUE, and is split into two strings. */
 static struct naming_texts values_read(struct form *form, h2o_req_t *req, const char *name,
                                        bool are_pairs)
 {
@@ -279,7 +296,9 @@ static struct naming_texts values_read(struct form *form, h2o_req_t *req, const 
 
 static void conditions_read(struct form *form, h2o_req_t *req, struct naming_query *query)
 {
-    (void)values_read(form, req, "filter", false); /* A bad escape must not ask for everything */
+    /* Only validates the escapes in ?filter. Otherwise a malformed filter would count as empty, and
+     * match everything. */
+    (void)values_read(form, req, "filter", false);
     query->node_meta = values_read(form, req, "node-meta", true);
     if (query->subject == NAMING_OF_INSTANCES || query->subject == NAMING_OF_HEALTH) {
         query->tags = values_read(form, req, "tag", false);

@@ -1,12 +1,13 @@
-/* Reads of the agent, the catalog and health, and their blocking queries. Runs on the loop's thread. */
+/* Serves the reads of /v1/agent/, /v1/catalog/ and /v1/health/, including blocking queries. Runs on
+ * the event loop's thread. */
 #ifndef TIERKV_API_CONSUL_NAMING_READS_H
 #define TIERKV_API_CONSUL_NAMING_READS_H
 
 #include "api/consul/naming/render.h"
 #include "front/loop/loop.h"
 
-/* Adds the conditions of the request's query to `query`, whose texts live in the request's pool. Answers now
- * or later. */
+/* Narrows `query` by the request's parameters (?tag, ?node-meta, ?passing, ?filter), runs it, and
+ * responds now or later. The strings of `query` must live in the request's pool. */
 void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
                  enum render_shape shape);
 

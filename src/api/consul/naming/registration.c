@@ -1,4 +1,5 @@
-/* See registration.h. */
+/* Validates the JSON bodies that register or deregister nodes, services and health checks, and
+ * turns them into the steps of a catalog command (form.h). */
 #include "api/consul/naming/registration.h"
 
 #include "api/consul/naming/probed_check.h"
@@ -9,15 +10,17 @@
 #include <strings.h>
 #include <xxhash.h>
 
-#define SERVICE_BYTES_MAX                                                                          \
-    255 /* Of a name and an id. The ids of its checks are made of the latter */
+/* The limit for a service's name and id. It leaves room for the ids of the service's checks, which
+ * contain the service's id. */
+#define SERVICE_BYTES_MAX 255
 #define ADDRESS_BYTES_MAX 255
 #define META_PAIRS_MAX    64
 #define META_NAME_MAX     128
 #define META_VALUE_MAX    512
 #define META_LETTERS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
-/* What the agent of Consul 1.21 knows. A misspelt check would leave its service healthy for good. */
+/* The JSON fields that Consul 1.21's agent accepts. Other fields are refused: if a misspelt check
+ * were ignored, its service would stay healthy forever. */
 /* clang-format off */
 static const char *const service_members[] = {
     "Kind", "ID", "Name", "Tags", "Address", "TaggedAddresses", "Meta", "Port", "SocketPath",
@@ -35,7 +38,7 @@ static const char *const weight_members[] = {
     "Passing", "Warning", NULL};
 /* clang-format on */
 
-/* ---- Parts ---- */
+/* ---- Fields that the agent and catalog endpoints share ---- */
 
 static void meta_check(struct form *form, struct naming_texts meta)
 {
@@ -69,7 +72,8 @@ static const char *address_read(struct form *form, json_t *object)
     return address;
 }
 
-/* They are kept as JSON. A wrong type in them would make the answers unreadable for all clients. */
+/* Validates a service's TaggedAddresses, and returns them as normalized JSON. That JSON is copied
+ * into responses, so a wrong type in it would break the parsers of all clients. */
 static const char *service_addresses_read(struct form *form, json_t *object)
 {
     json_t *all = form_member(form, object, "TaggedAddresses", JSON_OBJECT);
@@ -135,7 +139,8 @@ static struct naming_item check_read(struct form *form, json_t *object, const ch
     return check;
 }
 
-/* Check and Checks together, without an empty Check. */
+/* Collects the objects of the fields "Check" and "Checks", and returns their number. An empty
+ * "Check" is skipped. */
 static size_t checks_find(struct form *form, json_t *body,
                           json_t *ret_checks[static NAMING_CHECKS_MAX])
 {
@@ -154,9 +159,10 @@ static size_t checks_find(struct form *form, json_t *body,
     return form->status == 0 ? n : 0;
 }
 
-/* ---- By an agent ---- */
+/* ---- Registration through /v1/agent/ ---- */
 
-/* Traefik tells equal service ids apart by the UUIDs of their nodes. */
+/* Adds a step that creates the client's node, unless it exists. The node gets a UUID, because
+ * Traefik uses it to tell apart services that have the same id. */
 static void agent_add(struct form *form, const char *agent)
 {
     char id[NAMING_UUID_BYTES];
@@ -204,7 +210,8 @@ static const char *maintenance_id(struct form *form, const char *service)
                             : form_print(form, "_service_maintenance:%s", service);
 }
 
-/* To Consul the service's maintenance is one of its checks, so it goes with the others. */
+/* Adds steps that remove the service's checks that are not in `ids`, for ?replace-existing-checks.
+ * That also ends maintenance mode, which Consul treats as one of the checks. */
 static void other_checks_remove(struct form *form, const struct naming_item *service,
                                 struct naming_texts ids)
 {
@@ -287,7 +294,7 @@ void registration_of_maintenance(struct form *form, const char *agent, const cha
     form_step(form, reason != NULL ? NAMING_ADD : NAMING_REMOVE, &check);
 }
 
-/* ---- In the catalog ---- */
+/* ---- Registration through /v1/catalog/ ---- */
 
 static const char *node_name_read(struct form *form, json_t *body)
 {
@@ -312,8 +319,9 @@ static const char *node_id_read(struct form *form, json_t *body)
     return id;
 }
 
-/* Nobody runs such a check, as in Consul: it has the status that its last registration gave it.
- * HeartbeatTTL is not Consul's: with it an imported TTL check takes the heartbeats of its service. */
+/* Adds a step that sets a check from /v1/catalog/register. As in Consul, such a check is never run,
+ * and keeps the status of its last registration. HeartbeatTTL is an extension of TierKV: it lets an
+ * imported TTL check accept heartbeats from its service. */
 static void catalog_check_add(struct form *form, json_t *object, const char *node)
 {
     struct naming_item check = check_read(form, object, node);
@@ -337,7 +345,8 @@ void registration_in_catalog(struct form *form, json_t *body)
                                      .address = address_read(form, body),
                                      .details = form_json(form, body, "TaggedAddresses"),
                                      .meta = form_pairs(form, body, "NodeMeta")};
-    (void)form_pairs(form, body, "TaggedAddresses"); /* They must be texts */
+    /* Only validates that all tagged addresses are strings. */
+    (void)form_pairs(form, body, "TaggedAddresses");
     const bool keeps_node = form_flag(form, body, "SkipNodeUpdate");
     if (*node.address == '\0' && !keeps_node) {
         form_fail(form, 500, "Must provide address if SkipNodeUpdate is not set");

@@ -1,5 +1,6 @@
-/* Translates Consul's registrations into steps, or into Consul's errors. `agent` is the address of the
- * client, which stands for its agent. Runs on the loop's thread. */
+/* Turns the bodies of Consul's registration requests into the steps of a catalog command. Each
+ * function adds steps to the form, or sets the form's error. `agent` is the name of the client's
+ * own node, from naming_agent(). Runs on the event loop's thread. */
 #ifndef TIERKV_API_CONSUL_NAMING_REGISTRATION_H
 #define TIERKV_API_CONSUL_NAMING_REGISTRATION_H
 
@@ -9,13 +10,15 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
                              const struct http_server_options *options, bool replaces_checks);
 void registration_of_check(struct form *form, json_t *body, const char *agent,
                            const struct http_server_options *options);
-/* `service` is an id; empty: the whole node. `reason` NULL ends the maintenance. */
+/* Enables maintenance mode, or disables it if `reason` is NULL. `service` is a service id, or empty
+ * for the whole node. */
 void registration_of_maintenance(struct form *form, const char *agent, const char *service,
                                  const char *reason);
 void registration_in_catalog(struct form *form, json_t *body);
 void registration_out_of_catalog(struct form *form, json_t *body);
-/* Binds a session to the node and the checks that its body names. `member` is the default node. There
- * are no steps if nothing can end the session. */
+/* Adds steps that bind a session to the node and the health checks that its body names, so that the
+ * session ends if they fail. `member` is this node's name, the default for "Node". Adds no steps if
+ * the session depends only on this member and its serfHealth check. */
 void registration_of_session(struct form *form, json_t *body, const char *agent, const char *member,
                              uint64_t lease);
 

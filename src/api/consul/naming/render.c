@@ -1,5 +1,5 @@
-/* See render.h. Many clients ask for the same long list after each change, so it is written directly,
- * without a tree of values. */
+/* Encodes the results of catalog queries as Consul's JSON. For speed the text is written directly,
+ * without a JSON tree, because many clients ask for the same long list after each change. */
 #include "api/consul/naming/render.h"
 
 #include "base/json/text.h"
@@ -43,14 +43,15 @@ const char *render_verdict(const struct naming_catalog *catalog, const struct na
 
 struct page {
     struct text json;
-    struct blob *blob;   /* Takes the text part by part. NULL: it stays whole */
-    size_t passed_bytes; /* From `json` to the blob, or to nowhere once that has no room */
-    bool is_short;       /* The blob lacks a part */
+    struct blob *blob; /* Receives `json` in chunks. NULL: all text stays in `json` */
+    /* The bytes flushed from `json` so far, including those for which the blob had no room. */
+    size_t passed_bytes;
+    bool is_short; /* The blob ran out of room, and is incomplete */
     const struct naming_catalog *catalog;
     const struct naming_query *query;
     const char *datacenter;
-    bool by_id;    /* Elements are members of an object */
-    json_t *names; /* For RENDER_NAMES: the set of tags of each */
+    bool by_id;    /* Results form a JSON object keyed by id, not an array */
+    json_t *names; /* For RENDER_NAMES: maps each service name to its set of tags */
 };
 
 /* ---- Values. `before` is JSON that precedes the value ---- */
@@ -107,17 +108,21 @@ static void part_pass(struct page *page)
     }
 }
 
+/* Flushes a full chunk to the blob. Returns false if rendering must stop, because memory has run
+ * out or the response is too large. */
 static bool has_room(struct page *page)
 {
     if (page->blob != NULL && !page->json.failed && page->json.n > BLOB_PART_BYTES) {
-        const char last = page->json.bytes[--page->json.n]; /* For element_begin() */
+        /* Keep the last byte in the buffer: element_begin() reads it to decide on a comma. */
+        const char last = page->json.bytes[--page->json.n];
         part_pass(page);
         text_add(&page->json, &last, 1);
     }
     return !page->json.failed && page->passed_bytes + page->json.n <= RENDER_BYTES_MAX;
 }
 
-/* `name` is that of a member; NULL in a list. */
+/* Starts an element of an array or object: writes a comma if needed, and the field's name. `name`
+ * is NULL in an array. */
 static void element_begin(struct page *page, const char *name)
 {
     if (page->json.n > 0 && strchr("[{", page->json.bytes[page->json.n - 1]) == NULL) {
@@ -129,7 +134,7 @@ static void element_begin(struct page *page, const char *name)
     }
 }
 
-/* ---- Items ---- */
+/* ---- Nodes and services ---- */
 
 static bool item_end(struct page *page, const struct naming_item *item)
 {
@@ -156,7 +161,8 @@ static bool node_write(struct page *page, const char *before, const struct namin
     return item_end(page, node);
 }
 
-/* Beside the members of a node, those of a service have a prefix. */
+/* The JSON name of a service's field. It gets the prefix "Service" if the node's and the service's
+ * fields share one object (`is_flat`). */
 #define MEMBER(name) (is_flat ? ",\"Service" name "\":" : ",\"" name "\":")
 
 static void service_begin(struct page *page, const struct naming_item *service, bool is_flat)
@@ -176,7 +182,7 @@ static void service_begin(struct page *page, const struct naming_item *service, 
     put(page, (service->flags & NAMING_TAG_OVERRIDE) != 0 ? "true" : "false");
 }
 
-/* ---- Matches ---- */
+/* ---- Callbacks that write one result each ---- */
 
 static bool node_visit(void *context, const struct naming_match *match)
 {
@@ -255,7 +261,7 @@ static bool verdict_visit(void *context, const struct naming_match *match)
     return health_end(page, match);
 }
 
-/* ---- Names with their tags ---- */
+/* ---- Service names with their tags ---- */
 
 static bool name_visit(void *context, const struct naming_match *match)
 {
@@ -289,7 +295,7 @@ static void names_write(struct page *page)
     json_decref(names);
 }
 
-/* ---- Answers ---- */
+/* ---- Whole responses ---- */
 
 static const struct {
     const char *begin;

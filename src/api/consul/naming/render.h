@@ -1,4 +1,5 @@
-/* Writes the answers of queries as Consul's JSON. No I/O; any thread. */
+/* Encodes the results of catalog queries as Consul's JSON. Does no I/O, and is safe on any thread.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_RENDER_H
 #define TIERKV_API_CONSUL_NAMING_RENDER_H
 
@@ -7,6 +8,7 @@
 
 #define RENDER_BYTES_MAX (64u << 20)
 
+/* The layout of a response. Each comment sketches the JSON, where [x] is an array of x. */
 enum render_shape {
     RENDER_NODES,          /* [node] */
     RENDER_NODE,           /* {"Node":node,"Services":{id:service}}, or null */
@@ -17,23 +19,27 @@ enum render_shape {
     RENDER_CHECKS,         /* [check] */
     RENDER_CHECKS_BY_ID,   /* {id:check} */
     RENDER_SERVICES_BY_ID, /* {id:service} */
-    RENDER_SERVICE,        /* service with its ContentHash, or nothing */
+    RENDER_SERVICE,        /* One service with its ContentHash; no output if not found */
     RENDER_VERDICT,        /* {"AggregatedStatus":status,"Service":service,"Checks":[check]} */
-    RENDER_VERDICTS,       /* A list of those */
+    RENDER_VERDICTS,       /* An array of RENDER_VERDICT objects */
 };
 
-/* The caller frees the bytes. A text of more than RENDER_BYTES_MAX is not complete. */
+/* Runs the query, and returns its result as JSON. The caller frees the bytes. A result longer than
+ * RENDER_BYTES_MAX is truncated, and must not be sent. */
 struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
                           enum render_shape shape, const char *datacenter);
-/* The same as a complete blob, whose size is *ret_bytes. NULL: the account has no room for that size, or it exceeds
- * RENDER_BYTES_MAX. With a size of 0 the system is out of memory. */
+/* Like render_answer(), but returns a blob that is charged to `account`, and sets *ret_bytes to its
+ * size. Returns NULL if the account has no room for *ret_bytes, or if that exceeds
+ * RENDER_BYTES_MAX. NULL with a size of 0 means that an allocation has failed. */
 struct blob *render_blob(const struct naming_catalog *catalog, const struct naming_query *query,
                          enum render_shape shape, const char *datacenter, struct account *account,
                          size_t *ret_bytes);
-/* The name of the instance's worst status, or "maintenance". */
+/* Returns a service instance's aggregated status: "maintenance", or else the name of the worst
+ * status of its checks. */
 const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match);
 const char *render_status_name(uint64_t status);
-/* The enum naming_status with this name. False: there is none. */
+/* Parses "passing", "warning" or "critical" into an enum naming_status. Returns false for any other
+ * name. */
 bool render_status_read(const char *name, uint64_t *ret_status);
 
 #endif

@@ -1,4 +1,6 @@
-/* See response_cache.h. An entry holds until its topic is touched. Without memory there are none. */
+/* A small per-thread cache of the responses to catalog queries. An entry is valid until the
+ * registry records a change that may affect its query. If the cache cannot be allocated, every
+ * response is computed again. */
 #include "api/consul/naming/response_cache.h"
 
 #include "api/consul/naming/filter.h"
@@ -15,13 +17,13 @@
 struct entry {
     struct text key;
     uint64_t revision;
-    uint64_t fingerprint; /* 0: not known */
-    struct blob *json;    /* NULL: not known */
+    uint64_t fingerprint; /* Hash of the result; 0: not computed yet */
+    struct blob *json;    /* The rendered response; NULL: not cached */
 };
 
 static pthread_key_t thread_key;
 static bool has_thread_key;
-static _Atomic size_t kept_bytes; /* By all threads */
+static _Atomic size_t kept_bytes; /* Size of the cached responses of all threads */
 
 static void entry_clear(struct entry *entry)
 {
@@ -66,7 +68,8 @@ static void key_add(struct text *key, const char *text, size_t n)
     }
 }
 
-/* The question's entry, which may be a new one in the place of another. NULL: out of memory. */
+/* Returns the cache entry for the query. If its slot holds another query or an outdated result, the
+ * slot is reset to an empty entry. Returns NULL if out of memory. */
 static struct entry *entry_find(const struct response_cache_question *question, uint64_t revision)
 {
     const struct naming_query *query = &question->query;

@@ -1,10 +1,12 @@
-/* The latest answers of this thread. After a change, all clients of a service ask the same question:
- * only the first of them walks through the catalog.
+/* A per-thread cache of recent responses to catalog queries. After a change, all clients of a
+ * service send the same query, and only the first one has to search the catalog.
  *
- * An answer that rights have filtered serves only the same user, as long as the grants stay.
+ * A response that was filtered by rights is reused only for the same user, and only while users and
+ * roles are unchanged.
  *
- * A thread keeps 16 answers of up to 1 MiB, until it ends. All threads together keep a 16th of the memory budget
- * at most. A thread must serve one registry only. */
+ * Each thread caches 16 responses of up to 1 MiB, and frees them when it exits. All threads
+ * together use at most 1/16 of the memory budget. A thread must use only one registry.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_RESPONSE_CACHE_H
 #define TIERKV_API_CONSUL_NAMING_RESPONSE_CACHE_H
 
@@ -16,11 +18,13 @@ struct response_cache_question {
     struct naming_registry *registry;
     struct naming_query query;
     enum render_shape shape;
-    struct services_reader reader; /* Has the query's filter, if there is one */
+    /* The caller's rights; query.filter points into this, unless it is NULL. */
+    struct services_reader reader;
 };
 
-/* As naming_fingerprint() and render_blob(). `catalog` and `revision` are the last that this thread has
- * read from the registry. The result is incomplete if the query's ?filter= is then exhausted (filter.h). */
+/* Cached versions of naming_fingerprint() and render_blob(). `catalog` and `revision` must come
+ * from this thread's latest read of the registry. The result is incomplete if filter_is_exhausted()
+ * is true afterwards. */
 uint64_t response_cache_fingerprint(const struct response_cache_question *question,
                                     const struct naming_catalog *catalog, uint64_t revision);
 struct blob *response_cache_answer(const struct response_cache_question *question,

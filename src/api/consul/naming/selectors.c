@@ -1,4 +1,5 @@
-/* See selectors.h. The names are those that render.c writes. */
+/* The tables of the fields (selectors) that ?filter= may name for each kind of response. The names
+ * match the JSON fields that render.c writes. */
 #include "api/consul/naming/selectors.h"
 
 #include <stddef.h>

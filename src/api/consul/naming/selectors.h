@@ -1,4 +1,5 @@
-/* The names that a filter may use in each kind of answer, and where their values are. Constant tables. */
+/* A selector is a field that Consul's ?filter= may name, such as Service.Tags. Constant tables list
+ * the selectors of each kind of response, and say where their values are stored. */
 #ifndef TIERKV_API_CONSUL_NAMING_SELECTORS_H
 #define TIERKV_API_CONSUL_NAMING_SELECTORS_H
 
@@ -6,20 +7,21 @@
 
 enum selector_kind {
     SELECTOR_TEXT,
-    SELECTOR_STATUS,     /* A text */
-    SELECTOR_DATACENTER, /* A text */
+    SELECTOR_STATUS,     /* A string: the name of a check's status */
+    SELECTOR_DATACENTER, /* A string: the name of the data centre */
     SELECTOR_NUMBER,
-    SELECTOR_INDEX,        /* A number: the place of a loop's element */
-    SELECTOR_TAG_OVERRIDE, /* A boolean */
-    SELECTOR_TAGS,         /* A list of texts */
-    SELECTOR_META,         /* A map of texts */
-    SELECTOR_ADDRESSES,    /* A map in JSON: of texts, or of objects with `members` */
-    SELECTOR_CHECKS,       /* A list of objects with `members` */
-    SELECTOR_OBJECT,       /* Only its `members` have values */
+    SELECTOR_INDEX,        /* A number: the index of the element in an any/all loop */
+    SELECTOR_TAG_OVERRIDE, /* A boolean: the flag EnableTagOverride */
+    SELECTOR_TAGS,         /* A list of strings */
+    SELECTOR_META,         /* A map from strings to strings */
+    /* A map stored as JSON. Its values are strings, or objects if `members` is set. */
+    SELECTOR_ADDRESSES,
+    SELECTOR_CHECKS, /* A list of checks, whose fields are in `members` */
+    SELECTOR_OBJECT, /* An object. Only its fields, in `members`, can be compared */
 };
 
 enum selector_item {
-    SELECTOR_OF_NOTHING, /* Consul has it, and here it is always empty, 0 or false */
+    SELECTOR_OF_NOTHING, /* A field of Consul that TierKV lacks: always empty, 0 or false */
     SELECTOR_OF_NODE,
     SELECTOR_OF_SERVICE,
     SELECTOR_OF_CHECK,
@@ -29,14 +31,16 @@ struct selector {
     const char *name; /* NULL ends a table */
     enum selector_kind kind;
     enum selector_item item;
-    size_t offset; /* In struct naming_item */
+    size_t offset; /* The value's offset in struct naming_item */
     const struct selector *members;
 };
 
-/* A loop shows an element of tags or of a map as a check with these members. */
+/* The selectors for the variables of an any/all loop over tags or metadata. The loop wraps each
+ * element in a dummy check, from which these two read the key and the value. */
 extern const struct selector selector_key, selector_value;
 
-/* NULL: Consul does not filter such answers. */
+/* Returns the top-level selectors for responses of this shape, or NULL if Consul does not filter
+ * them. */
 const struct selector *selectors_of(enum render_shape shape);
 
 #endif

@@ -1,4 +1,5 @@
-/* See verdict.h. */
+/* Consul's /v1/agent/health/service/. Reports the worst health among a service's instances on the
+ * client's node as the HTTP status: 200 for passing, 429 for warning, and 503 for critical. */
 #include "api/consul/naming/verdict.h"
 
 #include "api/consul/answer.h"
@@ -14,14 +15,14 @@
 
 #include <stdlib.h>
 
-/* In the request's pool. */
+/* The state of one request. Allocated in the request's pool. */
 struct judgement {
-    struct poll poll; /* First */
+    struct poll poll; /* Must be first: the call's context is used as either struct */
     const char *service;
     bool is_id;
-    struct naming_catalog catalog; /* While the answer is made */
-    int status;                    /* Of HTTP, for the worst instance */
-    const char *text;              /* NULL: there is none */
+    struct naming_catalog catalog; /* A snapshot, valid only within verdict_send() */
+    int status;                    /* The HTTP status for the worst instance so far */
+    const char *text;              /* That instance's status name; NULL: no instance was found */
 };
 
 static bool instance_judge(void *context, const struct naming_match *match)
@@ -37,7 +38,8 @@ static bool instance_judge(void *context, const struct naming_match *match)
     return true;
 }
 
-/* As in Consul, text/plain must come first: many clients of JSON name it, too. */
+/* Whether the client wants plain text, by ?format=text or by its Accept header. As in Consul,
+ * text/plain must be first in that header, because many JSON clients list it too. */
 static bool wants_text(h2o_req_t *req)
 {
     const h2o_iovec_t format = query_value(req, "format");
@@ -51,7 +53,8 @@ static bool wants_text(h2o_req_t *req)
 
 static room_go_on room_found;
 
-/* `room` is NULL unless the request has waited for it. */
+/* Sends the JSON response, or drops it and waits if the memory budget is exhausted. `room` is the
+ * memory reserved by such a wait, or NULL at the first attempt. */
 static void json_send(struct judgement *verdict, h2o_req_t *req, struct loop *loop,
                       struct room *room, struct text *json)
 {

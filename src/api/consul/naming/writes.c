@@ -1,8 +1,14 @@
-/* See writes.h.
+/* Writes to the service catalog: checks the caller's rights, submits the form's steps as one
+ * command, and turns a refusal into Consul's error. If the catalog has changed so that the command
+ * affects services that were not checked, the write starts again, for at most ATTEMPTS_MAX
+ * attempts.
  *
- * A heartbeat that changes no status is not logged. If this node sees the same status, it asks the leader
- * to renew the check's timer. That fails if the status has changed meanwhile (naming/catalog_txn.h). A critical
- * check has no such timer. In either case the node looks again after a read index, before it answers. */
+ * A heartbeat that changes no status is not written to the Raft log. If this node sees the same
+ * status, it only asks the leader to renew the check's TTL timer. The renewal fails if the status
+ * has changed meanwhile (state/naming/catalog_txn.h), and the heartbeat is then logged. A critical
+ * check has no TTL timer to renew. Before the node acknowledges an unlogged heartbeat, it compares
+ * the status again in a linearizable read.
+ */
 #include "api/consul/naming/writes.h"
 
 #include "api/consul/answer.h"
@@ -15,16 +21,17 @@
 
 #define ATTEMPTS_MAX 8
 
-/* call->context, in the request's pool. */
+/* The state of one write, to which call->context points. Allocated in the request's pool. */
 struct writing {
     struct form form;
-    size_t n_steps; /* Without the one that access_check_steps() adds */
+    size_t n_steps; /* The number of steps before access_check_steps() appends its own */
     unsigned attempts;
     bool says_true;
-    uint64_t renewed; /* The timer that a heartbeat has renewed; 0: none */
-    uint64_t lease;   /* Of a session */
+    uint64_t renewed; /* The lease id of the timer that this heartbeat has renewed; or 0 */
+    uint64_t lease;   /* The session's lease, if the write binds a new session; else 0 */
 };
 
+/* Sets the form's error to Consul's status and message for a refused step. */
 static void refusal_explain(struct form *form, size_t step, enum naming_refusal refusal)
 {
     const struct naming_item item = form_step_item(form, step);
@@ -78,6 +85,7 @@ static enum kv_step ended(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
+/* Ends the write. If it has failed to bind a new session, first revokes the session's lease. */
 static enum kv_step writing_finish(struct kv_call *call)
 {
     const struct writing *writing = call->context;
@@ -95,7 +103,8 @@ static enum kv_step steps_applied(struct kv_call *call)
         return call->status != 0 ? kv_fail_with(call, KV_REPLICA, call->status) : KV_STEP_DONE;
     }
     if (call->reply->present == NAMING_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
-        return writing_begin(call); /* This node has applied what came in between */
+        /* Check the rights again. This node has now applied the conflicting change. */
+        return writing_begin(call);
     }
     refusal_explain(&writing->form, call->reply->refused_at,
                     (enum naming_refusal)call->reply->present);
@@ -123,7 +132,8 @@ static enum kv_step timer_renewed(struct kv_call *call)
     return writing_begin(call);
 }
 
-/* If the client's node lacks the check, the heartbeat is for the only TTL check with that id. */
+/* Redirects a heartbeat for a check that the client's node does not have, if exactly one other node
+ * has a TTL check with that id. Sets the form's error if several nodes have one. */
 static void heartbeat_direct(struct form *form, const struct naming_catalog *catalog)
 {
     struct naming_item report = form_step_item(form, 0);
@@ -149,6 +159,8 @@ static void heartbeat_direct(struct form *form, const struct naming_catalog *cat
     }
 }
 
+/* Takes the next step of a heartbeat: logs a new status, renews the timer, or confirms that the
+ * catalog is current. */
 static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_catalog *catalog)
 {
     struct writing *writing = call->context;
@@ -185,7 +197,9 @@ static enum kv_step writing_decide(struct kv_call *call, const struct naming_cat
     struct writing *writing = call->context;
     struct form *form = &writing->form;
     const bool is_heartbeat = form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT;
-    if (is_heartbeat && call->is_confirmed) { /* A node that lags may lack the client's own check */
+    if (is_heartbeat && call->is_confirmed) {
+        /* Redirect only with a current catalog, because a lagging node may lack the client's own
+         * check. */
         heartbeat_direct(form, catalog);
     }
     form->steps.size = writing->n_steps;
@@ -246,7 +260,8 @@ void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bo
     }
 }
 
-/* A check that the caller may not read is refused as an absent one. */
+/* Sets the form's error if the session names a check that the caller may not read. The error is the
+ * same as for a check that does not exist. */
 static void session_checks_verify(const struct runner *runner, struct form *form)
 {
     struct naming_catalog catalog;

@@ -1,16 +1,20 @@
-/* Calls that change the catalog. Runs on the loop's thread. */
+/* Submits changes of the service catalog for Consul's endpoints. Runs on the event loop's thread.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_WRITES_H
 #define TIERKV_API_CONSUL_NAMING_WRITES_H
 
 #include "api/consul/naming/form.h"
 #include "front/loop/runner.h"
 
-/* Answers the form's error, or carries out its steps. Success is `true`, or an empty answer. */
+/* Submits the form's steps, and responds. If the form already has an error, responds with that. On
+ * success the body is `true` if `says_true` is set, and otherwise empty. */
 void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true);
-/* Follows the grant of a session's lease: begins a call that binds it to the node and the checks that the request's
- * body names. If that is refused, the call ends the lease. It takes call->context. */
+/* Prepares a call that binds a new session to the node and the checks named in the request's body.
+ * Call it after the session's lease was granted. If the binding is refused, the call revokes the
+ * lease. Overwrites call->context. */
 void naming_session_bind(struct runner *runner);
-/* When that call is done. True: it has failed, and the request was answered. */
+/* Checks the result of the call that naming_session_bind() has prepared. If it has failed, sends
+ * the error response and returns true. */
 bool naming_write_failed(struct runner *runner);
 
 #endif
