@@ -103,9 +103,11 @@ json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, for
     }
     json_error_t error = {0};
     json_t **body = h2o_mem_alloc_shared(&req->pool, sizeof(*body), body_dispose);
-    *body = text.len == 0
-                ? json_object()
-                : load(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (text.len == 0) {
+        *body = json_object();
+    } else {
+        *body = load(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    }
     struct body_error form;
     if (*body == NULL && (memchr(text.base, '\0', text.len < 2 ? text.len : 2) != NULL ||
                           (unsigned char)text.base[0] >= 0xfe)) {
@@ -126,6 +128,9 @@ json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, for
 bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body, h2o_iovec_t *ret_password)
 {
     *ret_password = form_text(json_object_get(body, "password"));
-    return (ret_password->len > 0 && ret_password->len <= PASSWORD_BYTES_MAX) ||
-           form_refuse(req, loop, "password must be a text of 1 to %d bytes", PASSWORD_BYTES_MAX);
+    if (ret_password->len == 0 || ret_password->len > PASSWORD_BYTES_MAX) {
+        return form_refuse(req, loop, "password must be a text of 1 to %d bytes",
+                           PASSWORD_BYTES_MAX);
+    }
+    return true;
 }

@@ -99,7 +99,10 @@ static void rule_write(struct text *text, const struct rule *rule,
     json_t *object = rule_json(rule);
     const int error =
         json_object_set_new(object, "version", json_integer((json_int_t)rule->version));
-    char *fields = error == 0 ? json_dumps(object, JSON_COMPACT) : NULL;
+    char *fields = NULL;
+    if (error == 0) {
+        fields = json_dumps(object, JSON_COMPACT);
+    }
     json_decref(object);
     if (fields == NULL) {
         text->failed = true;
@@ -247,10 +250,13 @@ static void change_submit(struct changing *changing)
  * rule has the ETag "0", so that ETag becomes a version that never matches. */
 static uint64_t condition_of(const struct write_condition *condition)
 {
-    return !condition->is_given            ? 0
-           : condition->etag.is_any        ? RULE_ANY_VERSION
-           : condition->etag.revision == 0 ? RULE_ANY_VERSION - 1
-                                           : condition->etag.revision;
+    if (!condition->is_given) {
+        return 0;
+    }
+    if (condition->etag.is_any) {
+        return RULE_ANY_VERSION;
+    }
+    return condition->etag.revision == 0 ? RULE_ANY_VERSION - 1 : condition->etag.revision;
 }
 
 /* Allocates the state for a change, and adds the request's conditions. Returns NULL if it has sent
@@ -327,9 +333,10 @@ void rule_put_endpoint(const struct write_request *write)
 void rule_remove_endpoint(const struct write_request *write)
 {
     struct rules_change change = {0};
-    struct changing *changing = name_read(write->req, write->loop, write->rest, change.name)
-                                    ? changing_new(write, &change)
-                                    : NULL;
+    if (!name_read(write->req, write->loop, write->rest, change.name)) {
+        return;
+    }
+    struct changing *changing = changing_new(write, &change);
     if (changing != NULL) {
         change_submit(changing);
     }

@@ -96,7 +96,10 @@ static json_t *cluster_id_json(const struct loop *loop)
 {
     struct replica_status status;
     replica_status(loop->server->options.replica, &status);
-    return status.cluster_id != 0 ? json_sprintf("%016" PRIx64, status.cluster_id) : NULL;
+    if (status.cluster_id == 0) {
+        return NULL;
+    }
+    return json_sprintf("%016" PRIx64, status.cluster_id);
 }
 
 void whoami_endpoint(h2o_req_t *req, struct loop *loop)
@@ -114,8 +117,12 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
     const struct grants *grants = loop_grants(loop);
     const struct grants_user *user =
         identity->kind != IDENTITY_NODE ? grants_user(grants, identity->name) : NULL;
-    json_t *roles =
-        identity_is_founder(grants, identity) ? json_pack("[s]", GRANTS_ROOT) : json_array();
+    json_t *roles;
+    if (identity_is_founder(grants, identity)) {
+        roles = json_pack("[s]", GRANTS_ROOT);
+    } else {
+        roles = json_array();
+    }
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
         json_array_append_new(roles, json_string(user->roles[i]));
     }

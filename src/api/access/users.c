@@ -68,7 +68,10 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, const json_t *list,
     }
     change->roles = roles;
     change->n_roles = n;
-    return valid || form_refuse(req, loop, "roles must be a list of names, such as [\"app\"]");
+    if (!valid) {
+        return form_refuse(req, loop, "roles must be a list of names, such as [\"app\"]");
+    }
+    return true;
 }
 
 /* Initializes a submission from the path after /users/, such as NAME, NAME/roles/ROLE or
@@ -108,19 +111,24 @@ void user_put_endpoint(const struct write_request *write)
                                   : write->match.is_given    ? GRANTS_USER_UPDATE
                                                              : GRANTS_USER_SET;
     struct submission submission;
-    const json_t *body =
-        submission_begin(write, verb, &submission) ? form_body(req, loop, "password, roles") : NULL;
+    if (!submission_begin(write, verb, &submission)) {
+        return;
+    }
+    const json_t *body = form_body(req, loop, "password, roles");
     if (body == NULL) {
         return;
     }
     const json_t *password = json_object_get(body, "password"),
                  *roles = json_object_get(body, "roles");
     submission.change.password = json_is_null(password) ? "" : NULL;
-    if ((password == NULL || json_is_null(password) ||
-         form_password(req, loop, body, &submission.password)) &&
-        (roles == NULL || roles_read(req, loop, roles, &submission.change))) {
-        access_submit(req, loop, &submission);
+    if (password != NULL && !json_is_null(password) &&
+        !form_password(req, loop, body, &submission.password)) {
+        return;
     }
+    if (roles != NULL && !roles_read(req, loop, roles, &submission.change)) {
+        return;
+    }
+    access_submit(req, loop, &submission);
 }
 
 void user_remove_endpoint(const struct write_request *write)
@@ -158,9 +166,10 @@ void token_add_endpoint(const struct write_request *write)
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
     struct submission submission;
-    const json_t *body = submission_begin(write, GRANTS_TOKEN_ADD, &submission)
-                             ? form_body(req, loop, "label, secret")
-                             : NULL;
+    if (!submission_begin(write, GRANTS_TOKEN_ADD, &submission)) {
+        return;
+    }
+    const json_t *body = form_body(req, loop, "label, secret");
     if (body == NULL) {
         return;
     }

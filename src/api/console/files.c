@@ -23,11 +23,19 @@ const struct console_file *console_file_find(const char *path, size_t length)
 const char *console_file_type(const struct console_file *file)
 {
     const char *ending = strrchr(file->path, '.');
-    return ending == NULL                ? "text/html; charset=utf-8"
-           : strcmp(ending, ".js") == 0  ? "text/javascript; charset=utf-8"
-           : strcmp(ending, ".css") == 0 ? "text/css; charset=utf-8"
-           : strcmp(ending, ".svg") == 0 ? "image/svg+xml"
-                                         : "text/plain; charset=utf-8";
+    if (ending == NULL) {
+        return "text/html; charset=utf-8";
+    }
+    if (strcmp(ending, ".js") == 0) {
+        return "text/javascript; charset=utf-8";
+    }
+    if (strcmp(ending, ".css") == 0) {
+        return "text/css; charset=utf-8";
+    }
+    if (strcmp(ending, ".svg") == 0) {
+        return "image/svg+xml";
+    }
+    return "text/plain; charset=utf-8";
 }
 
 static bool decompress(const struct console_file *file)

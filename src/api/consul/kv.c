@@ -71,8 +71,10 @@ static void found(struct runner *runner)
     call->record = NULL;
     if (record == NULL) {
         answer_text(req, loop, 404, "");
+    } else if (is_raw) {
+        raw_send(req, loop, record);
     } else {
-        (is_raw ? raw_send : entry_send)(req, loop, record);
+        entry_send(req, loop, record);
     }
 }
 
@@ -134,10 +136,13 @@ void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t len
         answer_text(req, loop, 400, "Key name is longer than 2048 bytes");
     } else if (decoded == 0 && !lists && !(deletes && query_has(req, "recurse"))) {
         answer_text(req, loop, 400, "Missing key name");
+    } else if (lists) {
+        consul_kv_list(req, loop, key);
+    } else if (gets) {
+        consul_kv_get(req, loop, key);
+    } else if (deletes) {
+        consul_kv_delete(req, loop, key);
     } else {
-        (lists     ? consul_kv_list
-         : gets    ? consul_kv_get
-         : deletes ? consul_kv_delete
-                   : consul_kv_put)(req, loop, key);
+        consul_kv_put(req, loop, key);
     }
 }

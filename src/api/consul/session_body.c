@@ -111,7 +111,11 @@ static char *text_make(json_t *root, const struct session_body *body, const char
     char ttl[32];
 
     checks = checks != NULL ? checks : older;
-    checks = checks != NULL ? json_incref(checks) : json_pack("[s]", CHECK_OF_NODE);
+    if (checks != NULL) {
+        json_incref(checks);
+    } else {
+        checks = json_pack("[s]", CHECK_OF_NODE);
+    }
     snprintf(ttl, sizeof(ttl), "%.9gs", (double)body->ttl_ms / 1000);
     json_t *object = json_pack(
         "{s:s, s:s, s:I, s:s, s:s, s:O, s:O?, s:O}", "Name", text_of(root, "Name"), "Node", node,
@@ -150,7 +154,10 @@ static int members_read(json_t *root, const char *node,
         return refuse(error_text, 400, "Request decode failed: %s has a wrong type", mistyped);
     }
     body->text = text_make(root, body, *other != '\0' ? other : node);
-    return body->text != NULL ? 0 : refuse(error_text, 500, "out of memory%s", "");
+    if (body->text == NULL) {
+        return refuse(error_text, 500, "out of memory%s", "");
+    }
+    return 0;
 }
 
 int session_body_read(const char *bytes, size_t n, const char *node,
@@ -164,7 +171,12 @@ int session_body_read(const char *bytes, size_t n, const char *node,
     if (!json_tree_fits(bytes, n)) {
         return refuse(error_text, 413, "Request body is too large: %s", JSON_TREE_REFUSAL);
     }
-    json_t *root = n == 0 ? json_object() : json_loadb(bytes, n, JSON_DECODE_ANY, &error);
+    json_t *root;
+    if (n == 0) {
+        root = json_object();
+    } else {
+        root = json_loadb(bytes, n, JSON_DECODE_ANY, &error);
+    }
     if (!json_is_object(root) && !json_is_null(root)) {
         status = refuse(error_text, 400, "Request decode failed: %.100s",
                         root == NULL ? error.text : "the body is no object");

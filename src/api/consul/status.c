@@ -123,8 +123,12 @@ static json_t *debug_config_json(const char *dns_listen)
 {
     struct address dns;
     const bool has_dns = dns_listen != NULL && address_parse(dns_listen, &dns);
-    json_t *addresses =
-        has_dns ? json_pack("[s+, s+]", "tcp://", dns_listen, "udp://", dns_listen) : json_array();
+    json_t *addresses;
+    if (has_dns) {
+        addresses = json_pack("[s+, s+]", "tcp://", dns_listen, "udp://", dns_listen);
+    } else {
+        addresses = json_array();
+    }
 
     return json_pack("{s:b, s:i, s:i, s:i, s:o}", "ConnectEnabled", 0, "GRPCPort", -1,
                      "GRPCTLSPort", -1, "DNSPort", has_dns ? (int)dns.port : -1, "DNSAddrs",
@@ -144,11 +148,15 @@ void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
         json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i}", "Datacenter", options->datacenter,
                   "NodeName", options->name, "NodeID", id, "Server", 1, "Version", CONSUL_VERSION,
                   "Revision", CONSUL_REVISION, "SessionTTLMin", SESSION_TTL_MIN);
-    const bool monitors =
-        caller_has(loop, caller_of(req), RIGHT_MONITOR, (struct scope){.shape = SCOPE_CLUSTER});
+    json_t *stats;
+    if (caller_has(loop, caller_of(req), RIGHT_MONITOR, (struct scope){.shape = SCOPE_CLUSTER})) {
+        stats = stats_json(&status);
+    } else {
+        stats = json_object();
+    }
     answer_value(req, loop,
                  json_pack("{s:o, s:o, s:o, s:o, s:{}}", "Config", config, "DebugConfig",
                            debug_config_json(options->dns_listen), "Member",
                            member_json(loop, options->name, raft_id, status.raft_address), "Stats",
-                           monitors ? stats_json(&status) : json_object(), "Meta"));
+                           stats, "Meta"));
 }

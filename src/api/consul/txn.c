@@ -81,7 +81,12 @@ static void done(struct runner *runner)
         txn_plan_refused(call);
         fail(runner);
     } else if (!consul_call_failed(runner)) {
-        (((const struct txn_state *)call->context)->has_failed ? fail : succeed)(runner);
+        const struct txn_state *state = call->context;
+        if (state->has_failed) {
+            fail(runner);
+        } else {
+            succeed(runner);
+        }
     }
 }
 

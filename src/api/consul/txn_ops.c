@@ -132,14 +132,17 @@ static bool element_read(struct txn_ops *body, const char *text, size_t n, size_
     }
     kv = member(&element, "KV");
     *op = (struct txn_op){.key = "", .value = ""};
-    valid = kv != NULL ? body_object_read(kv->value, kv->value_len, MEMBERS_MAX, object, error)
-                       : body_refuse(error, 400, "", "Only operations on KV are supported");
-    body_object_free(&element);
-    if (valid) {
-        body->n++;
-        valid = op_read(object, value_bytes_max, op, error);
+    if (kv != NULL) {
+        valid = body_object_read(kv->value, kv->value_len, MEMBERS_MAX, object, error);
+    } else {
+        valid = body_refuse(error, 400, "", "Only operations on KV are supported");
     }
-    return valid;
+    body_object_free(&element);
+    if (!valid) {
+        return false;
+    }
+    body->n++;
+    return op_read(object, value_bytes_max, op, error);
 }
 
 static bool elements_read(struct txn_ops *body, const struct body_object *root,

@@ -168,9 +168,13 @@ static enum kv_error result_add(struct kv_call *call, struct kv_row row, bool wi
     struct txn_state *state = call->context;
 
     row.value.n = with_value ? row.value.n : 0;
-    return !kv_txn_show(call, &row)                         ? KV_ANSWER_TOO_LARGE
-           : kv_rows_add(&call->work, &state->results, row) ? KV_OK
-                                                            : KV_NO_ROOM;
+    if (!kv_txn_show(call, &row)) {
+        return KV_ANSWER_TOO_LARGE;
+    }
+    if (!kv_rows_add(&call->work, &state->results, row)) {
+        return KV_NO_ROOM;
+    }
+    return KV_OK;
 }
 
 /* Returns a flag for each row that a get-tree has read, which is true if an earlier delete-tree of
@@ -233,10 +237,11 @@ static enum kv_error key_run(struct kv_call *call, struct txn_op *op, uint64_t r
     if (op->writes) {
         row_change(op, &key->now, revision);
     }
-    return state->is_answering && op->verb != TXN_DELETE && op->verb != TXN_DELETE_CAS &&
-                   op->verb != TXN_CHECK_NOT_EXISTS && !key->is_hidden
-               ? result_add(call, key->now, op->verb == TXN_GET || op->verb == TXN_GET_OR_EMPTY)
-               : KV_OK;
+    if (!state->is_answering || op->verb == TXN_DELETE || op->verb == TXN_DELETE_CAS ||
+        op->verb == TXN_CHECK_NOT_EXISTS || key->is_hidden) {
+        return KV_OK;
+    }
+    return result_add(call, key->now, op->verb == TXN_GET || op->verb == TXN_GET_OR_EMPTY);
 }
 
 /* Simulates all operations in order, starting from the keys as they were read. Changed keys get
@@ -253,7 +258,9 @@ static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
     for (struct txn_op *op = state->body.ops;
          op < state->body.ops + state->body.n && error == KV_OK; op++) {
         if (op->verb == TXN_GET_TREE) {
-            error = state->is_answering ? tree_show(call, op) : KV_OK;
+            if (state->is_answering) {
+                error = tree_show(call, op);
+            }
         } else if (op->verb != TXN_DELETE_TREE) {
             error = key_run(call, op, revision);
         }
@@ -285,32 +292,35 @@ static bool need(struct kv_call *call, struct kv_read wanted, struct kv_read **r
 static bool reads_need(struct kv_call *call)
 {
     struct txn_state *state = call->context;
-    bool has_room = true;
 
-    for (struct txn_key *key = state->keys; key < state->keys + state->n_keys && has_room; key++) {
+    for (struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
         /* The core keeps a read with `is_shown` exact, and without a history it does that with a
          * guard. So a key that must stay unguarded gets the flag only if the history is in use
          * (`is_contended`). */
         const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_loose(call, key);
         key->read = NULL;
-        has_room = (key->is_hidden && key->need == NEEDS_NOTHING) ||
-                   need(call,
-                        (struct kv_read){.span = key->span,
-                                         .is_shown = is_shown,
-                                         .is_written = key->is_written,
-                                         .is_asked = key->is_asked},
-                        &key->read);
+        if (key->is_hidden && key->need == NEEDS_NOTHING) {
+            continue;
+        }
+        const struct kv_read wanted = {.span = key->span,
+                                       .is_shown = is_shown,
+                                       .is_written = key->is_written,
+                                       .is_asked = key->is_asked};
+        if (!need(call, wanted, &key->read)) {
+            return false;
+        }
     }
-    for (struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n && has_room;
-         op++) {
-        has_room = op->verb != TXN_GET_TREE || need(call,
-                                                    (struct kv_read){.span = op->span,
-                                                                     .skips_hidden = true,
-                                                                     .is_shown = true,
-                                                                     .may_be_folder = true},
-                                                    &op->tree);
+    for (struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n; op++) {
+        if (op->verb != TXN_GET_TREE) {
+            continue;
+        }
+        const struct kv_read wanted = {
+            .span = op->span, .skips_hidden = true, .is_shown = true, .may_be_folder = true};
+        if (!need(call, wanted, &op->tree)) {
+            return false;
+        }
     }
-    return has_room;
+    return true;
 }
 
 /* Simulates the operations once all reads have arrived, and decides whether the transaction must
@@ -404,8 +414,10 @@ static enum kv_error answer(struct kv_call *call)
     }
     state->results = (struct kv_rows){0};
     state->is_answering = true;
-    return state->has_failed ? KV_OK
-                             : ops_run(call, call->txn.is_committed ? call->revision : UINT64_MAX);
+    if (state->has_failed) {
+        return KV_OK;
+    }
+    return ops_run(call, call->txn.is_committed ? call->revision : UINT64_MAX);
 }
 
 void txn_plan_refused(const struct kv_call *call)
@@ -447,9 +459,13 @@ static bool keys_list(struct arena *arena, struct txn_state *state, struct kv_tx
     }
     for (struct txn_op *op = state->body.ops; op < state->body.ops + n_ops; op++) {
         const struct kv_bytes key = {op->key, op->key_len};
-        if (txn_verb_takes_prefix(op->verb)
-                ? !span_of_prefix(arena, key, &op->span)
-                : !span_make(arena, key, (struct kv_bytes){0}, &op->span)) {
+        bool has_span;
+        if (txn_verb_takes_prefix(op->verb)) {
+            has_span = span_of_prefix(arena, key, &op->span);
+        } else {
+            has_span = span_make(arena, key, (struct kv_bytes){0}, &op->span);
+        }
+        if (!has_span) {
             return false;
         }
         if (op->span.single) {

@@ -57,11 +57,14 @@ static enum kv_error permit(struct kv_call *call)
 {
     const struct put *put = (struct put *)call;
 
-    return kv_permit_span(call, put->change.type == KV_CHANGE_PUT ? RIGHT_WRITE : RIGHT_LOCK,
-                          &put->span) &&
-                   (!put->has_cas || kv_permit_span(call, RIGHT_READ, &put->span))
-               ? KV_OK
-               : call->error;
+    if (!kv_permit_span(call, put->change.type == KV_CHANGE_PUT ? RIGHT_WRITE : RIGHT_LOCK,
+                        &put->span)) {
+        return call->error;
+    }
+    if (put->has_cas && !kv_permit_span(call, RIGHT_READ, &put->span)) {
+        return call->error;
+    }
+    return KV_OK;
 }
 
 /* Whether a caller with only RIGHT_LOCK tries to lock a key that holds data. That is denied,
@@ -91,8 +94,12 @@ static enum kv_error decide(struct kv_call *call)
                                                         .values = true,
                                                         .is_written = true,
                                                         .tolerates_damage = !put->only_locks});
-        if (put->read == NULL || (txn->is_undecided = !put->read->is_known)) {
-            return put->read == NULL ? KV_NO_ROOM : KV_OK;
+        if (put->read == NULL) {
+            return KV_NO_ROOM;
+        }
+        txn->is_undecided = !put->read->is_known;
+        if (txn->is_undecided) {
+            return KV_OK;
         }
         const struct kv_row row = kv_read_row(put->read);
         put->is_equal = row.mod_revision != 0 && row.flags == change->flags &&
@@ -136,9 +143,13 @@ static enum kv_error answer(struct kv_call *call)
 {
     const struct put *put = (struct put *)call;
 
-    return !takes_data(put)                                ? KV_OK
-           : kv_permit_span(call, RIGHT_WRITE, &put->span) ? KV_DENIED
-                                                           : call->error;
+    if (!takes_data(put)) {
+        return KV_OK;
+    }
+    if (!kv_permit_span(call, RIGHT_WRITE, &put->span)) {
+        return call->error;
+    }
+    return KV_DENIED;
 }
 
 /* ---- The response to a PUT ---- */
@@ -296,10 +307,13 @@ void consul_kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     static const char *const conditions[] = {"cas", "recurse", NULL};
     const bool recurses = query_has(req, "recurse");
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
-    const struct kv_change change = {
-        .type = recurses ? KV_CHANGE_DELETE_RANGE : KV_CHANGE_DELETE,
-        .key = {key.base, key.len},
-        .value = {(const char *)end, recurses ? range_prefix_end(key.base, key.len, end) : 0}};
+    size_t end_len = 0;
+    if (recurses) {
+        end_len = range_prefix_end(key.base, key.len, end);
+    }
+    const struct kv_change change = {.type = recurses ? KV_CHANGE_DELETE_RANGE : KV_CHANGE_DELETE,
+                                     .key = {key.base, key.len},
+                                     .value = {(const char *)end, end_len}};
     struct kv_write write = {.guards = {{change.key, KV_COMPARE_MOD, KV_EQUAL, 0}},
                              .n_guards = query_has(req, "cas")};
     struct runner *runner;

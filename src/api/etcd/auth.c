@@ -34,15 +34,20 @@ static bool bytes_keep(struct kv_call *call, const void *bytes, size_t n,
 static enum kv_step done(struct kv_call *call, bool has_room)
 {
     call->revision = kv_applied(call);
-    return has_room ? KV_STEP_DONE : etcd_call_fail(call, ETCD_BUSY);
+    if (!has_room) {
+        return etcd_call_fail(call, ETCD_BUSY);
+    }
+    return KV_STEP_DONE;
 }
 
 /* ---- Logins ---- */
 
 static enum kv_step logged_in(struct kv_call *call)
 {
-    return call->status == ETCD_OK ? done(call, auth_of(call)->token.at != NULL)
-                                   : etcd_call_fail(call, (enum etcd_error)call->status);
+    if (call->status != ETCD_OK) {
+        return etcd_call_fail(call, (enum etcd_error)call->status);
+    }
+    return done(call, auth_of(call)->token.at != NULL);
 }
 
 static void password_checked(struct request *request, const struct password_answer *answer)
@@ -134,10 +139,13 @@ static bool permission_add(struct kv_call *call, const struct grant *grant)
     permission->type = !writes ? ETCD_READ : reads ? ETCD_READ_WRITE : ETCD_WRITE;
     permission->key = zero;
     permission->range_end = is_one ? none : zero;
-    return (grant->from_len == 0 ||
-            bytes_keep(call, grant->from, grant->from_len, &permission->key)) &&
-           (grant->to_len == 0 || is_one ||
-            bytes_keep(call, grant->to, grant->to_len, &permission->range_end));
+    if (grant->from_len != 0 && !bytes_keep(call, grant->from, grant->from_len, &permission->key)) {
+        return false;
+    }
+    if (grant->to_len == 0 || is_one) {
+        return true;
+    }
+    return bytes_keep(call, grant->to, grant->to_len, &permission->range_end);
 }
 
 static enum kv_step role_tell(struct kv_call *call, const struct grants_role *role)
@@ -152,7 +160,9 @@ static enum kv_step role_tell(struct kv_call *call, const struct grants_role *ro
     bool has_room = auth->permissions != NULL;
     for (size_t i = 0; i < role->n_grants && has_room; i++) {
         const struct grant *grant = &role->grants[i];
-        has_room = grant->space != GRANT_KEYS || grant->rights == 0 || permission_add(call, grant);
+        if (grant->space == GRANT_KEYS && grant->rights != 0) {
+            has_room = permission_add(call, grant);
+        }
     }
     return done(call, has_room);
 }
@@ -344,8 +354,10 @@ static enum kv_step change_send(struct kv_call *call)
 
 static enum kv_step password_known(struct kv_call *call)
 {
-    return auth_of(call)->password_hash != NULL ? change_send(call)
-                                                : etcd_call_fail(call, ETCD_BUSY);
+    if (auth_of(call)->password_hash == NULL) {
+        return etcd_call_fail(call, ETCD_BUSY);
+    }
+    return change_send(call);
 }
 
 static void password_hashed(struct request *request, const struct password_answer *answer)

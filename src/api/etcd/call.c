@@ -97,9 +97,10 @@ static enum etcd_error error_of_tiers(const struct kv_call *call)
     case TIERS_ACCESS:
         return ETCD_COLD_DISK;
     case TIERS_CORRUPT:
-        return tiers_index_is_damaged(call->tiers)           ? ETCD_INDEX_DAMAGED
-               : tiers_repair_waiting(call->tiers, NULL) > 0 ? ETCD_REPAIR_WAITS
-                                                             : ETCD_DAMAGED;
+        if (tiers_index_is_damaged(call->tiers)) {
+            return ETCD_INDEX_DAMAGED;
+        }
+        return tiers_repair_waiting(call->tiers, NULL) > 0 ? ETCD_REPAIR_WAITS : ETCD_DAMAGED;
     default:
         return ETCD_UNAVAILABLE;
     }
@@ -235,9 +236,10 @@ static enum kv_step compact_confirmed(struct kv_call *call)
     if (call->revision > kv_applied(call)) {
         return kv_fail(call, KV_FUTURE_REVISION);
     }
-    return call->revision <= kv_floor(call)
-               ? kv_fail(call, KV_COMPACTED)
-               : kv_submit(call, replica_compact_new(call->revision), compact_replied);
+    if (call->revision <= kv_floor(call)) {
+        return kv_fail(call, KV_COMPACTED);
+    }
+    return kv_submit(call, replica_compact_new(call->revision), compact_replied);
 }
 
 static enum kv_step compact_begin(struct kv_call *call)

@@ -132,7 +132,10 @@ static enum kv_step key_write(struct kv_call *call, enum kv_op_type type,
 
 static enum kv_step proclaimed(struct kv_call *call)
 {
-    return call->result.succeeded ? KV_STEP_DONE : etcd_call_fail(call, ETCD_NOT_ELECTED);
+    if (!call->result.succeeded) {
+        return etcd_call_fail(call, ETCD_NOT_ELECTED);
+    }
+    return KV_STEP_DONE;
 }
 
 /* ---- The candidates ---- */
@@ -179,9 +182,10 @@ static enum kv_step candidates_changed(struct kv_call *call)
         (void)kv_grants_changed(call);
         return candidates_permit(call) ? KV_STEP_WATCH : KV_STEP_DONE;
     case KV_WATCH_CHANGED:
-        return election_of(call)->verb == ELECTION_OBSERVE
-                   ? candidates_fetch(call, call->watch.after)
-                   : candidates_read(call);
+        if (election_of(call)->verb == ELECTION_OBSERVE) {
+            return candidates_fetch(call, call->watch.after);
+        }
+        return candidates_read(call);
     default:
         return candidates_read(call);
     }
@@ -240,8 +244,10 @@ static enum kv_step leader_tell(struct kv_call *call, const struct kv_rows *kvs)
         }
     }
     if (first == NULL || first->mod_revision == election->leader.mod_revision) {
-        return election->verb == ELECTION_OBSERVE ? candidate_watch(call, first)
-                                                  : etcd_call_fail(call, ETCD_NONE_ELECTED);
+        if (election->verb == ELECTION_OBSERVE) {
+            return candidate_watch(call, first);
+        }
+        return etcd_call_fail(call, ETCD_NONE_ELECTED);
     }
     election->leader = *first;
     call->resume = leader_watch;
@@ -259,8 +265,10 @@ static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
     election->entered = true;
     if (own == NULL) {
         call->abandoned = election->key;
-        return entered ? etcd_call_fail(call, ETCD_SESSION_EXPIRED)
-                       : key_write(call, KV_PUT, candidates_read);
+        if (entered) {
+            return etcd_call_fail(call, ETCD_SESSION_EXPIRED);
+        }
+        return key_write(call, KV_PUT, candidates_read);
     }
     /* A key that is not attached to the caller's lease is ordinary data, and needs RIGHT_WRITE. */
     if (own->claims.lease != (uint64_t)election->lease &&
@@ -280,8 +288,12 @@ static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
             before = &kvs->rows[i];
         }
     }
-    call->abandoned = before != NULL ? election->key : (struct kv_bytes){0};
-    return before != NULL ? candidate_watch(call, before) : KV_STEP_DONE;
+    if (before == NULL) {
+        call->abandoned = (struct kv_bytes){0};
+        return KV_STEP_DONE;
+    }
+    call->abandoned = election->key;
+    return candidate_watch(call, before);
 }
 
 static enum kv_step candidates_fetched(struct kv_call *call)
@@ -293,12 +305,16 @@ static enum kv_step candidates_fetched(struct kv_call *call)
         return KV_STEP_DONE;
     }
     if (call->fetch.is_lost) {
-        return call->fetch.at != 0 ? candidates_read(call) : fetch_lost(call, candidates_read);
+        if (call->fetch.at != 0) {
+            return candidates_read(call);
+        }
+        return fetch_lost(call, candidates_read);
     }
     call->revision = call->fetch.revision;
-    return verb == ELECTION_LEADER || verb == ELECTION_OBSERVE
-               ? leader_tell(call, &call->fetch.rows)
-               : turn_wait(call, &call->fetch.rows);
+    if (verb == ELECTION_LEADER || verb == ELECTION_OBSERVE) {
+        return leader_tell(call, &call->fetch.rows);
+    }
+    return turn_wait(call, &call->fetch.rows);
 }
 
 /* ---- Starting a call ---- */

@@ -63,7 +63,10 @@ struct etcd_method {
 static inline const void *etcd_result_of(const struct etcd_method *method, struct kv_call *call,
                                          union etcd_response *room)
 {
-    return method->result != NULL ? method->result(call, room) : call->context;
+    if (method->result == NULL) {
+        return call->context;
+    }
+    return method->result(call, room);
 }
 
 /* All methods. The table is searched in order, so the most frequent ones come first. */

@@ -26,8 +26,10 @@ const char *naming_client_address(h2o_req_t *req)
         return ""; /* The client has disconnected. The empty name matches no node */
     }
     const struct in6_addr *six = &peer.six.sin6_addr;
-    return IN6_IS_ADDR_V4MAPPED(six) ? inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN)
-                                     : inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
+    if (IN6_IS_ADDR_V4MAPPED(six)) {
+        return inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN);
+    }
+    return inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
 }
 
 /* Whether the catalog has a client's node with this address as its name. Release 0.2 named the node
@@ -59,9 +61,10 @@ const char *naming_agent(h2o_req_t *req, const struct loop *loop)
          * nodes. */
         return address;
     }
-    return address_parse(status.raft_address, &here) && !networks_is_loopback(here.host)
-               ? h2o_strdup(&req->pool, here.host, SIZE_MAX).base
-               : address;
+    if (!address_parse(status.raft_address, &here) || networks_is_loopback(here.host)) {
+        return address;
+    }
+    return h2o_strdup(&req->pool, here.host, SIZE_MAX).base;
 }
 
 bool naming_may_be_agent(const struct replica *replica, const char *node)

@@ -109,8 +109,10 @@ static const char *string_take(struct parser *parser)
 
 static const char *value_take(struct parser *parser)
 {
-    return is_quote(*blanks_skip(parser)) ? string_take(parser)
-                                          : letters_take(parser, BARE_LETTERS, "expected a value");
+    if (is_quote(*blanks_skip(parser))) {
+        return string_take(parser);
+    }
+    return letters_take(parser, BARE_LETTERS, "expected a value");
 }
 
 /* ---- Selectors ---- */
@@ -127,9 +129,13 @@ static const char *step_take(struct parser *parser)
         return NULL;
     }
     parser->at++;
-    const char *name = is_quote(*blanks_skip(parser)) ? string_take(parser) : NULL;
-    if (name == NULL || !sign_take(parser, "]")) {
-        fail_at(parser, parser->at, name == NULL ? "expected a string in quotes" : "expected ]");
+    if (!is_quote(*blanks_skip(parser))) {
+        fail_at(parser, parser->at, "expected a string in quotes");
+        return NULL;
+    }
+    const char *name = string_take(parser);
+    if (!sign_take(parser, "]")) {
+        fail_at(parser, parser->at, "expected ]");
     }
     return name;
 }
@@ -153,6 +159,16 @@ static const char *segment_take(struct parser *parser, const char **pointer)
     *end = '\0';
     *pointer = at;
     return name;
+}
+
+/* Returns the next name of a selector, or NULL at its end. *pointer is the rest of the selector if
+ * that is a JSON pointer, and otherwise NULL. */
+static const char *next_name_take(struct parser *parser, const char **pointer)
+{
+    if (*pointer != NULL) {
+        return segment_take(parser, pointer);
+    }
+    return step_take(parser);
 }
 
 static const struct selector *member_find(const struct selector *members, const char *name)
@@ -197,12 +213,18 @@ static const struct selector *roots_find(const struct parser *parser, const char
 static void selector_take(struct parser *parser, struct expression *comparison)
 {
     const char *begin = blanks_skip(parser);
-    const char *pointer = *begin == '"' && begin[1] == '/' ? string_take(parser) : NULL;
-    const char *name = pointer != NULL ? segment_take(parser, &pointer)
-                                       : letters_take(parser, NAME_LETTERS, "expected a selector");
-    const struct selector *members = name != NULL ? roots_find(parser, name, comparison) : NULL;
-    for (; name != NULL && !has_failed(parser);
-         name = pointer != NULL ? segment_take(parser, &pointer) : step_take(parser)) {
+    const char *pointer = NULL, *name;
+    if (*begin == '"' && begin[1] == '/') {
+        pointer = string_take(parser);
+        name = segment_take(parser, &pointer);
+    } else {
+        name = letters_take(parser, NAME_LETTERS, "expected a selector");
+    }
+    if (name == NULL) {
+        return;
+    }
+    const struct selector *members = roots_find(parser, name, comparison);
+    for (; name != NULL && !has_failed(parser); name = next_name_take(parser, &pointer)) {
         const struct selector *outer = comparison->selector;
         if (outer != NULL && comparison->key == NULL &&
             (outer->kind == SELECTOR_META || outer->kind == SELECTOR_ADDRESSES)) {
@@ -220,7 +242,11 @@ static void selector_take(struct parser *parser, struct expression *comparison)
             return;
         }
         comparison->is_of_checks |= outer != NULL && outer->kind == SELECTOR_CHECKS;
-        *(comparison->key != NULL ? &comparison->member : &comparison->selector) = found;
+        if (comparison->key != NULL) {
+            comparison->member = found;
+        } else {
+            comparison->selector = found;
+        }
         members = found->members;
     }
 }
@@ -229,10 +255,13 @@ static void selector_take(struct parser *parser, struct expression *comparison)
 
 static enum selector_kind kind_of(const struct expression *comparison)
 {
-    return comparison->member != NULL              ? comparison->member->kind
-           : comparison->key == NULL               ? comparison->selector->kind
-           : comparison->selector->members != NULL ? SELECTOR_OBJECT
-                                                   : SELECTOR_TEXT;
+    if (comparison->member != NULL) {
+        return comparison->member->kind;
+    }
+    if (comparison->key == NULL) {
+        return comparison->selector->kind;
+    }
+    return comparison->selector->members != NULL ? SELECTOR_OBJECT : SELECTOR_TEXT;
 }
 
 /* Checks that the operator `verb` applies to this kind of selector. Returns an error text, or NULL.
@@ -329,7 +358,11 @@ static void comparison_take(struct parser *parser, struct expression *comparison
         selector_take(parser, comparison);
         verb_take(parser, comparison);
         value_at = blanks_skip(parser);
-        comparison->text = comparison->verb != EXPRESSION_IS_EMPTY ? value_take(parser) : "";
+        if (comparison->verb == EXPRESSION_IS_EMPTY) {
+            comparison->text = "";
+        } else {
+            comparison->text = value_take(parser);
+        }
     }
     if (has_failed(parser) || comparison->selector == NULL) {
         return;
@@ -461,7 +494,11 @@ static struct expression *parts_take(struct parser *parser, enum expression_verb
 {
     struct expression *first = NULL, **end = &first;
     do {
-        *end = verb == EXPRESSION_ANY ? parts_take(parser, EXPRESSION_ALL) : term_take(parser);
+        if (verb == EXPRESSION_ANY) {
+            *end = parts_take(parser, EXPRESSION_ALL);
+        } else {
+            *end = term_take(parser);
+        }
         end = &(*end)->next;
     } while (!has_failed(parser) && word_take(parser, verb == EXPRESSION_ANY ? "or" : "and"));
     if (first->next == NULL) {

@@ -47,10 +47,13 @@ static bool text_fits(struct filter *filter, const struct expression *comparison
     if (text == NULL || !spend(filter, strlen(text) / STEP_BYTES)) {
         return false;
     }
-    return comparison->verb == EXPRESSION_EQUALS ? strcmp(text, comparison->text) == 0
-           : comparison->verb == EXPRESSION_CONTAINS
-               ? strstr(text, comparison->text) != NULL
-               : regexes_match(filter->regexes, comparison->pattern, text, &filter->steps_left);
+    if (comparison->verb == EXPRESSION_EQUALS) {
+        return strcmp(text, comparison->text) == 0;
+    }
+    if (comparison->verb == EXPRESSION_CONTAINS) {
+        return strstr(text, comparison->text) != NULL;
+    }
+    return regexes_match(filter->regexes, comparison->pattern, text, &filter->steps_left);
 }
 
 /* Returns the string in `texts` that equals `wanted`, or NULL. A `stride` of 2 searches only the
@@ -75,9 +78,10 @@ static bool texts_fit(struct filter *filter, const struct expression *comparison
         const char *name = texts_find(filter, texts, stride, comparison->key);
         return text_fits(filter, comparison, name != NULL ? naming_text_next(name) : NULL);
     }
-    return comparison->verb == EXPRESSION_IS_EMPTY
-               ? texts.n == 0
-               : texts_find(filter, texts, stride, comparison->text) != NULL;
+    if (comparison->verb == EXPRESSION_IS_EMPTY) {
+        return texts.n == 0;
+    }
+    return texts_find(filter, texts, stride, comparison->text) != NULL;
 }
 
 /* Evaluates a comparison on TaggedAddresses, which the catalog stores as JSON text. */
@@ -98,9 +102,11 @@ static bool addresses_fit(struct filter *filter, const struct expression *compar
         const struct selector *member = comparison->member;
         const json_t *value = json_object_get(all, comparison->key);
         value = member != NULL ? json_object_get(value, member->name) : value;
-        fits = member != NULL && member->kind == SELECTOR_NUMBER
-                   ? value != NULL && (uint64_t)json_integer_value(value) == comparison->number
-                   : text_fits(filter, comparison, json_string_value(value));
+        if (member != NULL && member->kind == SELECTOR_NUMBER) {
+            fits = value != NULL && (uint64_t)json_integer_value(value) == comparison->number;
+        } else {
+            fits = text_fits(filter, comparison, json_string_value(value));
+        }
     }
     json_decref(all);
     return fits;

@@ -95,8 +95,10 @@ const char *form_output(struct form *form, const char *text)
     const size_t whole = strlen(text), n = strnlen(text, FORM_OUTPUT_BYTES_MAX);
     char *copy = h2o_strdup(form->pool, text, n).base;
     utf8_repair(copy, n);
-    return n == whole ? copy
-                      : form_print(form, "%s ... (captured %zu of %zu bytes)", copy, n, whole);
+    if (n == whole) {
+        return copy;
+    }
+    return form_print(form, "%s ... (captured %zu of %zu bytes)", copy, n, whole);
 }
 
 /* ---- JSON fields ---- */

@@ -53,7 +53,10 @@ static const char *headers_read(struct form *form, json_t *object)
     if (lines.failed) {
         form_fail(form, 500, "out of memory");
     }
-    const char *copy = lines.n > 0 ? h2o_strdup(form->pool, lines.bytes, lines.n).base : "";
+    const char *copy = "";
+    if (lines.n > 0) {
+        copy = h2o_strdup(form->pool, lines.bytes, lines.n).base;
+    }
     free(lines.bytes);
     return copy;
 }
@@ -199,11 +202,11 @@ static void target_verify(struct form *form, const char *url, const struct check
         form_fail(form, 400, "Invalid check: the target is no valid http or https URL");
         return;
     }
-    const bool is_local = strcasecmp(host, "localhost") == 0;
-    const char *address = is_local
-                              ? "127.0.0.1"
-                              : form_print(form, "%.*s", (int)strcspn(host + (*host == '['), "]"),
-                                           host + (*host == '['));
+    const char *address = "127.0.0.1";
+    if (strcasecmp(host, "localhost") != 0) {
+        const char *start = host + (*host == '[');
+        address = form_print(form, "%.*s", (int)strcspn(start, "]"), start);
+    }
     if (networks_contain("0.0.0.0/0,::/0", address) && !check_rule_allows(rule, address)) {
         form_fail(form, 400, "Invalid check: " CHECK_RULE_REFUSAL, address);
     }
@@ -229,9 +232,10 @@ bool probed_check_read(struct form *form, json_t *object, const struct http_serv
     }
     numbers_read(form, object, &definition);
     server_name_read(form, object, &definition);
-    const char *excluded = networks_contain(NETWORKS_LOOPBACK, form->client)
-                               ? machine_read(form, options->replica, &definition)
-                               : "";
+    const char *excluded = "";
+    if (networks_contain(NETWORKS_LOOPBACK, form->client)) {
+        excluded = machine_read(form, options->replica, &definition);
+    }
     const char *networks = options->check_networks != NULL ? options->check_networks : "";
     definition.url =
         target_complete(form, definition.url, *excluded != '\0' ? definition.member_host : NULL);

@@ -58,10 +58,13 @@ static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret
 static uint64_t sight_of(const struct reading *reading)
 {
     const struct services_reader *reader = &reading->asked.reader;
-    return reading->asked.query.filter == NULL ? 0
-           : naming_is_of_one_service(&reading->asked.query)
-               ? 1
-               : view_fingerprint(reader->grants, reader->identity, SERVICES_ALL) | 1;
+    if (reading->asked.query.filter == NULL) {
+        return 0;
+    }
+    if (naming_is_of_one_service(&reading->asked.query)) {
+        return 1;
+    }
+    return view_fingerprint(reader->grants, reader->identity, SERVICES_ALL) | 1;
 }
 
 /* ---- Responses ---- */

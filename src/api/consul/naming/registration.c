@@ -40,6 +40,24 @@ static const char *const weight_members[] = {
 
 /* ---- Fields that the agent and catalog endpoints share ---- */
 
+/* Validates one pair of a service's metadata. Returns Consul's error text, or NULL. */
+static const char *meta_pair_check(const char *name, const char *value)
+{
+    if (*name == '\0') {
+        return "Key cannot be blank";
+    }
+    if (name[strspn(name, META_LETTERS)] != '\0') {
+        return "Key contains invalid characters";
+    }
+    if (strlen(name) > META_NAME_MAX) {
+        return "Key is too long (limit: 128 characters)";
+    }
+    if (strlen(value) > META_VALUE_MAX) {
+        return "Value is too long (limit: 512 characters)";
+    }
+    return NULL;
+}
+
 static void meta_check(struct form *form, struct naming_texts meta)
 {
     if (meta.n > 2 * META_PAIRS_MAX) {
@@ -48,12 +66,7 @@ static void meta_check(struct form *form, struct naming_texts meta)
     const char *name = meta.first;
     for (size_t i = 0; i < meta.n; i += 2) {
         const char *value = naming_text_next(name);
-        const char *fault =
-            *name == '\0'                              ? "Key cannot be blank"
-            : name[strspn(name, META_LETTERS)] != '\0' ? "Key contains invalid characters"
-            : strlen(name) > META_NAME_MAX             ? "Key is too long (limit: 128 characters)"
-            : strlen(value) > META_VALUE_MAX           ? "Value is too long (limit: 512 characters)"
-                                                       : NULL;
+        const char *fault = meta_pair_check(name, value);
         if (fault != NULL) {
             form_fail(form, 400,
                       "Invalid Service Meta: Couldn't load metadata pair ('%.128s', '%.128s'): %s",
@@ -91,6 +104,15 @@ static const char *service_addresses_read(struct form *form, json_t *object)
     return form_json(form, object, "TaggedAddresses");
 }
 
+/* Reads one field of a service's "Weights". If no weight is set, each defaults to 1. */
+static uint16_t weight_read(struct form *form, json_t *weights, const char *name)
+{
+    if (!form_is_set(weights)) {
+        return 1;
+    }
+    return form_u16(form, weights, name);
+}
+
 static struct naming_item service_read(struct form *form, json_t *object, const char *node,
                                        const char *name)
 {
@@ -106,8 +128,8 @@ static struct naming_item service_read(struct form *form, json_t *object, const 
         .meta = form_pairs(form, object, "Meta"),
         .flags = form_flag(form, object, "EnableTagOverride") ? NAMING_TAG_OVERRIDE : 0,
         .port = form_u16(form, object, "Port"),
-        .weight_passing = form_is_set(weights) ? form_u16(form, weights, "Passing") : 1,
-        .weight_warning = form_is_set(weights) ? form_u16(form, weights, "Warning") : 1};
+        .weight_passing = weight_read(form, weights, "Passing"),
+        .weight_warning = weight_read(form, weights, "Warning")};
     meta_check(form, service.meta);
     json_t *connect = form_member(form, object, "Connect", JSON_OBJECT);
     if (form_has(object, "Kind") || form_is_set(connect) ||
@@ -147,9 +169,15 @@ static size_t checks_find(struct form *form, json_t *body,
     const json_t *list = form_member(form, body, "Checks", JSON_ARRAY);
     size_t n = 0;
     for (size_t i = 0; i <= json_array_size(list); i++) {
-        json_t *check = i == 0 ? form_member(form, body, "Check", JSON_OBJECT)
-                               : form_element(form, list, i - 1, "Checks", JSON_OBJECT);
-        const bool counts = i == 0 ? form_is_set(check) : check != NULL;
+        json_t *check;
+        bool counts;
+        if (i == 0) {
+            check = form_member(form, body, "Check", JSON_OBJECT);
+            counts = form_is_set(check);
+        } else {
+            check = form_element(form, list, i - 1, "Checks", JSON_OBJECT);
+            counts = check != NULL;
+        }
         if (counts && n == NAMING_CHECKS_MAX) {
             form_fail(form, 400, "A request has at most %d checks", NAMING_CHECKS_MAX);
         } else if (counts) {
@@ -206,8 +234,10 @@ static void agent_check_add(struct form *form, const struct naming_item *check)
 
 static const char *maintenance_id(struct form *form, const char *service)
 {
-    return *service == '\0' ? "_node_maintenance"
-                            : form_print(form, "_service_maintenance:%s", service);
+    if (*service == '\0') {
+        return "_node_maintenance";
+    }
+    return form_print(form, "_service_maintenance:%s", service);
 }
 
 /* Adds steps that remove the service's checks that are not in `ids`, for ?replace-existing-checks.
@@ -242,9 +272,13 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
     const char *ids[NAMING_CHECKS_MAX];
     const size_t n = checks_find(form, body, objects);
     for (size_t i = 0; i < n; i++) {
-        ids[i] = form_text(form, objects[i], "CheckID",
-                           n == 1 ? form_print(form, "service:%s", service.id)
-                                  : form_print(form, "service:%s:%zu", service.id, i + 1));
+        const char *default_id;
+        if (n == 1) {
+            default_id = form_print(form, "service:%s", service.id);
+        } else {
+            default_id = form_print(form, "service:%s:%zu", service.id, i + 1);
+        }
+        ids[i] = form_text(form, objects[i], "CheckID", default_id);
     }
     if (replaces_checks) {
         other_checks_remove(form, &service, form_join(form, ids, n));
@@ -252,8 +286,9 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
     for (size_t i = 0; i < n; i++) {
         struct naming_item check = agent_check_read(form, objects[i], agent, options);
         check.id = ids[i];
-        check.name =
-            *check.name != '\0' ? check.name : form_print(form, "Service '%s' check", name);
+        if (*check.name == '\0') {
+            check.name = form_print(form, "Service '%s' check", name);
+        }
         check.service = service.id;
         agent_check_add(form, &check);
     }
@@ -288,7 +323,11 @@ void registration_of_maintenance(struct form *form, const char *agent, const cha
                   &(struct naming_item){.kind = NAMING_SERVICE, .node = agent, .id = service});
     }
     if (reason != NULL) {
-        check.notes = *reason != '\0' ? form_output(form, reason) : "Maintenance mode is enabled";
+        if (*reason != '\0') {
+            check.notes = form_output(form, reason);
+        } else {
+            check.notes = "Maintenance mode is enabled";
+        }
         agent_add(form, agent);
     }
     form_step(form, reason != NULL ? NAMING_ADD : NAMING_REMOVE, &check);
@@ -400,10 +439,12 @@ void registration_of_session(struct form *form, json_t *body, const char *agent,
         has_list = has_list || list != NULL;
         for (size_t i = 0; i < json_array_size(list); i++) {
             json_t *check = json_array_get(list, i);
-            session_check.id =
-                json_is_object(check)
-                    ? form_text(form, check, "ID", NULL)
-                    : json_string_value(form_element(form, list, i, lists[k], JSON_STRING));
+            if (json_is_object(check)) {
+                session_check.id = form_text(form, check, "ID", NULL);
+            } else {
+                session_check.id =
+                    json_string_value(form_element(form, list, i, lists[k], JSON_STRING));
+            }
             if (session_check.id == NULL || *session_check.id == '\0') {
                 form_fail(form, 500, "Missing check '' registration");
             } else if (!is_here || strcmp(session_check.id, NAMING_MEMBER_CHECK) != 0) {

@@ -330,7 +330,9 @@ static void page_write(struct page *page, enum render_shape shape)
         put(page, ",\"Services\":");
     }
     page->by_id = *shapes[shape].begin == '{';
-    page->names = shape == RENDER_NAMES ? json_object() : NULL;
+    if (shape == RENDER_NAMES) {
+        page->names = json_object();
+    }
     put(page, shapes[shape].begin);
     naming_select(page->catalog, query, shapes[shape].visit, page);
     if (shape == RENDER_NAMES) {

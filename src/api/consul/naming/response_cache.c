@@ -89,7 +89,10 @@ static struct entry *entry_find(const struct response_cache_question *question, 
         text_add(&key, (const char *)state, sizeof(state));
         key_add(&key, identity->name, 1);
     }
-    struct entry *entries = key.failed ? NULL : entries_of_thread();
+    struct entry *entries = NULL;
+    if (!key.failed) {
+        entries = entries_of_thread();
+    }
     struct entry *entry =
         entries != NULL ? &entries[XXH3_64bits(key.bytes, key.n) % ENTRIES] : NULL;
     const uint64_t stamp = naming_registry_stamp(question->registry, naming_topic_of_query(query));

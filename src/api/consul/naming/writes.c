@@ -89,9 +89,10 @@ static enum kv_step ended(struct kv_call *call)
 static enum kv_step writing_finish(struct kv_call *call)
 {
     const struct writing *writing = call->context;
-    return writing->form.status != 0 && writing->lease != 0
-               ? kv_submit(call, replica_lease_end_new(writing->lease), ended)
-               : KV_STEP_DONE;
+    if (writing->form.status != 0 && writing->lease != 0) {
+        return kv_submit(call, replica_lease_end_new(writing->lease), ended);
+    }
+    return KV_STEP_DONE;
 }
 
 static enum kv_step writing_begin(struct kv_call *call);
@@ -99,8 +100,11 @@ static enum kv_step writing_begin(struct kv_call *call);
 static enum kv_step steps_applied(struct kv_call *call)
 {
     struct writing *writing = call->context;
+    if (call->status == 0) {
+        return KV_STEP_DONE;
+    }
     if (call->status != REPLICA_REFUSED) {
-        return call->status != 0 ? kv_fail_with(call, KV_REPLICA, call->status) : KV_STEP_DONE;
+        return kv_fail_with(call, KV_REPLICA, call->status);
     }
     if (call->reply->present == NAMING_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
         /* Check the rights again. This node has now applied the conflicting change. */
@@ -114,19 +118,22 @@ static enum kv_step steps_applied(struct kv_call *call)
 static enum kv_step steps_submit(struct kv_call *call)
 {
     const struct form *form = &((const struct writing *)call->context)->form;
-    return form->status != 0 || form->steps.size == 0
-               ? writing_finish(call)
-               : kv_submit(call, kv_catalog_operation(form->steps.entries, form->steps.size),
-                           steps_applied);
+    if (form->status != 0 || form->steps.size == 0) {
+        return writing_finish(call);
+    }
+    return kv_submit(call, kv_catalog_operation(form->steps.entries, form->steps.size),
+                     steps_applied);
 }
 
 /* ---- Heartbeats ---- */
 
 static enum kv_step timer_renewed(struct kv_call *call)
 {
+    if (call->status == REPLICA_NO_LEASE) {
+        return steps_submit(call);
+    }
     if (call->status != 0) {
-        return call->status == REPLICA_NO_LEASE ? steps_submit(call)
-                                                : kv_fail_with(call, KV_REPLICA, call->status);
+        return kv_fail_with(call, KV_REPLICA, call->status);
     }
     ((struct writing *)call->context)->renewed = call->reply->lease->id;
     return writing_begin(call);
@@ -206,12 +213,19 @@ static enum kv_step writing_decide(struct kv_call *call, const struct naming_cat
     if (form->status == 0 && !kv_has(call, RIGHT_WRITE, SERVICES_ALL)) {
         struct access_check access = permit_of(runner_of(call));
         if (!access_check_steps(&access, catalog, form)) {
-            return !call->is_confirmed                            ? kv_confirm(call, writing_begin)
-                   : kv_permit(call, RIGHT_WRITE, access.lacking) ? kv_fail(call, KV_DENIED)
-                                                                  : KV_STEP_DONE;
+            if (!call->is_confirmed) {
+                return kv_confirm(call, writing_begin);
+            }
+            if (!kv_permit(call, RIGHT_WRITE, access.lacking)) {
+                return KV_STEP_DONE;
+            }
+            return kv_fail(call, KV_DENIED);
         }
     }
-    return is_heartbeat && form->status == 0 ? heartbeat_take(call, catalog) : steps_submit(call);
+    if (is_heartbeat && form->status == 0) {
+        return heartbeat_take(call, catalog);
+    }
+    return steps_submit(call);
 }
 
 static enum kv_step writing_begin(struct kv_call *call)
