@@ -18,7 +18,7 @@ static bool is_head(const h2o_req_t *req)
 }
 
 /* Adds a response header, and keeps the letter case of `name`, which Consul's clients expect. */
-static void field_add(h2o_req_t *req, const char *name, const char *value, size_t value_len)
+static void header_add(h2o_req_t *req, const char *name, const char *value, size_t value_len)
 {
     h2o_iovec_t lower = h2o_strdup(&req->pool, name, SIZE_MAX);
 
@@ -31,7 +31,7 @@ static void number_add(h2o_req_t *req, const char *name, uint64_t number)
 {
     char *text = h2o_mem_alloc_pool(&req->pool, JSON_NUMBER_BYTES);
 
-    field_add(req, name, text, (size_t)(json_number_write(text, number) - text));
+    header_add(req, name, text, (size_t)(json_number_write(text, number) - text));
 }
 
 void answer_text(h2o_req_t *req, struct loop *loop, int status, const char *text)
@@ -94,15 +94,15 @@ void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)
     number_add(req, "X-Consul-Index", index > 0 ? index : 1);
     number_add(req, "X-Consul-LastContact", age_ms < UINT32_MAX ? age_ms : UINT32_MAX);
     if (loop->view.leader_len > 0) {
-        field_add(req, "X-Consul-KnownLeader", H2O_STRLIT("true"));
+        header_add(req, "X-Consul-KnownLeader", H2O_STRLIT("true"));
     } else {
-        field_add(req, "X-Consul-KnownLeader", H2O_STRLIT("false"));
+        header_add(req, "X-Consul-KnownLeader", H2O_STRLIT("false"));
     }
 }
 
 void answer_add_filtered(h2o_req_t *req)
 {
-    field_add(req, "X-Consul-Results-Filtered-By-ACLs", H2O_STRLIT("true"));
+    header_add(req, "X-Consul-Results-Filtered-By-ACLs", H2O_STRLIT("true"));
 }
 
 static void bytes_free(void *pointer)

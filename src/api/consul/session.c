@@ -124,7 +124,7 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
 
 /* Starts to wait if the request is a blocking query whose index is at least `changed`, the revision
  * of the last relevant change. Returns false if the caller must respond now. */
-static bool waits(struct runner *runner, uint64_t changed)
+static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 {
     struct session *session = runner->call.context;
     struct poll *poll = &session->poll;
@@ -167,7 +167,8 @@ static void found(struct runner *runner)
      * changed at `first`, the revision before which this node knows no changes. */
     const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
 
-    if (!consul_call_failed(runner) && !waits(runner, changed > first ? changed : first)) {
+    if (!consul_call_failed(runner) &&
+        !wait_if_unchanged(runner, changed > first ? changed : first)) {
         sessions_send(runner, lease, lease->exists);
     }
 }
@@ -224,7 +225,7 @@ static void list_read(struct runner *runner)
     struct session *session = runner->call.context;
 
     stamp_note(session);
-    if (waits(runner, session->stamp)) {
+    if (wait_if_unchanged(runner, session->stamp)) {
         return;
     }
     if (!kv_has(&runner->call, LEASE_RIGHTS, LEASE_ALL_KEYS)) {

@@ -86,7 +86,7 @@ static bool exists(const struct kv_row *row)
 
 /* Checks the operation against the key's state `now`. Returns NULL if it succeeds. Otherwise
  * returns Consul's error message, as a printf format that takes the key. */
-static const char *obstacle(const struct txn_op *op, const struct kv_row *now)
+static const char *failure_of(const struct txn_op *op, const struct kv_row *now)
 {
     switch (op->verb) {
     case TXN_CAS:
@@ -123,7 +123,7 @@ static const char *obstacle(const struct txn_op *op, const struct kv_row *now)
 }
 
 /* Whether the command omits the guard that the key's revision is unchanged. */
-static bool is_loose(const struct kv_call *call, const struct txn_key *key)
+static bool is_unguarded(const struct kv_call *call, const struct txn_key *key)
 {
     return key->need == NEEDS_NOTHING
                ? key->is_hidden || call->txn.is_contended || call->conflicts >= ATTEMPTS_GUARDED
@@ -137,11 +137,11 @@ static bool writes(const struct kv_call *call, const struct txn_op *op, const st
     const struct kv_row *now = &key->now;
 
     if (op->verb == TXN_DELETE || op->verb == TXN_DELETE_CAS) {
-        return exists(now) || key->is_hidden || is_loose(call, key);
+        return exists(now) || key->is_hidden || is_unguarded(call, key);
     }
     return txn_verb_writes(op->verb) &&
            (op->verb == TXN_LOCK || op->verb == TXN_UNLOCK || key->is_hidden ||
-            is_loose(call, key) || !exists(now) || now->flags != op->flags ||
+            is_unguarded(call, key) || !exists(now) || now->flags != op->flags ||
             key_compare(now->value.at, now->value.n, op->value, op->value_len) != 0);
 }
 
@@ -230,7 +230,7 @@ static enum kv_error key_run(struct kv_call *call, struct txn_op *op, uint64_t r
     struct txn_key *key = &state->keys[op->at];
 
     if (!state->is_answering) {
-        const char *failure = state->failures[op - state->body.ops] = obstacle(op, &key->now);
+        const char *failure = state->failures[op - state->body.ops] = failure_of(op, &key->now);
         state->has_failed |= failure != NULL;
         op->writes = failure == NULL && writes(call, op, key);
     }
@@ -278,7 +278,7 @@ static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
 
 /* Asks the core for a read, and marks the transaction as undecided if the rows have not arrived
  * yet. Returns false if out of memory. */
-static bool need(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
+static bool request_read(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
 {
     wanted.keep = SIZE_MAX;
     wanted.values = true;
@@ -289,7 +289,7 @@ static bool need(struct kv_call *call, struct kv_read wanted, struct kv_read **r
 
 /* Asks the core for all keys and trees that the operations must read. Returns false if out of
  * memory. */
-static bool reads_need(struct kv_call *call)
+static bool request_reads(struct kv_call *call)
 {
     struct txn_state *state = call->context;
 
@@ -297,7 +297,7 @@ static bool reads_need(struct kv_call *call)
         /* The core keeps a read with `is_shown` exact, and without a history it does that with a
          * guard. So a key that must stay unguarded gets the flag only if the history is in use
          * (`is_contended`). */
-        const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_loose(call, key);
+        const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_unguarded(call, key);
         key->read = NULL;
         if (key->is_hidden && key->need == NEEDS_NOTHING) {
             continue;
@@ -306,7 +306,7 @@ static bool reads_need(struct kv_call *call)
                                        .is_shown = is_shown,
                                        .is_written = key->is_written,
                                        .is_asked = key->is_asked};
-        if (!need(call, wanted, &key->read)) {
+        if (!request_read(call, wanted, &key->read)) {
             return false;
         }
     }
@@ -316,7 +316,7 @@ static bool reads_need(struct kv_call *call)
         }
         const struct kv_read wanted = {
             .span = op->span, .skips_hidden = true, .is_shown = true, .may_be_folder = true};
-        if (!need(call, wanted, &op->tree)) {
+        if (!request_read(call, wanted, &op->tree)) {
             return false;
         }
     }
@@ -329,7 +329,7 @@ static enum kv_error decide(struct kv_call *call)
 {
     struct txn_state *state = call->context;
 
-    if (!reads_need(call)) {
+    if (!request_reads(call)) {
         return KV_NO_ROOM;
     }
     if (call->txn.is_undecided) {
@@ -388,7 +388,7 @@ static enum kv_error command(struct kv_call *call)
     const struct txn_state *state = call->context;
 
     for (const struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
-        if (!is_loose(call, key)) {
+        if (!is_unguarded(call, key)) {
             kv_txn_guard_read(call, key->read);
         } else if (key->need == NEEDS_EXISTENCE && !key->read->is_guarded) {
             kv_txn_guard(call,

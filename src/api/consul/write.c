@@ -69,7 +69,7 @@ static enum kv_error permit(struct kv_call *call)
 
 /* Whether a caller with only RIGHT_LOCK tries to lock a key that holds data. That is denied,
  * because a lock overwrites the value. */
-static bool takes_data(const struct put *put)
+static bool lock_overwrites_data(const struct put *put)
 {
     const struct kv_row row = put->only_locks ? kv_read_row(put->read) : (struct kv_row){0};
 
@@ -110,7 +110,7 @@ static enum kv_error decide(struct kv_call *call)
     /* A lock needs a command even if its holder changes nothing, because only the state machine
      * knows whether the session is still alive. That command has only guards, so it wakes no
      * blocking query. */
-    txn->writes = !takes_data(put) && (locks || !put->is_equal);
+    txn->writes = !lock_overwrites_data(put) && (locks || !put->is_equal);
     txn->is_final = put->has_cas;
     /* While a member runs release 0.1, fall back to a plain put. It would drop the key's lease, but
      * such a cluster has no leases. */
@@ -143,7 +143,7 @@ static enum kv_error answer(struct kv_call *call)
 {
     const struct put *put = (struct put *)call;
 
-    if (!takes_data(put)) {
+    if (!lock_overwrites_data(put)) {
         return KV_OK;
     }
     if (!kv_permit_span(call, RIGHT_WRITE, &put->span)) {

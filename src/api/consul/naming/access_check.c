@@ -51,7 +51,7 @@ static bool service_permit(void *context, const char *service)
 /* Whether the item sets an address or a node-wide check on a node that may belong to another
  * client. That client may later register any service on the node, and the service would inherit the
  * address and the check. */
-static bool prepares_for_others(const struct trial *trial, const struct naming_item *item)
+static bool affects_other_client(const struct trial *trial, const struct naming_item *item)
 {
     const bool is_of_node = item->kind == NAMING_NODE
                                 ? strcasecmp(item->address, item->node) != 0
@@ -79,7 +79,7 @@ static bool step_permit(struct trial *trial, enum naming_verb verb, const struct
     const struct naming_item *present = naming_find_same(catalog, item);
     const bool registers = verb == NAMING_SET || verb == NAMING_DEFINE || verb == NAMING_PROBE ||
                            (verb == NAMING_ADD && present == NULL);
-    if (registers && prepares_for_others(trial, item) && !may_write(trial->access, SERVICES_ALL)) {
+    if (registers && affects_other_client(trial, item) && !may_write(trial->access, SERVICES_ALL)) {
         return false;
     }
     if (item->kind == NAMING_NODE) {

@@ -36,7 +36,7 @@ struct reading {
     struct loop *loop;
     const struct caller *caller;
     uint64_t fingerprint; /* Hash of the result that the client already has */
-    uint64_t sight;       /* Hash of the caller's read rights when the wait began */
+    uint64_t rights_hash; /* Hash of the caller's read rights when the wait began */
     struct room *room;    /* Memory reserved for the response after a wait; or NULL */
     uint64_t index;       /* The X-Consul-Index of a response that waits for memory */
 };
@@ -55,7 +55,7 @@ static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret
 
 /* Returns a hash that changes when the caller's rights show or hide other services of this query.
  * Returns 0 if nothing is hidden. */
-static uint64_t sight_of(const struct reading *reading)
+static uint64_t rights_hash_of(const struct reading *reading)
 {
     const struct services_reader *reader = &reading->asked.reader;
     if (reading->asked.query.filter == NULL) {
@@ -168,7 +168,7 @@ static bool is_news(void *context)
     struct naming_catalog catalog;
     const uint64_t revision = catalog_take(reading, &catalog);
     const bool differs =
-        sight_of(reading) != reading->sight ||
+        rights_hash_of(reading) != reading->rights_hash ||
         response_cache_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
     naming_catalog_free(&catalog);
     return differs || filter_is_exhausted(reading->asked.query.condition);
@@ -209,8 +209,8 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
 
 /* Whether the request is a blocking query whose ?index or ?hash shows that the client already has
  * the current result. */
-static bool is_known(const struct reading *reading, h2o_req_t *req,
-                     const struct naming_catalog *catalog, uint64_t revision)
+static bool client_has_result(const struct reading *reading, h2o_req_t *req,
+                              const struct naming_catalog *catalog, uint64_t revision)
 {
     const h2o_iovec_t hash = query_value(req, "hash");
     if (reading->asked.shape == RENDER_SERVICE && hash.len > 0) {
@@ -225,11 +225,11 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
 
 /* Saves the hashes of the current result and of the caller's rights, to detect a change later.
  * Returns false if ?filter has exceeded its work limit, in which case the request must not wait. */
-static bool known_note(struct reading *reading, const struct naming_catalog *catalog,
-                       uint64_t revision)
+static bool save_hashes(struct reading *reading, const struct naming_catalog *catalog,
+                        uint64_t revision)
 {
     reading->fingerprint = response_cache_fingerprint(&reading->asked, catalog, revision);
-    reading->sight = sight_of(reading);
+    reading->rights_hash = rights_hash_of(reading);
     return !filter_is_exhausted(reading->asked.query.condition);
 }
 
@@ -243,8 +243,8 @@ static void catalog_read(struct runner *runner)
     const uint64_t revision = catalog_take(reading, &catalog);
     if (options->index > revision && options->level == URI_LEVEL_STALE) {
         poll_confirm(runner);
-    } else if (is_known(reading, request->req, &catalog, revision) &&
-               known_note(reading, &catalog, revision)) {
+    } else if (client_has_result(reading, request->req, &catalog, revision) &&
+               save_hashes(reading, &catalog, revision)) {
         const struct topic_wait wait = {.topic = naming_topic_of_query(&reading->asked.query),
                                         .after = revision,
                                         .until_ms = reading->poll.until_ms,

@@ -45,7 +45,7 @@ struct page {
     struct text json;
     struct blob *blob; /* Receives `json` in chunks. NULL: all text stays in `json` */
     /* The bytes flushed from `json` so far, including those for which the blob had no room. */
-    size_t passed_bytes;
+    size_t flushed_bytes;
     bool is_short; /* The blob ran out of room, and is incomplete */
     const struct naming_catalog *catalog;
     const struct naming_query *query;
@@ -98,9 +98,9 @@ static void put_details(struct page *page, const char *before, const struct nami
     put(page, *item->details != '\0' ? item->details : "{}");
 }
 
-static void part_pass(struct page *page)
+static void flush_chunk(struct page *page)
 {
-    page->passed_bytes += page->json.n;
+    page->flushed_bytes += page->json.n;
     if (page->is_short) {
         page->json.n = 0;
     } else {
@@ -115,10 +115,10 @@ static bool has_room(struct page *page)
     if (page->blob != NULL && !page->json.failed && page->json.n > BLOB_PART_BYTES) {
         /* Keep the last byte in the buffer: element_begin() reads it to decide on a comma. */
         const char last = page->json.bytes[--page->json.n];
-        part_pass(page);
+        flush_chunk(page);
         text_add(&page->json, &last, 1);
     }
-    return !page->json.failed && page->passed_bytes + page->json.n <= RENDER_BYTES_MAX;
+    return !page->json.failed && page->flushed_bytes + page->json.n <= RENDER_BYTES_MAX;
 }
 
 /* Starts an element of an array or object: writes a comma if needed, and the field's name. `name`
@@ -361,10 +361,10 @@ struct blob *render_blob(const struct naming_catalog *catalog, const struct nami
     }
     page_write(&page, shape);
     const bool failed = page.json.failed;
-    part_pass(&page);
+    flush_chunk(&page);
     free(page.json.bytes);
-    *ret_bytes = failed ? 0 : page.passed_bytes;
-    if (page.is_short || page.passed_bytes > RENDER_BYTES_MAX) {
+    *ret_bytes = failed ? 0 : page.flushed_bytes;
+    if (page.is_short || page.flushed_bytes > RENDER_BYTES_MAX) {
         blob_release(page.blob);
         return NULL;
     }

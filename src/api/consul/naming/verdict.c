@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 /* The state of one request. Allocated in the request's pool. */
-struct judgement {
+struct health_request {
     struct poll poll; /* Must be first: the call's context is used as either struct */
     const char *service;
     bool is_id;
@@ -29,7 +29,7 @@ static bool instance_judge(void *context, const struct naming_match *match)
 {
     static const int statuses[] = {
         [NAMING_PASSING] = 200, [NAMING_WARNING] = 429, [NAMING_CRITICAL] = 503};
-    struct judgement *verdict = context;
+    struct health_request *verdict = context;
     const int status = statuses[naming_worst(&verdict->catalog, match)];
     if (verdict->text == NULL || status > verdict->status) {
         verdict->status = status;
@@ -55,7 +55,7 @@ static room_go_on room_found;
 
 /* Sends the JSON response, or drops it and waits if the memory budget is exhausted. `room` is the
  * memory reserved by such a wait, or NULL at the first attempt. */
-static void json_send(struct judgement *verdict, h2o_req_t *req, struct loop *loop,
+static void json_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
                       struct room *room, struct text *json)
 {
     if (json->n > RENDER_BYTES_MAX) {
@@ -74,7 +74,7 @@ static void json_send(struct judgement *verdict, h2o_req_t *req, struct loop *lo
     answer_json_status(req, loop, verdict->status, json);
 }
 
-static void verdict_send(struct judgement *verdict, h2o_req_t *req, struct loop *loop,
+static void verdict_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
                          struct room *room)
 {
     verdict->status = 404;
@@ -120,8 +120,8 @@ static void verdict_read(struct runner *runner)
 
 void naming_verdict(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)
 {
-    struct judgement *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
+    struct health_request *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
     *verdict =
-        (struct judgement){.poll = {.read = verdict_read}, .service = service, .is_id = is_id};
+        (struct health_request){.poll = {.read = verdict_read}, .service = service, .is_id = is_id};
     poll_begin(req, loop, &verdict->poll);
 }

@@ -141,7 +141,7 @@ static enum kv_step timer_renewed(struct kv_call *call)
 
 /* Redirects a heartbeat for a check that the client's node does not have, if exactly one other node
  * has a TTL check with that id. Sets the form's error if several nodes have one. */
-static void heartbeat_direct(struct form *form, const struct naming_catalog *catalog)
+static void redirect_heartbeat(struct form *form, const struct naming_catalog *catalog)
 {
     struct naming_item report = form_step_item(form, 0);
     if (naming_find(catalog, NAMING_CHECKS, report.node, report.id) != NULL) {
@@ -191,7 +191,7 @@ static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_cat
 
 /* ---- Requests ---- */
 
-static struct access_check permit_of(const struct runner *runner)
+static struct access_check access_check_of(const struct runner *runner)
 {
     return (struct access_check){.grants = loop_grants(runner->loop),
                                  .identity = runner->call.identity,
@@ -207,11 +207,11 @@ static enum kv_step writing_decide(struct kv_call *call, const struct naming_cat
     if (is_heartbeat && call->is_confirmed) {
         /* Redirect only with a current catalog, because a lagging node may lack the client's own
          * check. */
-        heartbeat_direct(form, catalog);
+        redirect_heartbeat(form, catalog);
     }
     form->steps.size = writing->n_steps;
     if (form->status == 0 && !kv_has(call, RIGHT_WRITE, SERVICES_ALL)) {
-        struct access_check access = permit_of(runner_of(call));
+        struct access_check access = access_check_of(runner_of(call));
         if (!access_check_steps(&access, catalog, form)) {
             if (!call->is_confirmed) {
                 return kv_confirm(call, writing_begin);
@@ -280,7 +280,7 @@ static void session_checks_verify(const struct runner *runner, struct form *form
 {
     struct naming_catalog catalog;
     naming_registry_read(runner->loop->server->options.naming, &catalog);
-    const struct access_check access = permit_of(runner);
+    const struct access_check access = access_check_of(runner);
     const size_t step = access_check_session(&access, &catalog, form);
     if (step != SIZE_MAX) {
         refusal_explain(form, step, NAMING_NO_CHECK);
