@@ -1,4 +1,5 @@
-/* See proto_read.h. */
+/* Decodes etcd's protobuf requests into C structs, driven by the tables of schema.h. See
+ * proto_read.h. */
 #include "api/etcd/proto_read.h"
 
 #include "cluster/replica/replica.h"
@@ -29,7 +30,7 @@ static void end_check(struct proto_reader *reader, struct kv_bytes rest)
     }
 }
 
-/* NULL: the message has no such field. */
+/* Returns the field with this protobuf number, or NULL if the message type has no such field. */
 static inline const struct etcd_field *field_find(const struct etcd_message *type, unsigned number)
 {
     if (number <= type->n && type->fields[number - 1].number == number) {
@@ -43,7 +44,8 @@ static inline const struct etcd_field *field_find(const struct etcd_message *typ
     return NULL;
 }
 
-/* Takes the next known field. NULL: the message has ended, or there is a fault. */
+/* Consumes the next known field of `message`, and skips unknown fields. Returns NULL at the end of
+ * the message, and after a decoding error, which is recorded in the reader. */
 static inline const struct etcd_field *field_take(struct proto_reader *reader,
                                                   const struct etcd_message *type,
                                                   struct kv_bytes *message,
@@ -68,7 +70,8 @@ static inline const struct etcd_field *field_take(struct proto_reader *reader,
     return NULL;
 }
 
-/* The list may be packed. */
+/* Decodes a repeated enum field, and sets flags[v] for each known value v. `wire` holds either a
+ * single number or a packed list of numbers. */
 static void flags_read(struct proto_reader *reader, const struct etcd_field *field,
                        struct proto_field wire, bool *flags)
 {
@@ -85,6 +88,7 @@ static void flags_read(struct proto_reader *reader, const struct etcd_field *fie
 static void fields_read(struct proto_reader *reader, const struct etcd_message *type,
                         struct kv_bytes message, char *object);
 
+/* Stores the value of one decoded field at its offset in `object`. */
 static inline void value_read(struct proto_reader *reader, const struct etcd_field *field,
                               const struct proto_field *wire, char *object)
 {
@@ -109,7 +113,9 @@ static inline void value_read(struct proto_reader *reader, const struct etcd_fie
     }
 }
 
-/* Counts the items of the lists first, so that a transaction cannot claim much memory. */
+/* Decodes a transaction's three lists: compare, success and failure. A first pass counts the items
+ * and checks the limits, so that a request cannot make the server allocate much memory. A second
+ * pass decodes the items. */
 static void txn_read(struct proto_reader *reader, const struct etcd_message *type,
                      struct kv_bytes message, char *object)
 {
@@ -147,7 +153,8 @@ static void txn_read(struct proto_reader *reader, const struct etcd_message *typ
     reader->depth--;
 }
 
-/* Of a oneof only the last field is read. */
+/* Decodes all fields of `message` into `object`. If the message has several fields of a protobuf
+ * oneof, only the last of them is decoded. */
 static void fields_read(struct proto_reader *reader, const struct etcd_message *type,
                         struct kv_bytes message, char *object)
 {
@@ -175,7 +182,7 @@ static void fields_read(struct proto_reader *reader, const struct etcd_message *
     if (chosen != NULL && chosen->number == etcd_chosen(type, object)) {
         value_read(reader, chosen, &choice, object);
     } else if (type->choice.rule == CHOICE_REQUIRED) {
-        fail(reader, ETCD_KEY_NOT_FOUND); /* That is what etcd says */
+        fail(reader, ETCD_KEY_NOT_FOUND); /* etcd returns this error for an empty operation */
     }
 }
 

@@ -1,4 +1,4 @@
-/* See proto_write.h. */
+/* Encodes etcd's responses as protobuf, driven by the tables of schema.h. See proto_write.h. */
 #include "api/etcd/proto_write.h"
 
 void proto_write_header(struct text *text, const struct etcd_header *header)
@@ -9,7 +9,7 @@ void proto_write_header(struct text *text, const struct etcd_header *header)
         return;
     }
     *to++ = (char)PROTO_BYTES(1);
-    to++; /* The length: less than 128 */
+    to++; /* Leave one byte for the header's length, which is below 128 */
     to = proto_number_at(to, 1, header->cluster_id);
     to = proto_number_at(to, 2, header->member_id);
     to = proto_number_at(to, 3, header->revision);
@@ -20,7 +20,7 @@ void proto_write_header(struct text *text, const struct etcd_header *header)
 
 /* ---- Keys ---- */
 
-/* Without the head of the inner message. */
+/* Returns the encoded size of a KeyValue message, without its own tag and length prefix. */
 static size_t kv_size(const struct kv_row *kv)
 {
     return proto_bytes_size(1, kv->key.n) + proto_number_size(2, kv->create_revision) +

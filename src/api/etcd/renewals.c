@@ -1,21 +1,23 @@
-/* See renewals.h. */
+/* Queues and runs the lease renewals of one keep-alive stream, and sends their responses in request
+ * order. See renewals.h. */
 #include "api/etcd/renewals.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define RUNNING_MAX 256
-/* The ids that wait, of one stream and of all streams of the process. Beyond either, the stream ends. */
+/* Limits on the memory for queued lease ids: for one stream, and for all streams of the process. A
+ * stream that exceeds either limit ends with ETCD_BUSY. */
 #define STREAM_BYTES_MAX (1u << 20)
 #define ALL_BYTES_MAX    (8u << 20)
 
 static _Atomic size_t all_bytes;
 
 struct renewal {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct renewals *renewals;
     h2o_linklist_t link;
-    bool done; /* Its answer waits for those before it */
+    bool done; /* Finished, but the response may still wait for earlier renewals */
 };
 
 static void stream_end(struct renewals *renewals, enum etcd_error error)
@@ -98,7 +100,8 @@ static void renewal_begin(struct renewals *renewals, int64_t id)
     runner_run(&renewal->runner);
 }
 
-/* When half of the ids are taken, the others move to a smaller text. */
+/* Removes the oldest lease id from the queue, and returns it. When more than half of the buffer is
+ * consumed, the remaining ids move to a smaller buffer. */
 static int64_t waiting_take(struct renewals *renewals)
 {
     const struct text all = renewals->waiting;
@@ -121,7 +124,7 @@ static int64_t waiting_take(struct renewals *renewals)
 void renewals_go_on(struct renewals *renewals)
 {
     if (renewals->going) {
-        return; /* A renewal was answered at once */
+        return; /* Called recursively, by a renewal that finished inside the loop below */
     }
     renewals->going = true;
     while (!renewals->ended && !renewals->waiting.failed && renewals->waiting.n > 0 &&

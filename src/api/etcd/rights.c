@@ -1,4 +1,5 @@
-/* See rights.h. The most frequent calls come first. */
+/* The route tables of etcd's API, with the right that each call needs, and the search for a
+ * request's token. In the tables, the most frequent calls come first. */
 #include "api/etcd/rights.h"
 
 #include "api/etcd/call.h"
@@ -14,7 +15,8 @@
 #define SERVER   "/etcdserverpb."
 #define ELECTION "/v3electionpb.Election/"
 
-/* X(method of gRPC, path of JSON, rights). Clients ask for the members before they log in. */
+/* The calls that exist in both gRPC and JSON, as X(gRPC method, JSON path, required rights).
+ * MemberList is public, because clients call it before they log in. */
 #define CALLS(X)                                                                                   \
     X(SERVER "KV/Range", "kv/range", RIGHT_READ)                                                   \
     X(SERVER "KV/Put", "kv/put", RIGHT_WRITE)                                                      \
@@ -61,7 +63,7 @@ static const struct route json_rows[] = {
     ROW("kv/lease/leases", RIGHTS_TO_SEE_LEASES),
     ROW("/version", RIGHTS_PUBLIC),
     ROW("/health", RIGHTS_PUBLIC),
-    /* These reach only the answer "unimplemented". */
+    /* All other paths below these prefixes are answered with "unimplemented". */
     {ROUTE_BELOW("auth/"), .rights = RIGHT_ADMIN},
     {ROUTE_BELOW("cluster/"), .rights = RIGHT_ADMIN},
     {ROUTE_BELOW("maintenance/"), .rights = RIGHT_ADMIN},
@@ -103,7 +105,8 @@ static h2o_iovec_t field_of(const h2o_req_t *req, const char *name)
     return at >= 0 ? req->headers.entries[at].value : h2o_iovec_init("", 0);
 }
 
-/* Takes the next item out of a list, without its blanks. */
+/* Removes the first item from a list in an HTTP header, and returns the item without surrounding
+ * white space. */
 static h2o_iovec_t item_take(h2o_iovec_t *list, char separator)
 {
     const char *end = memchr(list->base, separator, list->len);
@@ -115,8 +118,9 @@ static h2o_iovec_t item_take(h2o_iovec_t *list, char separator)
     return item;
 }
 
-/* A browser cannot set Authorization for a WebSocket. It offers the subprotocols "Bearer" and the token, or has
- * the cookie "token". */
+/* Returns the token of a WebSocket request, or an empty string. A browser cannot set the
+ * Authorization header for a WebSocket. Instead it offers two subprotocols, "Bearer" and the token,
+ * or it sends the cookie "token". */
 static h2o_iovec_t socket_token(const h2o_req_t *req)
 {
     static const char name[] = "token=";

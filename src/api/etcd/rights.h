@@ -1,18 +1,22 @@
-/* The right that each path and each method of this API needs: see http/route.h. The core checks the keys. */
+/* The right that each path and each gRPC method of etcd's API needs: see http/route.h. Rights on
+ * individual keys are checked later, by src/core/kv. */
 #ifndef TIERKV_API_ETCD_RIGHTS_H
 #define TIERKV_API_ETCD_RIGHTS_H
 
 #include "front/http/authenticate.h"
 
-/* Any identity has one of these, and so has the user anonymous with any grant on keys. */
+/* The rights for calls that any known caller may use. Every authenticated caller has at least one
+ * of them. So has the user "anonymous", if it has any right on keys. */
 #define RIGHTS_ANY (RIGHT_SELF | RIGHT_MONITOR | RIGHTS_ON_KEYS)
 
-/* Of JSON and WebSocket, and of gRPC. */
+/* The route tables: etcd_rights for JSON and WebSocket, and etcd_rpc_rights for gRPC. */
 extern const struct route_table etcd_rights, etcd_rpc_rights;
 
-/* The length of /v3/ or one of its older names; 0: the path begins otherwise. */
+/* Returns the length of the path's prefix /v3/, /v3beta/ or /v3alpha/, or 0 if it has no such
+ * prefix. */
 size_t etcd_prefix_length(const char *path, size_t length);
-/* The token that counts for a request, in whichever place. No bytes: there is none. */
+/* Returns the token that authenticates the request, from a header, a WebSocket subprotocol or a
+ * cookie. The result is empty if the request has no token. */
 h2o_iovec_t etcd_token_of(h2o_req_t *req);
 
 #endif

@@ -1,6 +1,10 @@
-/* See rpc.h.
+/* Serves etcd's methods over gRPC: finds the method, checks the caller's right, decodes the
+ * request, runs it, and encodes the response. The watch, keep-alive and health streams are in
+ * rpc_streams.c.
  *
- * Failures: the server itself gives up a request that waits too long, or for which there is no room: refused(). */
+ * Failures: the server gives up a request that waits too long, or for which it has no capacity. It
+ * then calls refused(), which ends the gRPC call.
+ */
 #include "api/etcd/rpc.h"
 
 #include "api/etcd/methods.h"
@@ -35,12 +39,15 @@ static const struct grpc_method *find(const char *path, size_t length)
     return NULL;
 }
 
-/* Not of a stream that has a grpc_method of its own. */
+/* Returns the call's entry in etcd_methods. Do not use this for the streams of rpc_streams.c: their
+ * grpc_method is not embedded in an etcd_method. */
 static const struct etcd_method *method_of(const struct grpc_call *call)
 {
     return (const struct etcd_method *)call->method;
 }
 
+/* Ends the call with an error unless this node can serve the method and the caller has the right to
+ * use it. Also lowers the message size limit for methods that need no authentication. */
 static void admit(struct grpc_call *call)
 {
     const h2o_iovec_t post = h2o_iovec_init(H2O_STRLIT("POST"));
@@ -68,7 +75,7 @@ static void admit(struct grpc_call *call)
 
 const struct grpc_api etcd_rpc = {.find = find, .admit = admit};
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 void rpc_fail(struct grpc_call *call, enum etcd_error error)
 {
@@ -85,7 +92,8 @@ void rpc_call_sent(struct grpc_call *call)
     }
 }
 
-/* A large answer stays counted until it has left. */
+/* Encodes the response's fields after the header. A large response goes into a blob, so that it
+ * counts in the memory budget until it has been sent. */
 static void fields_write(struct rpc *rpc, struct text *out)
 {
     struct kv_call *call = &rpc->runner.call;
@@ -108,6 +116,8 @@ static void fields_write(struct rpc *rpc, struct text *out)
     blob_release(blob);
 }
 
+/* Sends the response or the error of a finished call. If the method streams responses, the call
+ * runs again for the next response. */
 static void done(struct runner *runner)
 {
     struct rpc *rpc = (struct rpc *)runner;

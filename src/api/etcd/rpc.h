@@ -1,5 +1,5 @@
-/* etcd's gRPC services, for src/front/grpc. docs/reference/compatibility.md says what is there.
- * Runs on the loop's thread. */
+/* etcd's gRPC services, which plug into the server in src/front/grpc.
+ * docs/reference/compatibility.md lists the supported methods. Runs on the loop's thread. */
 #ifndef TIERKV_API_ETCD_RPC_H
 #define TIERKV_API_ETCD_RPC_H
 
@@ -8,23 +8,26 @@
 
 extern const struct grpc_api etcd_rpc;
 
-/* The paths of all methods, from 0 on. NULL: there are no more. */
+/* Returns the path of the gRPC method with this number, counting from 0. Returns NULL after the
+ * last method. */
 const char *etcd_rpc_path(size_t number);
 
 /* ---- For the table in methods.c ---- */
 
-/* Of a method that the core works on. */
+/* The state of a gRPC call that runs through the key-value core (kv/kv.h). */
 struct rpc {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct grpc_call *call;
-    bool has_answered; /* Of a stream: the call goes on when there is room */
+    /* A stream has sent a response, and waits for room to produce the next one. */
+    bool has_answered;
 };
 
 void rpc_call_message(struct grpc_call *call, const void *bytes, size_t n);
-/* For a stream of answers: the call goes on once there is room for the next. */
+/* Resumes a call that streams responses, if the connection has room for the next response. */
 void rpc_call_sent(struct grpc_call *call);
 void rpc_call_closed(struct grpc_call *call);
-/* Of a method that is answered or refused at once. */
+/* Handles the request of a method that is answered or refused at once, without the key-value core.
+ */
 void rpc_answer_message(struct grpc_call *call, const void *bytes, size_t n);
 
 /* The streams in rpc_streams.c. */

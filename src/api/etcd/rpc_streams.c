@@ -12,13 +12,14 @@
 #include "api/etcd/watches.h"
 #include "base/clock.h"
 
-/* Some clients open the next stream without a pause. So a stream lasts this long even without a leader. */
+/* A watch stream stays open at least this long, even without a leader, because some clients
+ * reconnect without a pause. */
 #define LEADERLESS_MS_MIN 1000
 
 struct stream {
-    struct watches watches; /* First */
+    struct watches watches; /* Must be the first field */
     struct waiting_client client;
-    struct grpc_call *call; /* NULL: no message has come */
+    struct grpc_call *call; /* NULL until the first request arrives */
     uint64_t began_ms;
 };
 
@@ -32,7 +33,7 @@ static void stream_close(struct grpc_call *call)
     }
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static void event_write(struct text *text, const struct etcd_event *event)
 {
@@ -64,8 +65,8 @@ static struct text *answer_begin(struct grpc_call *call, const struct etcd_watch
     return text;
 }
 
-/* Each revision gets its own message, as from etcd unless the watch lags. go-micro reads only the first event of
- * a message. */
+/* Sends the events of each revision in a separate message, as etcd does unless the watch lags. The
+ * client library go-micro needs this: it reads only the first event of a message. */
 static void revisions_send(struct grpc_call *call, const struct etcd_watch_answer *answer)
 {
     const struct page_text *events = answer->events;
@@ -95,7 +96,8 @@ static bool answer_send(struct watches *watches, const struct etcd_watch_answer 
     return true;
 }
 
-/* Clients try again only after this code. The Go client logs in before each new stream. */
+/* Ends a watch stream with GRPC_UNAVAILABLE, the only status after which clients reconnect. This
+ * also suits an expired token, because etcd's Go client logs in before each new stream. */
 static void stream_end(struct stream *stream, const char *reason)
 {
     grpc_end(stream->call, GRPC_UNAVAILABLE, reason);
@@ -119,8 +121,12 @@ static void client_look(struct waiting_client *client, uint64_t now_ms)
     watches_look(&H2O_STRUCT_FROM_MEMBER(struct stream, client, client)->watches, now_ms);
 }
 
-/* After etcd's words for "no leader" the Go client gives up its watches. Only those who ask for that get
- * them. */
+/* Ends a watch stream because the server stops or has no leader. Returns false if the stream is too
+ * young to end: see LEADERLESS_MS_MIN.
+ *
+ * etcd's error text "no leader" makes the Go client give up its watches. So only clients that
+ * explicitly require a leader get this text.
+ */
 static bool client_end(struct waiting_client *client, enum waiter_end end)
 {
     struct stream *stream = H2O_STRUCT_FROM_MEMBER(struct stream, client, client);
@@ -170,7 +176,8 @@ static void stream_message(struct grpc_call *call, const void *bytes, size_t n)
     }
 }
 
-/* Watches go on after the client's last request. */
+/* Called when the client has sent its last request. Existing watches continue, so the stream ends
+ * only if it never got a request. */
 static void stream_finished(struct grpc_call *call)
 {
     const struct stream *stream = call->own;
@@ -190,8 +197,8 @@ const struct grpc_method rpc_watch = {.path = RPC_WATCH_PATH,
 /* ---- LeaseKeepAlive ---- */
 
 struct keep_alive {
-    struct renewals renewals; /* First */
-    struct grpc_call *call;   /* NULL: the renewals are not open */
+    struct renewals renewals; /* Must be the first field */
+    struct grpc_call *call;   /* NULL until `renewals` is initialized */
 };
 
 static bool renewal_has_room(struct renewals *renewals)
@@ -271,12 +278,13 @@ const struct grpc_method rpc_keep_alive = {.path = RPC_KEEP_ALIVE_PATH,
 /* ---- Health ---- */
 
 struct health {
-    struct waiting_client client; /* First */
-    struct grpc_call *call;       /* NULL: the request has not come */
+    struct waiting_client client; /* Must be the first field */
+    struct grpc_call *call;       /* NULL until the request arrives */
     enum cluster_health told;
 };
 
-/* It does not wait for room: a change takes seven bytes, and changes are seconds apart. */
+/* Sends the health status if it has changed. This needs no flow control: a message takes seven
+ * bytes, and changes are seconds apart. */
 static void health_tell(struct health *health, enum cluster_health status)
 {
     if (status != health->told) {
@@ -294,7 +302,8 @@ static void health_look(struct waiting_client *client, uint64_t now_ms)
     health_tell(health, cluster_health(health->call->loop));
 }
 
-/* The stream outlasts a time without a leader, which is what it reports. */
+/* Ends the health stream if the server stops. Without a leader the stream stays open, because its
+ * job is to report that state. */
 static bool health_end(struct waiting_client *client, enum waiter_end end)
 {
     if (end != WAITER_STOPPING) {
@@ -306,7 +315,9 @@ static bool health_end(struct waiting_client *client, enum waiter_end end)
     return true;
 }
 
-/* The protocol keeps the stream of an unknown service open. */
+/* Handles the request of a health stream: sends the current status, and subscribes to changes. Any
+ * named service is unknown here. Its stream stays open anyway, as gRPC's health protocol requires.
+ */
 static void health_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     static const struct waiting_client_type type = {health_look, health_end};

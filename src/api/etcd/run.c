@@ -1,7 +1,8 @@
-/* See run.h.
+/* Serves etcd's methods as JSON over HTTP: parses the body, runs the call, and sends the response.
  *
- * Failures: the server itself answers a request that waits too long, or for which there is no room. Those
- * answers come through etcd_answer_error(). */
+ * Failures: the server itself answers a request that waits too long, or for which it has no
+ * capacity. Those responses are written by etcd_answer_error().
+ */
 #include "api/etcd/run.h"
 
 #include "api/etcd/json_read.h"
@@ -13,25 +14,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of an answer without keys, about. */
+/* The approximate size of a response that contains no keys. */
 #define HEADER_BYTES 256
 
-/* Lives in the request's pool. */
+/* The state of one request. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     const struct etcd_method *method;
-    size_t body_at; /* Where the next object of a stream begins */
+    size_t body_at; /* Offset of the next JSON object in the request body */
     struct text *out;
 };
 
-/* ---- The answer ---- */
+/* ---- The response ---- */
 
 static void text_free(void *pointer)
 {
     free(((struct text *)pointer)->bytes);
 }
 
-/* In the request's pool. */
+/* Allocates an empty text buffer that is freed with the request's memory pool. */
 static struct text *text_new(h2o_req_t *req)
 {
     struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_free);
@@ -65,7 +66,8 @@ void run_answer_refusal(h2o_req_t *req, struct loop *loop, enum etcd_error error
                etcd_error_text(error), stream);
 }
 
-/* Without a length: clients of a stream expect chunks. */
+/* Sends the text without Content-Length, because clients of a streaming method expect chunked
+ * encoding. */
 static void send_stream(h2o_req_t *req, const struct text *text)
 {
     static h2o_generator_t generator;
@@ -75,7 +77,8 @@ static void send_stream(h2o_req_t *req, const struct text *text)
     h2o_send(req, &piece, 1, H2O_SEND_STATE_FINAL);
 }
 
-/* `head_bytes` of the text stand before the keys of a range. */
+/* Sends run->out as a 200 response. The keys of a range are in a separate blob, which is inserted
+ * after the first `head_bytes` of run->out. */
 static void answer_send(struct run *run, size_t head_bytes)
 {
     struct kv_call *call = &run->runner.call;
@@ -110,6 +113,8 @@ static void answer_send(struct run *run, size_t head_bytes)
 
 static void body_begin(struct run *run);
 
+/* Sends the error of a finished call, or encodes its response. If the body of a streaming method
+ * has a further request, that request runs before anything is sent. */
 static void done(struct runner *runner)
 {
     struct run *run = (struct run *)runner;
@@ -155,6 +160,8 @@ static void done(struct runner *runner)
 
 /* ---- The request ---- */
 
+/* Parses the next JSON object of the request body, and starts its call. Sends an error response if
+ * the object is invalid. */
 static void body_begin(struct run *run)
 {
     struct json_reader reader = {.arena = &run->runner.call.arena};
@@ -182,6 +189,7 @@ static void body_begin(struct run *run)
     runner_run(&run->runner);
 }
 
+/* Checks the body's size, and starts a method that runs through the key-value core. */
 static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method *method)
 {
     const struct http_server_options *options = &loop->server->options;

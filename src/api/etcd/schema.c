@@ -1,4 +1,5 @@
-/* See schema.h. In each section, STRUCT is the struct that the fields belong to. */
+/* The tables that map etcd's messages to C structs; schema.h explains their format. In each
+ * section, the macro STRUCT names the struct that the fields belong to. */
 #include "api/etcd/schema.h"
 
 #include "api/etcd/cluster.h"
@@ -7,7 +8,7 @@
 #include <assert.h>
 #include <string.h>
 
-/* ---- For readers and writers ---- */
+/* ---- Helpers for decoders and encoders ---- */
 
 unsigned etcd_enum_n(const struct etcd_enum *values)
 {
@@ -68,7 +69,7 @@ struct etcd_values etcd_values_of(const struct etcd_message *type, const struct 
     AT(name, number, kind, offsetof(STRUCT, member), __VA_ARGS__)
 #define LIST(name, number, kind, member, count, ...) \
     FIELD(name, number, kind, member, .form = FORM_LIST, .second = offsetof(STRUCT, count), __VA_ARGS__)
-/* An inner message whose fields belong to the same struct. */
+/* A nested message whose fields are stored in the same C struct as those of the outer message. */
 #define INNER(name, number, type, ...) AT(name, number, MESSAGE, 0, .message = (type), __VA_ARGS__)
 #define CHOICE(name, number, member, type) \
     FIELD(name, number, MESSAGE, member, .form = FORM_CHOICE, .message = (type))
@@ -155,7 +156,9 @@ const struct etcd_message etcd_txn_request = {FIELDS(
 static const struct etcd_message response_op;
 static const struct etcd_message op_header = {FIELDS(FIELD("revision", 3, UINT64, revision))};
 
-/* Only inside a transaction is the header a part of the table. */
+/* Builds the response tables of the four operation types. Inside a transaction, the macro's
+ * argument adds the header field. A top-level response has no header in its table, because the
+ * caller writes it. */
 #define OP_RESPONSES(...) {                                                                   \
     [KV_RANGE] = {FIELDS(__VA_ARGS__                                                          \
         LIST("kvs", 2, ROW, kvs.rows, kvs.n),                                                 \
@@ -312,7 +315,8 @@ static const struct etcd_message leader_key = {FIELDS(
     FIELD(NULL, 3, INT64, revision),
     FIELD("lease", 4, INT64, lease))};
 
-/* The numbers of the fields. JSON has all four in each of these requests. */
+/* Builds the table of a lock or election request. The arguments are protobuf field numbers, and 0
+ * means that protobuf lacks the field. JSON accepts all four fields in each of these requests. */
 #define CANDIDATE(name_, key_, lease_, value_) {FIELDS(              \
     FIELD("name", name_, BYTES, name), FIELD("key", key_, BYTES, key), \
     FIELD("lease", lease_, INT64, lease), FIELD("value", value_, BYTES, value))}

@@ -1,7 +1,9 @@
-/* etcd's messages as tables. Each table says where the fields of one message stand in a C struct. The readers and
- * writers of JSON (json_read.h, json_write.h) and of protocol buffers (proto_read.h, proto_write.h) walk them.
+/* Describes etcd's messages as tables. Each table says where the fields of one message are stored
+ * in a C struct. The decoders and encoders of JSON (json_read.h, json_write.h) and of protobuf
+ * (proto_read.h, proto_write.h) walk these tables.
  *
- * The table of a response begins behind its header, which the caller writes. */
+ * The table of a response does not include the response header, which the caller writes.
+ */
 #ifndef TIERKV_API_ETCD_SCHEMA_H
 #define TIERKV_API_ETCD_SCHEMA_H
 
@@ -12,12 +14,12 @@
 enum etcd_kind {
     FIELD_INT64,
     FIELD_UINT64, /* Only in responses */
-    FIELD_UINT32, /* The same. JSON has it without quotes, even if it is 0 */
+    FIELD_UINT32, /* Only in responses. Written to JSON without quotes, and even if it is 0 */
     FIELD_BOOL,
     FIELD_ENUM,
     FIELD_FLAGS,  /* A list of an enum's values, as one bool for each. Only in requests */
-    FIELD_BYTES,  /* struct kv_bytes. From here on, protocol buffers have a length first */
-    FIELD_TEXT,   /* The same, but a string in JSON */
+    FIELD_BYTES,  /* struct kv_bytes. This and all later kinds are length-delimited in protobuf */
+    FIELD_TEXT,   /* struct kv_bytes, but a plain string in JSON instead of base64 */
     FIELD_STRING, /* const char *, which may be NULL. Only in responses */
     FIELD_ROW,    /* struct kv_row. Only in responses */
     FIELD_MESSAGE,
@@ -26,47 +28,57 @@ enum etcd_kind {
 /* How many values a field has. */
 enum etcd_form {
     FORM_ONE,
-    FORM_MARKED,   /* One. A reader sets the bool at `second` if the field is there */
-    FORM_CHOICE,   /* One, of a oneof: see etcd_message.choice */
-    FORM_BRACKETS, /* One, which JSON has in an array */
-    FORM_LIST,     /* A pointer, and a size_t at `second`. Only transactions have lists to read */
-    FORM_OPTIONAL, /* A list of at most one, which JSON has without an array */
+    FORM_MARKED, /* One value. A decoder sets the bool at offset `second` if the field is present */
+    FORM_CHOICE, /* One alternative of a protobuf oneof: see etcd_message.choice */
+    FORM_BRACKETS, /* One value, which JSON wraps in an array */
+    /* A pointer to an array, whose length is the size_t at offset `second`. Among requests, only
+     * transactions have lists. */
+    FORM_LIST,
+    FORM_OPTIONAL, /* Like FORM_LIST with at most one value, which JSON shows without an array */
 };
 
 struct etcd_enum {
-    const char *names[6];  /* By value, then NULL */
-    enum etcd_error error; /* For another number in protocol buffers. ETCD_OK: it counts as 0 */
+    const char *names[6]; /* Indexed by the enum's value, and terminated by NULL */
+    /* The error for an unknown number in protobuf. With ETCD_OK, such a number is read as 0. */
+    enum etcd_error error;
 };
 
 struct etcd_field {
-    const char *name; /* NULL: JSON does not have it */
-    uint8_t number;   /* 0: protocol buffers do not have it */
+    const char *name; /* The name in JSON; NULL: the field exists only in protobuf */
+    uint8_t number;   /* The number in protobuf; 0: the field exists only in JSON */
     uint8_t kind;
     uint16_t offset;
     uint8_t form;
     uint16_t second;
     const struct etcd_enum *values;
-    const struct etcd_message *message; /* NULL in a request: its content is not looked at */
+    /* The type of a nested message. If it is NULL in a request, the nested message's content is
+     * ignored. */
+    const struct etcd_message *message;
 };
 
 struct etcd_message {
-    /* In the order in which they are written. A field is found fastest at the index number - 1 */
+    /* The fields, in the order in which they are encoded. Decoding is fastest if field number N is
+     * at index N - 1 */
     const struct etcd_field *fields;
     size_t n, size;
     bool is_txn;
-    /* The enum at `offset` is the number of the oneof's field, minus `first`. */
+    /* Describes the message's protobuf oneof. The C struct has an enum at `offset` that tells which
+     * alternative is set. Its value is the alternative's field number minus `first`. */
     struct {
         enum {
             CHOICE_NONE,
-            CHOICE_OPTIONAL, /* A reader sets the enum */
-            CHOICE_REQUIRED, /* The same, and refuses a message without any of the fields */
-            CHOICE_GIVEN, /* The enum is a field of its own. A reader ignores the other choices */
+            CHOICE_OPTIONAL, /* A decoder sets the enum from the alternative that it finds */
+            /* Like CHOICE_OPTIONAL, but a message without an alternative is refused. */
+            CHOICE_REQUIRED,
+            /* The message carries the enum as a separate field. A decoder ignores alternatives that
+             * do not match it. */
+            CHOICE_GIVEN,
         } rule;
         unsigned offset, first;
     } choice;
 };
 
-/* Room for any request. */
+/* Storage for a decoded request of any method. */
 union etcd_request {
     struct kv_range range;
     struct kv_put put;
@@ -80,38 +92,40 @@ union etcd_request {
 
 extern const struct etcd_message etcd_range_request, etcd_put_request, etcd_delete_request,
     etcd_txn_request, etcd_watch_request, etcd_health_request;
-/* Of struct etcd_numbers. */
+/* The requests that are decoded into struct etcd_numbers. */
 extern const struct etcd_message etcd_compact_request, etcd_grant_request, etcd_id_request,
     etcd_time_to_live_request, etcd_members_request, etcd_move_request, etcd_alarm_request,
     etcd_hash_request;
-/* By verb. */
+/* The messages of elections, locks and authentication, indexed by the ELECTION_ or AUTH_ constant
+ * of the method. */
 extern const struct etcd_message etcd_election_requests[], etcd_election_responses[],
     etcd_auth_requests[], etcd_auth_responses[];
-/* By enum kv_op_type, of struct kv_result. */
+/* The responses that are encoded from struct kv_result, indexed by enum kv_op_type. */
 extern const struct etcd_message etcd_op_responses[];
 extern const struct etcd_message etcd_watch_response, etcd_lease_response, etcd_leases_response,
     etcd_members_response;
-/* Of struct cluster_state. */
+/* The responses that are encoded from struct cluster_state. */
 extern const struct etcd_message etcd_status_response, etcd_alarm_response, etcd_hash_response,
     etcd_health_response;
 
-/* ---- For readers and writers ---- */
+/* ---- Helpers for decoders and encoders ---- */
 
-/* The number of names. */
+/* Returns how many values the enum has. */
 unsigned etcd_enum_n(const struct etcd_enum *values);
-/* The number of the field that the object's oneof has. */
+/* Returns the protobuf field number of the oneof alternative that is set in `object`. */
 unsigned etcd_chosen(const struct etcd_message *type, const void *object);
 
-/* The values of a field that a writer does not omit. */
+/* The values that an encoder writes for one field: `n` values, `size` bytes apart, starting at
+ * `at`. If `n` is 0, the field is omitted. */
 struct etcd_values {
     const char *at;
     size_t n, size;
 };
 struct etcd_values etcd_values_of(const struct etcd_message *type, const struct etcd_field *field,
                                   const void *object);
-/* A value of a kind before FIELD_FLAGS. */
+/* Returns *value as a number. The field must be an integer, a bool or an enum. */
 uint64_t etcd_number_of(const struct etcd_field *field, const void *value);
-/* A value of FIELD_BYTES, FIELD_TEXT or FIELD_STRING. */
+/* Returns *value as bytes. The field's kind must be FIELD_BYTES, FIELD_TEXT or FIELD_STRING. */
 struct kv_bytes etcd_bytes_of(const struct etcd_field *field, const void *value);
 
 #endif

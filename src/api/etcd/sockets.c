@@ -1,6 +1,7 @@
-/* See sockets.h.
+/* Connects a WebSocket to etcd's watches (watches.h) or lease renewals (renewals.h).
  *
- * Failure: the last message says why the connection ends. */
+ * After a failure, the last message tells the client why the connection ends.
+ */
 #include "api/etcd/sockets.h"
 
 #include "api/etcd/json_write.h"
@@ -15,14 +16,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Who has asked for a stream. */
+/* The identity and name of the client that opened a stream. */
 struct opener {
     struct caller caller;
     struct login_term login;
     char client[AUDIENCE_CLIENT_ROOM];
 };
 
-/* It uses either its watches or its renewals. */
+/* The state of one WebSocket. Depending on its path, it uses either `watches` or `renewals`. */
 struct stream {
     struct watches watches;
     struct renewals renewals;
@@ -34,9 +35,10 @@ struct stream {
 
 #define STREAM_OF(member) H2O_STRUCT_FROM_MEMBER(struct stream, member, member)
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
-/* Frees the text. */
+/* Sends the text as one message, without a trailing newline, and frees it. Closes the WebSocket if
+ * the text ran out of memory. */
 static void text_send(struct stream *stream, struct text *text)
 {
     if (text->failed) {
@@ -163,7 +165,8 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
 {
     struct stream *stream = STREAM_OF(client);
 
-    /* A node that lags still renews. */
+    /* Keep a renewal stream open if this node only lags behind the leader: it can still renew
+     * leases. */
     if (end == WAITER_NO_LEADER && stream->renews &&
         !waiting_is_hopeless(stream->watches.loop, clock_now_ms())) {
         return false;

@@ -5,7 +5,8 @@
 
 #include "front/loop/loop.h"
 
-/* `path`: behind /v3/. False: the request asks for no such WebSocket, and is not answered. */
+/* Accepts a request to open a WebSocket for watch or lease/keepalive. `path` is the part after
+ * /v3/. For any other request it returns false and sends no response. */
 bool etcd_socket_accept(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 
 #endif

@@ -1,12 +1,14 @@
-/* See watch.h.
+/* Serves POST /v3/watch: etcd's watches as a chunked HTTP response of JSON messages.
  *
- * Clients read chunk by chunk. So each message is one line, and is sent alone. The next one follows when
- * the client has taken it.
+ * Clients parse the response chunk by chunk. So each message is one line, and is sent as its own
+ * chunk. The next message follows when the client has taken the previous one.
  *
- * The body may have several requests. They are carried out before the answer begins. When the last watch is
- * over, the answer ends.
+ * The body may have several requests. All of them are executed before the response begins. The
+ * response ends when the last watch has ended.
  *
- * Failure: the last message says why the stream ends. It waits for the one before, like any other. */
+ * After a failure, the last message tells why the stream ends. Like any other message, it waits
+ * until the previous one has been sent.
+ */
 #include "api/etcd/watch.h"
 
 #include "api/etcd/run.h"
@@ -16,15 +18,15 @@
 
 #include <stdlib.h>
 
-/* Lives in the request's pool. */
+/* The state of one watch response. It is allocated in the request's memory pool. */
 struct stream {
-    struct waiter waiter; /* First */
+    struct waiter waiter; /* Must be the first field */
     struct watches watches;
     h2o_generator_t generator;
-    bool answers;          /* The answer has begun */
+    bool answers;          /* The response has begun */
     enum etcd_error error; /* Why the stream ends */
     struct text message;
-    struct page_text *events; /* In it */
+    struct page_text *events; /* The events of the message being sent, or NULL */
 };
 
 static struct stream *of_watches(struct watches *watches)
@@ -89,8 +91,9 @@ static bool has_room(struct watches *watches)
     return stream->answers && stream->waiter.req != NULL && !stream->waiter.sending;
 }
 
-/* Every end goes through here. The stream lives until the client has taken the last message, and nothing may
- * wake it meanwhile. */
+/* Closes all watches, and returns the request, so that the caller can finish the response. Every
+ * path that ends the stream must call this: the struct lives until the client has taken the last
+ * message, and no watch may wake it meanwhile. */
 static h2o_req_t *stream_take(struct stream *stream)
 {
     watches_close(&stream->watches);
@@ -122,6 +125,8 @@ static bool is_over(const struct watches *watches)
     return watches->n == 0 && watches->turns.next == &watches->turns;
 }
 
+/* Sends one watch response as a line of JSON, without copying its events. Returns false if the
+ * stream has ended, because the last watch was canceled or memory ran out. */
 static bool message_send(struct watches *watches, const struct etcd_watch_answer *answer)
 {
     struct stream *stream = of_watches(watches);

@@ -8,14 +8,15 @@
 
 void etcd_watch(h2o_req_t *req, struct loop *loop);
 
-/* ---- Also for WebSocket. No I/O ---- */
+/* ---- JSON functions that WebSocket streams share. They do no I/O themselves ---- */
 
 extern const struct watch_events_form watch_json_events;
 
-/* Reads a request, and carries it out: the stream may then have ended. Without one that is known, nothing
- * happens. After a fault of the reader nothing has. */
+/* Decodes a watch request from `object`, and executes it, which may end the stream. A request of an
+ * unknown type is ignored. If decoding fails, reader->code is set and nothing is executed. */
 void watch_json_request(struct watches *watches, struct json_reader *reader, const json_t *object);
-/* Writes an answer up to its events, and returns what comes after them. */
+/* Writes the part of a watch response that precedes its events. Returns the closing brackets that
+ * must follow the events. */
 const char *watch_json_answer(struct text *text, struct loop *loop,
                               const struct etcd_watch_answer *answer);
 

@@ -1,9 +1,11 @@
-/* See watch_events.h. */
+/* Filters and encodes a page (a batch) of watch events for etcd's API, and caches the text in the
+ * page. See watch_events.h. */
 #include "api/etcd/watch_events.h"
 
 #include <stdlib.h>
 
-/* Of a page whose text gets cuts. Each watch copies its parts. */
+/* The text of a page is split by revision only up to this size, because each watch has to copy the
+ * parts of a split text. */
 #define CUT_BYTES_MAX (256u << 10)
 
 static struct kv_row kv_of(const struct watch_event *event)
@@ -43,7 +45,8 @@ static void events_write(const struct watch_filter *filter, const struct watch_p
     }
 }
 
-/* `cuts` has room for one at each event. Returns their number. */
+/* Encodes the page's events, and records in `cuts` the offsets at which one revision ends and
+ * another follows. `cuts` must have room for one entry per event. Returns the number of cuts. */
 static size_t events_write_cut(const struct watch_filter *filter, const struct watch_page *page,
                                const struct watch_event *previous, struct page_cut *cuts,
                                struct text *text)
@@ -52,7 +55,8 @@ static size_t events_write_cut(const struct watch_filter *filter, const struct w
     size_t n = 0;
 
     for (size_t next = 0; next < page->n && !text->failed;) {
-        events_write(filter, page, previous, &next, text->n + 1, text); /* One event */
+        /* This size limit stops the encoding after one event. */
+        events_write(filter, page, previous, &next, text->n + 1, text);
         const struct page_cut end = {text->n, page->events[next - 1].revision};
         if (last.offset > 0 && end.offset > last.offset && end.revision > last.revision) {
             cuts[n++] = last;

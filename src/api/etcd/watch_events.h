@@ -1,4 +1,5 @@
-/* The events of a page as a watch of etcd wants them. Events for many watches are written once. No I/O. */
+/* Filters and encodes a page (a batch) of events for etcd's watches. Watches with the same protocol
+ * and filter share one encoded text. No I/O. */
 #ifndef TIERKV_API_ETCD_WATCH_EVENTS_H
 #define TIERKV_API_ETCD_WATCH_EVENTS_H
 
@@ -6,29 +7,35 @@
 #include "front/loop/page_text.h"
 
 struct etcd_event {
-    bool deleted; /* Then `kv` has only the key and the mod_revision */
+    bool deleted; /* If true, `kv` has only the key and the mod_revision */
     struct kv_row kv;
-    const struct kv_row *prev_kv; /* NULL: none */
+    const struct kv_row *prev_kv; /* The key's previous version, or NULL */
 };
 
-/* How a protocol writes events. One object for each protocol, with zeros as keys. */
+/* How a protocol encodes events. Define one static object for each protocol, and leave `keys` zero.
+ */
 struct watch_events_form {
-    /* Adds an event to those of an answer. */
+    /* Appends one encoded event to the text. */
     void (*event_write)(struct text *text, const struct etcd_event *event);
-    bool cuts;    /* Small texts tell where their revisions end */
-    char keys[8]; /* Their addresses tell apart the texts of a page */
+    bool cuts; /* Record in small texts where each revision ends: see page_text.cuts */
+    /* One byte for each combination of filter flags. The byte's address is the cache key of a
+     * page's text. */
+    char keys[8];
 };
 
 struct watch_filter {
     const struct watch_events_form *form;
-    struct budget *budget; /* For the texts */
+    struct budget *budget; /* The memory budget in which the encoded texts count */
     bool prev_kv, no_puts, no_deletes;
 };
 
-/* An empty text: none of the events is wanted. `previous`: see struct subscriber_type. NULL: out of memory. */
+/* Returns the encoded events of the page that pass the filter. The caller must release the text. It
+ * is empty if no event passes, and NULL if out of memory. `previous` has the key's version before
+ * each event, or is NULL: see struct subscriber_type. */
 struct page_text *watch_events_text(const struct watch_filter *filter, struct watch_page *page,
                                     const struct watch_event *previous);
-/* The events from *next on, up to about so many bytes. Moves *next. */
+/* Like watch_events_text(), but starts at event *next, stops after about `bytes_max` bytes, and
+ * advances *next. The text is not shared. */
 struct page_text *watch_events_part(const struct watch_filter *filter,
                                     const struct watch_page *page,
                                     const struct watch_event *previous, size_t *next,

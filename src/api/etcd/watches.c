@@ -1,10 +1,16 @@
-/* See watches.h.
+/* Multiplexes etcd's watches onto one stream. watches.h has the guarantees.
  *
- * What a watch has to say waits for its turn. So does a watch whose page found no room. Few of these read
- * their page again at a time: it may come from the history, and fill the room for the others.
+ * - A watch with a pending response (created, canceled or progress) waits for its turn in the queue
+ *   `turns`. watches_go_on() serves this queue while the stream has room.
+ * - A watch with nothing pending uses its turn to ask for the next page (batch) of events.
+ *   delivered() sends that page, and queues the watch again.
+ * - If the stream is full, the page is dropped, and the watch reads it again at its next turn. At
+ *   most RELEASED_MAX watches do so at a time: a page may have to come from the history, and may
+ *   fill the stream again before the other pages arrive.
  *
- * Failures: a watch whose changes are gone is canceled. If they cannot be read, the stream ends, and the
- * client goes on with another one. */
+ * Failures: a watch whose changes are compacted is canceled. If the changes cannot be read, the
+ * stream ends, and the client resumes on a new stream.
+ */
 #include "api/etcd/watches.h"
 
 #include "api/etcd/call.h"
@@ -13,37 +19,42 @@
 
 #include <stdlib.h>
 
-/* Of the events of an answer, if the client takes fragments */
+/* The approximate size of the events in one response, if the client accepts fragments. */
 #define FRAGMENT_BYTES_MAX (1u << 20)
 #define RELEASED_MAX       4
-/* Of refused watches whose answers the client has not read */
+/* The most refused watches whose responses may wait to be sent. A further create request ends the
+ * stream. */
 #define REFUSED_MAX 1000
 
 #define REASON_DENIED      "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 #define REASON_NO_IDENTITY "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 
 struct watch {
-    struct subscriber subscriber; /* First */
+    struct subscriber subscriber; /* Must be the first field */
     struct watches *watches;
-    struct watch *next; /* In its bucket */
+    struct watch *next; /* Next watch in the same hash bucket */
     h2o_linklist_t turn;
-    bool listed; /* By its id. Else it is over, but has yet to say so */
+    /* The watch is in the hash table. If false, it has ended, and only its last response is
+     * pending. */
+    bool listed;
     int64_t id;
     struct watch_filter filter;
-    uint64_t start; /* It may be yet to come. 0: from now on */
+    uint64_t start; /* First revision to report, possibly a future one. 0: from now on */
     uint64_t sent_ms;
-    uint64_t revision;         /* For the header of `created` and `canceled` */
-    uint64_t compact_revision; /* Why it is canceled; or 0 */
-    bool denied;               /* It is canceled, since its right has ended */
-    const char *refused;       /* Why it was not created; or NULL. Then it does not count */
+    uint64_t revision; /* Revision in the header of the `created` and `canceled` responses */
+    /* If compaction canceled the watch: the oldest revision left. Else 0. */
+    uint64_t compact_revision;
+    bool denied; /* The watch was canceled because the caller lost its right */
+    /* Why the watch was not created, or NULL. A refused watch does not count for watches_max. */
+    const char *refused;
     bool progress_notify, fragment;
     bool subscribed;
     bool tells_created, tells_canceled, tells_progress;
-    bool has_page; /* Which found no room */
-    bool released; /* It reads that page again */
+    bool has_page; /* A page of events was dropped because the stream was full */
+    bool released; /* The watch is reading its dropped page again */
 };
 
-/* ---- By id ---- */
+/* ---- Hash table of watches by id ---- */
 
 static struct watch **bucket_of(const struct watches *watches, int64_t id)
 {
@@ -51,7 +62,7 @@ static struct watch **bucket_of(const struct watches *watches, int64_t id)
     return &watches->buckets[(mixed >> 32) & (watches->n_buckets - 1)];
 }
 
-/* NULL: there is none. */
+/* Returns the watch with this id, or NULL. */
 static struct watch *watch_find(const struct watches *watches, int64_t id)
 {
     struct watch *watch = *bucket_of(watches, id);
@@ -61,7 +72,8 @@ static struct watch *watch_find(const struct watches *watches, int64_t id)
     return watch;
 }
 
-/* Without memory the chains become longer. */
+/* Makes the hash table four times as large. If the allocation fails, the table stays as it is, and
+ * only lookups get slower. */
 static void buckets_grow(struct watches *watches)
 {
     size_t n = 4 * watches->n_buckets;
@@ -113,7 +125,8 @@ static void watch_unlist(struct watch *watch)
 
 /* ---- Rights ---- */
 
-/* Earlier values are no changes, so that they need the right read, too. */
+/* Checks that the caller has the right `read`, if the watch asks for previous values (prev_kv). The
+ * right `watch` covers only the changes themselves. */
 static enum verdict previous_check(struct watch *watch, const struct range_keys *keys)
 {
     const struct watches *watches = watch->watches;
@@ -123,7 +136,8 @@ static enum verdict previous_check(struct watch *watch, const struct range_keys 
                : VERDICT_ALLOWED;
 }
 
-/* Of an open watch, as subscriber_check(). */
+/* Checks again that the caller has the rights for an open watch. Returns 0, SUBSCRIBER_UNKNOWN or
+ * SUBSCRIBER_DENIED. */
 static int watch_check(struct watch *watch)
 {
     const int refusal = subscriber_check(&watch->subscriber);
@@ -137,7 +151,8 @@ static int watch_check(struct watch *watch)
                                         : SUBSCRIBER_DENIED;
 }
 
-/* Why the caller may not begin the watch. NULL: it may. */
+/* Checks the caller's rights for a new watch. Returns NULL if it is allowed, or else the reason to
+ * send to the client. */
 static const char *watch_refusal(struct watch *watch, const struct range_keys *keys)
 {
     const struct watches *watches = watch->watches;
@@ -150,7 +165,8 @@ static const char *watch_refusal(struct watch *watch, const struct range_keys *k
                                         : REASON_DENIED;
 }
 
-/* Whether the caller must show another identity before it begins a watch. */
+/* Whether the caller's credentials have expired or were revoked, so that it must authenticate again
+ * before it creates a watch. */
 static bool watches_identity_has_ended(const struct watches *watches)
 {
     const struct grants *grants = loop_grants(watches->loop);
@@ -163,7 +179,8 @@ static bool watches_identity_has_ended(const struct watches *watches)
 
 /* ---- Progress ---- */
 
-/* Up to which it has seen everything. The client never hears of one that this node lacks. */
+/* Returns the revision up to which the watch has seen all changes. The result is capped at this
+ * node's applied revision, so that a client is never told a revision that the node lacks. */
 static uint64_t watch_revision(const struct watch *watch)
 {
     const uint64_t seen = subscriber_revision(&watch->subscriber);
@@ -172,7 +189,8 @@ static uint64_t watch_revision(const struct watch *watch)
     return seen < applied ? seen : applied;
 }
 
-/* Whether a client that heard of this revision would resume the watch before its start. */
+/* Whether the watch starts after revision + 1. Such a revision must not be reported as progress: a
+ * client that reconnects would resume the watch before its start. */
 static bool watch_starts_later(const struct watch *watch, uint64_t revision)
 {
     return watch->start > revision + 1;
@@ -190,7 +208,8 @@ static bool any_starts_later(const struct watches *watches, uint64_t revision)
     return false;
 }
 
-/* Whether the client has got everything up to that revision. It may have got more. */
+/* Whether every watch has seen all changes up to *revision. If all watches are further ahead,
+ * *revision is raised to that of the slowest watch. */
 static bool has_caught_up(struct watches *watches, uint64_t *revision)
 {
     uint64_t least = UINT64_MAX;
@@ -215,6 +234,9 @@ static bool has_caught_up(struct watches *watches, uint64_t *revision)
 
 static void watches_progress(struct watches *watches);
 
+/* Answers a progress request once all watches have sent their changes up to `revision`. This is the
+ * callback of catch_up_new(), and returns false to be called again. Revision 0 means that the
+ * replica was too busy to tell its revision. */
 static bool progress_look(void *owner, uint64_t revision)
 {
     struct watches *watches = owner;
@@ -222,7 +244,7 @@ static bool progress_look(void *owner, uint64_t revision)
 
     if (revision == 0) {
         watches->catch_up = NULL;
-        watches->asks_again = true; /* In watches_look() */
+        watches->asks_again = true; /* watches_look() will retry */
         return true;
     }
     if (!watches->form->has_room(watches) || watches->fragments != NULL ||
@@ -251,7 +273,7 @@ static void watches_progress(struct watches *watches)
     }
 }
 
-/* ---- Turns ---- */
+/* ---- The queue of watches that wait to send ---- */
 
 static void turn_ask(struct watch *watch)
 {
@@ -266,7 +288,7 @@ static void released_end(struct watch *watch)
     watch->released = false;
 }
 
-/* It gets no more events, and its id is free. */
+/* Unsubscribes the watch from events, and makes its id available again. Does not free the watch. */
 static void watch_leave(struct watch *watch)
 {
     struct watches *watches = watch->watches;
@@ -306,7 +328,8 @@ static void watch_cancel(struct watch *watch, uint64_t compact_revision)
     turn_ask(watch);
 }
 
-/* False: the stream has ended. */
+/* Sends the response to a create request. Frees the watch if it was refused, and cancels it if its
+ * start revision is compacted. Returns false if the stream has ended. */
 static bool created_tell(struct watch *watch)
 {
     struct watches *watches = watch->watches;
@@ -324,7 +347,7 @@ static bool created_tell(struct watch *watch)
         watch_cancel(watch, etcd_call_floor());
         watch->revision = 0;
     } else {
-        turn_ask(watch); /* Events come after that */
+        turn_ask(watch); /* At its next turn the watch asks for events */
     }
     return watches->form->send(watches, &answer);
 }
@@ -355,7 +378,8 @@ static bool progress_tell(struct watch *watch)
     return watches->form->send(watches, &answer);
 }
 
-/* Lets a watch say one thing. Then it asks for another turn, or can take events. */
+/* Takes the watch off the queue, and sends one of its pending responses. If none is pending, the
+ * watch asks for its next page of events. Returns false if the stream has ended. */
 static bool turn_take(struct watch *watch)
 {
     h2o_linklist_unlink(&watch->turn);
@@ -414,7 +438,8 @@ void watches_go_on(struct watches *watches)
 
 /* ---- Events ---- */
 
-/* False: the stream has ended. */
+/* Handles a failed check of rights. If the caller's credentials are no longer valid, it ends the
+ * stream and returns false. Otherwise it cancels only this watch. */
 static bool watch_deny(struct watch *watch, int refusal)
 {
     struct watches *watches = watch->watches;
@@ -429,8 +454,9 @@ static bool watch_deny(struct watch *watch, int refusal)
     return true;
 }
 
-/* Returns the first text, with a reference. If there are more, all of them wait in `fragments`. NULL: out of
- * memory. */
+/* Encodes a large page of events as fragments. Returns the first fragment, which the caller must
+ * release, or NULL if out of memory. If there are several fragments, all of them, including the
+ * first, are queued in watches->fragments. */
 static struct page_text *fragments_make(struct watch *watch, const struct watch_page *page,
                                         const struct watch_event *previous)
 {
@@ -458,6 +484,8 @@ static struct page_text *fragments_make(struct watch *watch, const struct watch_
 
 static void failed(struct subscriber *subscriber, int reason, uint64_t oldest);
 
+/* Sends a page of events to the client. If the stream is full or is still sending fragments, the
+ * page is refused, and the watch reads it again later. */
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
                       const struct watch_event *previous)
 {
@@ -514,7 +542,7 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
 
 /* ---- Requests ---- */
 
-/* NULL: out of memory. */
+/* Allocates a watch for a create request, without subscribing it. Returns NULL if out of memory. */
 static struct watch *watch_new(struct watches *watches, const struct etcd_watch_create *create)
 {
     struct watch *watch = calloc(1, sizeof(*watch));
@@ -558,7 +586,8 @@ static struct range_keys keys_of(const struct kv_span *span)
                                .to_len = span->to.n};
 }
 
-/* False: out of memory. */
+/* Subscribes the watch to its keys, assigns an id unless the client chose one, and queues the
+ * `created` response. Returns false if out of memory. */
 static bool watch_begin(struct watches *watches, struct watch *watch, const struct kv_span *span)
 {
     static const struct subscriber_type type = {delivered, failed};
@@ -584,7 +613,8 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     return true;
 }
 
-/* Why the watch is not created. NULL: nothing speaks against it. */
+/* Validates a create request. Returns NULL if the watch can be created, or else the reason to send
+ * to the client. */
 static const char *refusal_find(struct watch *watch, const struct etcd_watch_create *create,
                                 const struct kv_span *span)
 {
@@ -611,7 +641,8 @@ static void watches_create(struct watches *watches, const struct etcd_watch_crea
         return;
     }
     if (replica_is_importing(watches->loop->server->options.replica)) {
-        watches->form->fail(watches, ETCD_IMPORTING); /* A canceled watch would not come again */
+        /* End the whole stream: a client retries a failed stream, but not a canceled watch. */
+        watches->form->fail(watches, ETCD_IMPORTING);
         return;
     }
     static const struct kv_bytes lowest = {"", 1};

@@ -1,17 +1,19 @@
-/* etcd's watches: any number of them on one stream of a client. Knows no protocol: whoever speaks one
- * translates requests and answers, and owns the stream.
+/* Runs any number of etcd's watches on one client stream. This module is independent of the
+ * protocol. The code for gRPC, HTTP or WebSocket owns the stream, decodes the requests and encodes
+ * the responses.
  *
- * A client that was cut off goes on after the revision of the last header. So a header never names a
- * revision whose events are yet to come.
+ * A client that reconnects resumes after the revision in the last response header. So a header
+ * never names a revision whose events have not been sent yet.
  *
- * A watch gets the next page of events only while the client takes what it is sent. Until then the watch
- * only remembers its position. Each watch counts for watches_max.
+ * A watch gets the next page (batch) of events only while the client keeps reading. Otherwise the
+ * watch only remembers its position. Each watch counts for the limit watches_max.
  *
- * A watch whose caller loses the right is canceled. If the caller's identity ends, so does the stream: the
- * client can show another one only on a new stream.
+ * A watch whose caller loses the right is canceled. If the caller's credentials are no longer
+ * valid, the whole stream ends, because a client can present new credentials only on a new stream.
  *
- * All functions run on the loop's thread. Any of them may end the stream by `send` or `fail`, and the caller
- * does not touch it afterwards. */
+ * All functions run on the loop's thread. Any of them may end the stream through the callbacks
+ * `send` or `fail`, so do not touch the stream after a call.
+ */
 #ifndef TIERKV_API_ETCD_WATCHES_H
 #define TIERKV_API_ETCD_WATCHES_H
 
@@ -32,62 +34,71 @@ struct etcd_watch_request {
 };
 
 struct etcd_watch_answer {
-    uint64_t revision; /* For the header; 0: none */
+    uint64_t revision; /* The revision in the response header; 0: none */
     int64_t watch_id;
     bool created, canceled, fragment;
     uint64_t compact_revision;
-    const char *cancel_reason;      /* NULL: none */
-    const struct page_text *events; /* NULL: none */
+    const char *cancel_reason;      /* Why the watch was canceled, or NULL */
+    const struct page_text *events; /* The encoded events, or NULL */
 };
 
 struct watches;
 
 struct watches_form {
     const struct watch_events_form *events;
-    /* Whether the client has taken enough of what was sent before. */
+    /* Whether the client has read enough of the earlier responses, so that another one may be sent.
+     */
     bool (*has_room)(struct watches *watches);
-    /* False: the stream has ended. */
+    /* Sends one response. Returns false if the stream has ended. */
     bool (*send)(struct watches *watches, const struct etcd_watch_answer *answer);
     /* Ends the stream. */
     void (*fail)(struct watches *watches, enum etcd_error error);
     bool copies; /* `send` copies the events */
 };
 
-/* Part of a larger struct. */
+/* The watches of one stream. Embed this in the stream's struct. */
 struct watches {
     const struct watches_form *form;
     struct loop *loop;
     const struct caller *caller;
-    /* After its end open watches go on, but a new one ends the stream. Endless at first */
+    /* The lifetime of the caller's session token; unlimited by default. After it expires, open
+     * watches continue, but a create request ends the stream */
     struct login_term login;
-    const char *client; /* Its name in the list of watchers; borrowed. Empty at first */
+    const char *client; /* The client's name for GET /watchers; borrowed. Empty by default */
 
-    /* For watches.c */
-    struct watch **buckets, *bucket; /* By id; at first there is one */
+    /* The remaining fields are private to watches.c. */
+    /* Hash table of the watches by id. At first, `bucket` is its only bucket. */
+    struct watch **buckets, *bucket;
     size_t n_buckets, n;
     int64_t next_id;
-    h2o_linklist_t turns; /* Watches that have something to say or wait for room, in order */
+    h2o_linklist_t turns; /* Queue of watches that wait to send a response or to ask for events */
     unsigned n_released, n_refused;
-    struct page_text *fragments; /* The rest of an answer */
+    struct page_text *fragments; /* The unsent fragments of a large response */
     int64_t fragments_id;
     uint64_t fragments_before, fragments_revision;
-    struct catch_up *catch_up; /* For a client that asks for the progress; NULL: none does */
+    struct catch_up *catch_up; /* The pending progress request, or NULL */
     bool asks_again;
-    const struct watch *lagging; /* The last watch that it found behind */
+    /* The watch that last delayed a progress response; checked first. */
+    const struct watch *lagging;
 };
 
-/* Borrows the caller. */
+/* Initializes `watches`. `caller` is borrowed, and must stay valid until watches_close(). */
 void watches_open(struct watches *watches, struct loop *loop, const struct caller *caller,
                   const struct watches_form *form);
 void watches_close(struct watches *watches);
 
-/* The answer to WATCH_PROGRESS comes when all watches have got what had been applied, and has the id -1. It
- * waits while a watch starts beyond the next revision. */
+/* Executes a create, cancel or progress request.
+ *
+ * The response to WATCH_PROGRESS has the watch id -1. It is sent when all watches have got the
+ * changes that this node had applied at the time of the request. It is delayed while any watch
+ * starts beyond the next revision.
+ */
 void watches_request(struct watches *watches, const struct etcd_watch_request *request);
 
-/* There is room again. */
+/* Sends pending responses. Call this when the stream has room again. */
 void watches_go_on(struct watches *watches);
-/* About once a second. */
+/* Checks the rights of all watches again, and sends the progress notifications that are due. Call
+ * this about once a second. */
 void watches_look(struct watches *watches, uint64_t now_ms);
 
 #endif

@@ -1,4 +1,5 @@
-/* See access_check.h. */
+/* Helpers for the native API's checks of rights: the scope of a prefix, and the expiry of a session
+ * token. */
 #include "api/native/access_check.h"
 
 #include "base/clock.h"

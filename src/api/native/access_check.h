@@ -1,17 +1,21 @@
-/* What the native endpoints share when they check rights, beside front/loop/caller.h. Runs on the loop's thread.
+/* Helpers for the native API's checks of rights. The checks themselves are in front/loop/caller.h.
+ * Runs on the loop's thread.
  *
- * An endpoint checks its keys before it looks whether they exist. A request that has waited checks again
- * before it shows a value: this node may have learnt of a change of rights meanwhile. */
+ * An endpoint checks the rights on its keys before it looks whether the keys exist. A request that
+ * has waited checks again before it shows a value, because the rights may have changed meanwhile.
+ */
 #ifndef TIERKV_API_NATIVE_ACCESS_CHECK_H
 #define TIERKV_API_NATIVE_ACCESS_CHECK_H
 
 #include "front/loop/caller.h"
 
-/* The keys with that prefix. The scope points to the prefix and into `ret_end`. */
+/* Returns the scope that covers all keys with this prefix. The scope points to `prefix` and into
+ * `ret_end`. */
 struct scope access_check_scope_prefix(const void *prefix, size_t n,
                                        unsigned char ret_end[static TIERS_LONG_KEY_BYTES_MAX + 1]);
 
-/* When the caller's login ends, in Unix time. 0: it came without one. */
+/* Returns the Unix time at which the caller's session token expires, or 0 if the request has no
+ * such token. */
 uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop);
 
 #endif

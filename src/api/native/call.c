@@ -1,4 +1,5 @@
-/* See call.h. */
+/* Starts calls of the key-value core for the native endpoints, and turns their results and errors
+ * into HTTP responses. */
 #include "api/native/call.h"
 
 #include "api/native/keys.h"
@@ -34,7 +35,8 @@ bool native_call_failed(struct runner *runner, bool is_write)
     struct request *request = runner->request;
     char message[96];
 
-    /* A call that has waited for its room has been here before. */
+    /* Add the headers of a stale read only once. A call that had to wait for memory for its
+     * response gets here a second time. */
     if (call->stale.index != 0 && !runner->room.is_granted) {
         value_answer_add_state(request->req, call->stale.index, call->stale.age_ms);
     }

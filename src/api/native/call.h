@@ -15,17 +15,21 @@ static inline struct kv_freshness native_freshness(const struct uri_query *query
                                  .confirms_future = true};
 }
 
-/* As runner_new(), with a new request. The call redirects unless the client wants it forwarded, and reads at
- * the query's level; NULL: at the default one. Returns NULL if the request was answered. */
+/* Creates a waiting request and its runner, which is the start of a zeroed struct of `bytes` bytes:
+ * see runner_new(). The call redirects to the leader, unless the client wants forwarding. It reads
+ * at the query's level, or at the default level if `query` is NULL. On failure, sends an error
+ * response and returns NULL. */
 void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
                       size_t bytes, runner_done *done);
-/* The first thing that `done` does. Adds the headers of a stale read. True: the call has failed, and the
- * request was answered. */
+/* If the call has failed, sends its error response and returns true. Also adds the headers of a
+ * stale read, so a `done` callback calls this first. */
 bool native_call_failed(struct runner *runner, bool is_write);
-/* Sends 200 with `before`, the blob and `after`, as JSON. Takes over the reference. NULL: out of memory. */
+/* Sends a 200 response whose JSON body is `before`, the blob and `after`. Takes over the reference
+ * to the blob. If the blob is NULL, sends an out-of-memory error instead. */
 void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
                         h2o_iovec_t after);
-/* Answers as GET /key/K does with call->record. A query with a revision needs runner_room_find() first. */
+/* Sends call->record as the response to GET /key/K. If the query has a revision, call
+ * runner_room_find() first. */
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key);
 

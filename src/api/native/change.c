@@ -1,5 +1,10 @@
-/* See change.h. Each condition becomes a guard of a transaction. So it is checked when the write is
- * applied, and no other write can come between. */
+/* Executes a PUT or DELETE of one key. Each condition of the request becomes a guard: a comparison
+ * that is checked when the write is applied, so that no other write can come between.
+ *
+ * A plain write is submitted at once. With ?lease= the caller's right on the lease is checked
+ * first. A rollback (?from=N) first reads the key's current expiry, and then its value at revision
+ * N: see put_continue().
+ */
 #include "api/native/change.h"
 
 #include "api/native/call.h"
@@ -19,7 +24,9 @@ static void guard_add(struct change *change, struct kv_guard guard)
     change->write.guards[change->write.n_guards++] = guard;
 }
 
-/* A proxy that packs answers makes ETags weak. By RFC 9110 those never fit If-Match. */
+/* Adds the guard for an If-Match (`must_match`) or If-None-Match header, if the request has it. A
+ * compressing proxy makes ETags weak. By RFC 9110 a weak ETag never satisfies If-Match, so its
+ * guard gets an impossible revision. */
 static void condition_add(struct change *change, const struct write_condition *condition,
                           bool must_match)
 {
@@ -33,7 +40,9 @@ static void condition_add(struct change *change, const struct write_condition *c
     }
 }
 
-/* A writer may learn the revision of its key, but no value, and nothing of other keys. */
+/* Checks the caller's rights for the write. If one is missing, sends an error response and returns
+ * false. The right `write` may reveal the key's revision, but no value and nothing about other
+ * keys. So ?from= and ?locked= need further rights. */
 static bool change_is_permitted(h2o_req_t *req, struct loop *loop, struct scope key,
                                 const struct write_query *query)
 {
@@ -120,21 +129,21 @@ bool change_failed(struct runner *runner, bool is_write)
     return true;
 }
 
-/* ---- Carrying it out ---- */
+/* ---- Executing the write ---- */
 
 static void op_complete(const struct write_query *query, struct kv_change *op)
 {
     op->lease = query->lease;
     op->expires_ms = change_expires_ms(query->ttl_ms);
     if (query->keep) {
-        op->flags = query->flags; /* Not those of `from` */
+        op->flags = query->flags; /* With ?keep, a rollback does not restore the old flags */
         op->keeps_flags = (query->given & CHANGE_GIVEN_FLAGS) == 0;
         op->keeps_lease = op->lease == 0;
         op->keeps_expiry = op->expires_ms == 0;
     }
 }
 
-/* `operation` may be NULL. */
+/* Marks the operation as a dry run if the query asks for one. `operation` may be NULL. */
 static void dry_run_mark(struct replica_operation *operation, const struct write_query *query)
 {
     if (operation != NULL) {
@@ -142,9 +151,10 @@ static void dry_run_mark(struct replica_operation *operation, const struct write
     }
 }
 
-/* A PUT that must first ask about its lease, or for the value that its key had earlier. In the request's pool. */
+/* The state of a PUT that must first check its lease, or read an earlier value of its key for a
+ * rollback. It is allocated in the request's memory pool. */
 struct put {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct change change;
     struct kv_change op;
     enum { ASKED_LEASE, ASKED_PRESENT, ASKED_PAST } asked;
@@ -153,9 +163,11 @@ struct put {
         bool exists, is_owned;
     } present;
     bool may_revive;
-    int lost_cause; /* Of KV_COMPACTED */
+    int lost_cause; /* call->cause of the read that failed with KV_COMPACTED */
 };
 
+/* Sends the response to a finished write. If a guard has failed, its index decides which error is
+ * sent. */
 static void put_done(struct runner *runner)
 {
     const struct put *put = (struct put *)runner;
@@ -168,8 +180,9 @@ static void put_done(struct runner *runner)
         if (!native_call_failed(runner, true)) {
             change_answer(request_take(runner->request), loop, call->revision);
         }
-    } else if (call->written.guard >= put->change.write.n_guards &&
-               put->change.query.from != 0) { /* See repetition_ask */
+    } else if (call->written.guard >= put->change.write.n_guards && put->change.query.from != 0) {
+        /* This is a retry, and got the stored refusal that repetition_ask() caused in the first
+         * request. */
         respond_error(request_take(runner->request), loop, 410, "compacted",
                       "the first request with this Idempotency-Key did not find the version: try "
                       "again with a new one",
@@ -184,7 +197,8 @@ static void put_done(struct runner *runner)
     }
 }
 
-/* The rest of a version's time to live; 0: it has none, or ends with a lease or a lock. */
+/* Returns the remaining TTL of a version. Returns 0 if the version has no TTL, has expired, or
+ * belongs to a lease or a lock. */
 static uint64_t left_ms_of(const struct kv_row *row)
 {
     const uint64_t cluster_ms = expiry_time_at_most(UINT64_MAX),
@@ -194,9 +208,15 @@ static uint64_t left_ms_of(const struct kv_row *row)
     return (row->claims.lease | row->claims.holder) == 0 && end_ms > now_ms ? end_ms - now_ms : 0;
 }
 
-/* Takes the value back. Unless the request names an end for the key, a lease or a lock stays as it is, and a time to
- * live ends no earlier than that of the version. An absent key returns with the rest of its time to live. With `keep`
- * no end changes, so a key that has ended stays away. */
+/* Prepares put->op to restore the earlier version `former`. Unless the request has ?ttl= or
+ * ?lease=, these rules decide when the key expires:
+ *
+ * - An existing key keeps its lease or lock.
+ * - An existing key with a TTL expires no earlier than `former` would.
+ * - An absent key gets the remaining TTL of `former`, unless the request has ?force.
+ * - With ?keep an existing key's expiry stays as it is. An absent key whose lease, lock or TTL has
+ *   ended is then not restored, unless the request has ?force.
+ */
 static void rollback_prepare(struct put *put, const struct kv_row *former)
 {
     struct write_query *query = &put->change.query;
@@ -220,7 +240,9 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
     put->op.keeps_lease = !names_end && status.cluster_version >= 1;
     put->op.keeps_expiry =
         !names_end && (former->expires_ms != 0 || !may_extend) && status.cluster_version >= 2;
-    if (put->may_revive) { /* It is the first guard that an absent key fails */
+    if (put->may_revive) {
+        /* Require that the key exists. This guard goes first, so that an absent key fails it before
+         * any other. */
         memmove(write->guards + 1, write->guards, write->n_guards++ * sizeof(*write->guards));
         write->guards[0] = (struct kv_guard){put->op.key, KV_COMPARE_MOD, KV_NOT_EQUAL, 0};
     }
@@ -235,8 +257,14 @@ static void repetition_told(struct runner *runner)
     put_done(runner);
 }
 
-/* The version is gone, but an earlier request with this id may have brought it back. Only then does a write succeed
- * whose last guard never holds. Otherwise its refusal is kept, and shows by that place. */
+/* Finds out whether an earlier request with the same Idempotency-Key has done this rollback, whose
+ * version is now compacted.
+ *
+ * It submits a write without changes, whose last guard can never hold. If the earlier request
+ * succeeded, the cluster repeats that result. Otherwise the write is refused, and the cluster
+ * stores the refusal for later retries. put_done() recognizes a stored refusal by the index of the
+ * failed guard.
+ */
 static void repetition_ask(struct put *put)
 {
     struct kv_call *call = &put->runner.call;
@@ -260,7 +288,8 @@ static enum kv_step present_found(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
-/* Only the key's end matters. Its value may be lost, and a rollback restores it. */
+/* Reads the key's current expiry, lease and lock. The value is not read: it may be damaged, and a
+ * rollback must still be able to replace it. */
 static enum kv_step present_read(struct kv_call *call)
 {
     const struct put *put = (struct put *)call;
@@ -277,6 +306,9 @@ static enum kv_step present_begin(struct kv_call *call)
     return kv_fresh(call, present_read);
 }
 
+/* Starts the next step of a PUT after the previous step has finished. The steps are: check the
+ * lease, read the current key, read the earlier version, and write. Only a rollback has the two
+ * reads. */
 static void put_continue(struct runner *runner)
 {
     struct put *put = (struct put *)runner;
@@ -287,7 +319,9 @@ static void put_continue(struct runner *runner)
         repetition_ask(put);
         return;
     }
-    if (change_failed(runner, runner->request->id_is_added)) { /* Only a recall has written */
+    if (change_failed(runner, runner->request->id_is_added)) {
+        /* So far, the only possible write is the lookup of an earlier request's result: see
+         * kv/recall.h. */
         return;
     }
     if (put->change.query.from != 0 && put->asked != ASKED_PAST) {

@@ -6,27 +6,33 @@
 
 struct runner;
 
-#define CHANGE_GIVEN_FLAGS 1 /* In write_query.given: the first parameter of a PUT */
+/* The bit in write_query.given for ?flags=, the first parameter in the route of a PUT. */
+#define CHANGE_GIVEN_FLAGS 1
 
-/* It points into the request's pool. */
+/* A parsed request to write one key. Its pointers point into the request's memory pool. */
 struct change {
     struct kv_bytes key;
     struct write_query query;
-    struct kv_write write; /* With `locked`, that is its last guard */
+    struct kv_write write; /* With ?locked=, the last guard checks the fencing token */
 };
 
-/* Checks the caller's rights on the keys, but not on the lease. Returns false if something is not allowed. The
- * request is then answered. */
+/* Parses the key and the conditions of a write. Checks the caller's rights on the keys, but not on
+ * the lease. If the request is invalid or forbidden, sends an error response and returns false. */
 bool change_read(const struct write_request *write, struct change *ret_change);
-/* Unix time from which on a key with that time to live is over. */
+/* Returns the Unix time at which a key expires if it gets this TTL now. Returns 0 if `ttl_ms` is 0.
+ */
 uint64_t change_expires_ms(uint64_t ttl_ms);
-/* Answers a PUT or a DELETE of a key, now or later. Its bytes lie in the request's pool. */
+/* Executes a PUT or DELETE of a key, and sends the response now or later. The key and value of `op`
+ * must live as long as the request's memory pool. */
 void change_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
                    struct kv_change op);
-/* The 200 of a write, and its 412. `present` is the revision of the key; 0: it is absent. */
+/* change_answer() sends the 200 response to a write. change_refuse() sends the 412 for a failed
+ * condition; `present` is the key's current revision, or 0 if the key is absent. */
 void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision);
 void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_t present);
-/* As native_call_failed(). A retry that damage stops gets the revision of its first try: see kv/recall.h. */
+/* If the call has failed, sends a response and returns true, like native_call_failed(). But if a
+ * retried request fails on damaged data after its first attempt succeeded, the response is 200 with
+ * the first attempt's revision: see kv/recall.h. */
 bool change_failed(struct runner *runner, bool is_write);
 
 #endif

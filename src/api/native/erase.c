@@ -1,4 +1,5 @@
-/* See erase.h. The answer is 202 if some members have not confirmed the erasure in time. */
+/* Serves DELETE /history: erases the earlier versions of a key or a prefix. The response is 202 if
+ * some members have not confirmed the erasure in time. */
 #include "api/native/erase.h"
 
 #include "api/native/call.h"
@@ -19,7 +20,8 @@ static void done(struct runner *runner)
 
 static void erase(const struct write_request *write, const struct kv_change *keys)
 {
-    if (write->req->entity.len > 0) { /* It may say "dry_run", and there is no way back */
+    if (write->req->entity.len > 0) {
+        /* Do not ignore a body: it might ask for a dry run, and an erasure cannot be undone. */
         respond_error(write->req, write->loop, 400, "invalid_body", "an erasure takes no body",
                       OUTCOME_NOT_APPLIED);
         return;
@@ -40,7 +42,8 @@ void erase_key_endpoint(const struct write_request *write)
     }
 }
 
-/* An empty prefix could be a variable that was not set. */
+/* Serves DELETE /history?prefix=P. An empty prefix also needs all=true, because it could come from
+ * an unset variable in a script. */
 void erase_prefix_endpoint(const struct write_request *write)
 {
     const struct parameter_text prefix = write->query.prefix;

@@ -1,9 +1,11 @@
-/* See history.h: translates to kv_versions() and back. Runs on the loop's thread.
+/* Serves GET /history/K: reads a key's versions with kv_versions(), and sends them as JSON. Runs on
+ * the loop's thread.
  *
- * libh2o asks for as many bytes as it can send, and they are written straight into its buffer. So a
- * client takes only as much of the loop's time as it reads bytes.
+ * libh2o asks for as many bytes as it can send, and the JSON is encoded straight into its buffer.
+ * So the loop spends time on a response only as fast as the client reads it.
  *
- * Failure: 501 if this node keeps no history, 503 if it cannot be read. */
+ * Failure: 501 if this node keeps no history, 503 if the history cannot be read.
+ */
 #include "api/native/history.h"
 
 #include "api/native/call.h"
@@ -22,16 +24,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Lives in the request's pool. Its parts are the key, the versions and the end. */
+/* A response that is encoded part by part: first the key, then each version, then the closing
+ * fields. It is allocated in the request's memory pool. */
 struct answer {
     h2o_generator_t generator;
     struct kv_versions versions;
 
-    size_t part; /* The one in `stream` */
+    size_t part; /* Index of the part that `stream` is encoding */
     bool *is_base64;
     struct json_stream stream;
-    struct text head; /* Of the stream */
-    size_t left;      /* Bytes of the whole answer still to come */
+    struct text head; /* The JSON text that precedes the current part's key or value */
+    size_t left;      /* Bytes of the whole response still to be sent */
 };
 
 static void answer_disposed(void *pointer)
@@ -44,7 +47,7 @@ static void answer_disposed(void *pointer)
 
 /* ---- JSON ---- */
 
-/* Writes a version up to its value. */
+/* Opens the JSON object of a version, and writes its metadata. The caller adds the value. */
 static void version_write(struct text *text, const struct history_version *version)
 {
     const struct kv_row row = {.create_revision = version->created,
@@ -63,7 +66,7 @@ static void version_write(struct text *text, const struct history_version *versi
     }
 }
 
-/* Makes the stream of a part. */
+/* Sets up answer->stream to encode the given part of the response: see struct answer. */
 static void part_open(struct answer *answer, size_t part)
 {
     const struct history_versions *found = &answer->versions.found;
@@ -102,8 +105,8 @@ static void part_open(struct answer *answer, size_t part)
     json_stream_open(&answer->stream, head->bytes, head->n, value, value_len, tail);
 }
 
-/* Measures all parts, and notes which must be written in base64. Afterwards `head` has room for each
- * of them, or has failed. */
+/* Computes the response's length, and notes which parts need base64. Afterwards the buffer
+ * answer->head is large enough for every part, or its `failed` flag is set. */
 static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
 {
     size_t n = answer->versions.found.n + 2;
@@ -121,8 +124,9 @@ static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
     part_open(answer, 0);
 }
 
-/* Called when libh2o has room for more. Its buffer for HTTP/1.1 may end with the answer, although it
- * names more room: nothing may be written beyond. */
+/* Fills libh2o's buffer with the next bytes of the response. With HTTP/1.1 the buffer may be only
+ * as long as the response, although buffer->len says more. So nothing may be written beyond the
+ * response's end. */
 static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
 {
     struct answer *answer = H2O_STRUCT_FROM_MEMBER(struct answer, generator, generator);
@@ -141,7 +145,7 @@ static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, 
     return answer->left > 0 ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL;
 }
 
-/* Frees the versions while the call waits for room, and prepares their next reading. */
+/* Frees the versions while the call waits for memory, and prepares the call to read them again. */
 static void answer_rewind(struct runner *runner, struct answer *answer)
 {
     struct kv_versions *versions = &answer->versions;
@@ -180,13 +184,15 @@ static void answer_send(struct runner *runner, struct answer *answer)
     }
     req->res.content_length = answer->left;
     h2o_start_response(req, &answer->generator);
-    assert(req->_ostr_top->start_pull != NULL); /* No filter changes the answer */
+    /* No output filter is installed, so libh2o can pull the body. */
+    assert(req->_ostr_top->start_pull != NULL);
     req->_ostr_top->start_pull(req->_ostr_top, answer_pull);
 }
 
 /* ---- The request ---- */
 
-/* A later page may be empty: its versions may have left the history since the one before. */
+/* Sends the versions that were found, or 404 if the first page has none. A later page may be empty,
+ * because the history may have dropped its versions since the previous page. */
 static void done(struct runner *runner)
 {
     struct kv_versions *versions = runner->call.context;

@@ -1,5 +1,6 @@
-/* GET and HEAD /history/K and /history?prefix=P: the versions of a key, and the revisions that have changed a
- * prefix. The newest come first. Neither counts as an access. */
+/* GET and HEAD /history/K and /history?prefix=P: list the versions of a key, or the revisions that
+ * have changed a prefix. The newest come first. These reads do not count as accesses, so they move
+ * no value between tiers. */
 #ifndef TIERKV_API_NATIVE_HISTORY_H
 #define TIERKV_API_NATIVE_HISTORY_H
 
@@ -7,7 +8,8 @@
 
 #define HISTORY_LIMIT_DEFAULT 100
 
-/* `path` is the part after "/history/" as the client sent it, without the query. */
+/* Serves /history/K. `path` is the part after "/history/" as the client sent it, without the query.
+ */
 void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 void history_prefix_endpoint(h2o_req_t *req, struct loop *loop);
 

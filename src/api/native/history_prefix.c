@@ -1,4 +1,5 @@
-/* See history.h: translates to kv_revisions() and back. Runs on the loop's thread. */
+/* Serves GET /history?prefix=P: reads the revisions that changed a prefix with kv_revisions(), and
+ * sends them as JSON. Runs on the loop's thread. */
 #include "api/native/history.h"
 
 #include "api/native/call.h"
@@ -9,13 +10,13 @@
 #include "core/kv/revisions.h"
 #include "front/http/respond.h"
 
-/* In the request's pool. */
+/* The state of one request. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct kv_revisions asked;
 };
 
-/* As an event of a watch. */
+/* Writes one change as a JSON object, in the same format as a watch event. */
 static void change_write(struct text *text, const struct history_change *change, bool with_value)
 {
     const struct kv_row row = {.key = {change->key, change->key_len},

@@ -1,4 +1,4 @@
-/* See history_text.h. */
+/* Writes the JSON fields that the responses of /history/K and /history?prefix=P have in common. */
 #include "api/native/history_text.h"
 
 #include "base/json/writer.h"
@@ -21,7 +21,8 @@ static void time_write(struct text *text, const char *name, uint64_t time_ms)
     }
 }
 
-/* Writes a member, unless its string is empty. */
+/* Writes a JSON string field, unless the string is empty. The string is cut before any invalid
+ * UTF-8. */
 static void member_write(struct text *text, const char *name, const void *string, size_t n)
 {
     if (n > 0) {

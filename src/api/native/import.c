@@ -1,4 +1,5 @@
-/* See import.h. It reads the body. The state machine decides whether the step may happen. */
+/* Serves POST /import: parses one step of a migration from another store, and submits it. The state
+ * machine decides whether the step may happen. */
 #include "api/native/import.h"
 
 #include "api/native/call.h"
@@ -13,10 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What is being read. */
+/* The import step that is being parsed, and the error if parsing fails. */
 struct step {
     struct kv_import import;
-    struct arena arena; /* Has the keys */
+    struct arena arena; /* Owns import.keys and their decoded bytes */
     struct body_error error;
 };
 
@@ -47,6 +48,8 @@ static bool lease_read(const char *text, uint64_t *ret_lease)
     return *text != '\0' && text[strspn(text, "0123456789")] == '\0' && errno == 0;
 }
 
+/* Parses and validates one element of "keys". An element without a value is a delete. Returns false
+ * with step->error set if that fails. */
 static bool key_read(struct step *step, json_t *object, size_t value_bytes_max,
                      struct kv_import_key *ret_key)
 {
@@ -84,7 +87,7 @@ static bool key_read(struct step *step, json_t *object, size_t value_bytes_max,
                        "a value has at most %zu bytes (max_value_bytes)", value_bytes_max);
 }
 
-/* 0: there is none of that name. */
+/* Returns the import step with this name, or 0 if there is none. */
 static enum command_import_step step_find(const char *name)
 {
     static const char *const names[] = {
@@ -107,7 +110,8 @@ static bool source_is_valid(const char *source)
     return source[n] == '\0' && n >= 1 && n <= COMMAND_IMPORT_SOURCE_BYTES_MAX;
 }
 
-/* A step takes only its own members. */
+/* Parses the body's top-level fields into step->import, and refuses fields that this kind of step
+ * does not take. For the step "keys", *keys gets the unparsed list. */
 static bool members_read(struct step *step, json_t *root, json_t **keys)
 {
     const char *name = json_string_value(json_object_get(root, "step")), *source = NULL;
@@ -159,7 +163,8 @@ static bool members_read(struct step *step, json_t *root, json_t **keys)
            refuse(step, "a source has 1 to 128 characters of ASCII");
 }
 
-/* The step borrows from `root`. */
+/* Parses the whole body into step->import, which borrows from `root`. Returns false with
+ * step->error set if that fails. */
 static bool step_read(struct step *step, json_t *root, size_t value_bytes_max)
 {
     json_t *keys = NULL;

@@ -1,4 +1,5 @@
-/* POST /import: one step of a move from another store. See state/machine/import.h. Runs on the loop's thread. */
+/* POST /import: one step of a migration from another store. See state/machine/import.h. Runs on the
+ * loop's thread. */
 #ifndef TIERKV_API_NATIVE_IMPORT_H
 #define TIERKV_API_NATIVE_IMPORT_H
 

@@ -1,4 +1,4 @@
-/* See key_wait.h: translates to kv_wait() and back. Runs on the loop's thread. */
+/* Serves the long poll GET /key/K?after=N&wait=30s with kv_wait(). Runs on the loop's thread. */
 #include "api/native/key_wait.h"
 
 #include "api/native/access_check.h"
@@ -22,9 +22,9 @@ struct key_wait {
     struct kv_bytes key;
 };
 
-/* In the request's pool. */
+/* The state of one long poll. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct key_wait wait;
 };
 
@@ -43,7 +43,9 @@ static void done(struct runner *runner)
         respond_body(req, NULL, 0, true);
         return;
     }
-    if (call->record == NULL) { /* For the next request: it then waits until there is a key again */
+    if (call->record == NULL) {
+        /* The 404 gets an ETag too, so that the client's next poll can wait until the key exists
+         * again. */
         value_answer_add_etag(runner->request->req, call->revision);
     }
     native_call_answer_key(runner, &wait->query, wait->key);
@@ -61,7 +63,7 @@ bool key_wait_is_asked(const h2o_req_t *req)
         return false;
     }
     while (at != NULL) {
-        at++; /* The question mark, or an & */
+        at++; /* Skip the '?' or '&' */
         if ((end - at >= 6 && memcmp(at, "after=", 6) == 0) ||
             (end - at >= 5 && memcmp(at, "wait=", 5) == 0)) {
             return true;

@@ -1,4 +1,5 @@
-/* See keys.h. value_answer.c makes the answers to GET. */
+/* The endpoints /key and /key/K. They validate the request, and pass it to the file that executes
+ * it. value_answer.c writes the responses to GET. */
 #include "api/native/keys.h"
 
 #include "api/native/call.h"
@@ -25,9 +26,10 @@ __attribute__((always_inline)) inline bool method_is(const h2o_req_t *req, const
 
 /* ---- GET ---- */
 
-/* In the request's pool. */
+/* The state of a GET for an earlier revision of a key. It is allocated in the request's memory
+ * pool. */
 struct past {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct uri_query query;
     struct kv_bytes key;
 };
@@ -90,14 +92,16 @@ void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
 
 /* ---- Writes ---- */
 
-/* Some clients put the character set into this header. */
+/* Whether this value of Content-Encoding means an uncompressed body. "utf-8" is accepted, because
+ * some clients wrongly put the character set into this header. */
 static bool is_unpacked(h2o_iovec_t encoding)
 {
     return encoding.len == 0 || h2o_lcstris(encoding.base, encoding.len, H2O_STRLIT("identity")) ||
            h2o_lcstris(encoding.base, encoding.len, H2O_STRLIT("utf-8"));
 }
 
-/* Whether the body is complete and not compressed. If not, the request was answered. */
+/* Checks that the body is neither compressed nor partial (Content-Range). Otherwise sends an error
+ * response and returns false. */
 static bool is_whole(h2o_req_t *req, struct loop *loop)
 {
     char message[200];
@@ -127,7 +131,8 @@ static bool is_whole(h2o_req_t *req, struct loop *loop)
     return true;
 }
 
-/* Whether a PUT sends the bare value, not an HTML form. If not, the request was answered. */
+/* Checks that the body of a PUT is the value itself, not a multipart HTML form. Otherwise sends 415
+ * and returns false. */
 static bool is_bare(h2o_req_t *req, struct loop *loop)
 {
     static const char form[] = "multipart/form-data";
@@ -144,7 +149,8 @@ static bool is_bare(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-/* `setting` is the name of the setting that defines the limit. */
+/* Sends 413 because `part` ("value" or "body") exceeds `bytes_max`. `setting` is the name of the
+ * setting that defines the limit. */
 static void too_large(h2o_req_t *req, struct loop *loop, const char *part, uint64_t bytes_max,
                       const char *setting)
 {
@@ -184,8 +190,8 @@ void key_put_endpoint(const struct write_request *write)
     }
 }
 
-/* Some programs do not know what they send. They then name a form (curl, wget), plain text
- * (browsers) or bytes. */
+/* Whether a body with this Content-Type may be JSON. Generic types are accepted, because many
+ * clients send them by default: a form (curl, wget), plain text (browsers) or octet-stream. */
 static bool may_be_json(const char *type, size_t n)
 {
     static const char *const types[] = {"application/json", "text/json", "text/plain",
@@ -200,7 +206,8 @@ static bool may_be_json(const char *type, size_t n)
     return n == 0 || (n > 5 && h2o_lcstris(type + n - 5, 5, H2O_STRLIT("+json")));
 }
 
-/* Whether the body may be JSON. If not, the request was answered. */
+/* Checks that the request's Content-Type allows a JSON body. Otherwise sends 415 and returns false.
+ */
 static bool type_fits(h2o_req_t *req, struct loop *loop)
 {
     ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_TYPE, -1);
@@ -215,7 +222,8 @@ static bool type_fits(h2o_req_t *req, struct loop *loop)
     while (n < req->headers.entries[i].value.len && type[n] != ';' && type[n] != ' ') {
         n++;
     }
-    /* As a merge patch, the array of a JSON Patch (RFC 6902) would replace the document. */
+    /* Refuse a JSON Patch (RFC 6902). Applied as a merge patch, its array would replace the whole
+     * document. */
     const bool merges = method_is(req, "PATCH");
     if (may_be_json(type, n) &&
         !(merges && h2o_lcstris(type, n, H2O_STRLIT("application/json-patch+json")))) {
@@ -251,7 +259,7 @@ void key_patch_endpoint(const struct write_request *write)
     }
 }
 
-/* Sets all keys at once. */
+/* Builds one operation that sets all the keys atomically. Returns NULL on failure. */
 static struct replica_operation *puts_operation(const struct kv_write *write,
                                                 const struct body_puts *puts)
 {

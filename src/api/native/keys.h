@@ -1,23 +1,24 @@
-/* The endpoints for keys. POST /key sets keys. PUT, GET, HEAD and DELETE work on /key/K. Other
- * endpoints share how a key is read from a path. */
+/* The endpoints for keys. POST /key sets several keys. PUT, PATCH, GET, HEAD and DELETE work on
+ * /key/K. This header also has helpers that other endpoints use to validate a request. */
 #ifndef TIERKV_API_NATIVE_KEYS_H
 #define TIERKV_API_NATIVE_KEYS_H
 
 #include "front/http/write.h"
 
-/* `path` is the part after "/key/" as the client sent it, without the query. */
+/* Serves GET and HEAD /key/K. `path` is the part after "/key/" as the client sent it, without the
+ * query. */
 void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 void key_put_endpoint(const struct write_request *write);
 void key_patch_endpoint(const struct write_request *write);
 void key_delete_endpoint(const struct write_request *write);
 void keys_post_endpoint(const struct write_request *write);
 
-/* Reads a key from a path. It lives in the request's pool. Returns false if it is no key: the request
- * is then answered. */
+/* Percent-decodes a key from a path, into the request's memory pool. If the key is invalid, sends
+ * 400 and returns false. */
 bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len,
                 const char **ret_key, size_t *ret_key_len);
-/* Whether this node takes a JSON body of this type and size. If not, the request was answered, perhaps with a
- * redirect. */
+/* Checks the encoding, type and size of a write's JSON body, and that this node can take the write.
+ * Otherwise sends an error or a redirect to the leader, and returns false. */
 bool json_is_taken(h2o_req_t *req, struct loop *loop);
 bool method_is(const h2o_req_t *req, const char *name);
 

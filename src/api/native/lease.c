@@ -1,7 +1,9 @@
-/* See lease.h. Runs on the loop's thread.
+/* Serves /lease: grants, renews, shows and revokes leases. Runs on the loop's thread.
  *
- * The leader measures the time of leases. So another node asks it, or redirects the client. Failure: 404
- * for a lease that is over. kv/lease_rule.h says who may use a lease. */
+ * Only the leader tracks how long a lease still lasts. So another node forwards the request to the
+ * leader, or redirects the client. A lease that has ended gets 404. kv/lease_rule.h says who may
+ * use a lease.
+ */
 #include "api/native/lease.h"
 
 #include "api/native/call.h"
@@ -18,10 +20,10 @@
 
 #define MEMBERS_MAX 8
 
-/* Of an answer. */
+/* The most keys that GET /lease/ID lists. */
 #define KEYS_MAX 1000
 
-/* ---- Ids ---- */
+/* ---- Lease ids ---- */
 
 uint64_t lease_id_read(const char *text, size_t n)
 {
@@ -42,7 +44,7 @@ void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES])
     snprintf(ret_text, LEASE_ID_BYTES, "%" PRIu64, id);
 }
 
-/* ---- Bodies ---- */
+/* ---- Request bodies ---- */
 
 static void body_answer(h2o_req_t *req, struct loop *loop, const char *message)
 {
@@ -132,7 +134,7 @@ bool lease_id_member_read(h2o_req_t *req, struct loop *loop, const struct body_o
     return true;
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 void lease_seconds_write(struct text *text, const char *name, uint64_t ms)
 {
@@ -160,6 +162,8 @@ static void keys_write(struct text *text, const struct kv_lease *lease)
     }
 }
 
+/* Sends the response to any finished lease call. The request's HTTP method decides which fields it
+ * has. */
 static void answer(struct runner *runner)
 {
     struct kv_call *call = &runner->call;
@@ -218,7 +222,8 @@ void lease_grant_endpoint(const struct write_request *write)
     body_object_free(&body);
 }
 
-/* NULL: the request was answered. */
+/* Parses the lease id in `path`, and creates the runner for a call on that lease. Returns NULL
+ * after sending an error or a redirect. */
 static struct runner *runner_for(h2o_req_t *req, struct loop *loop, h2o_iovec_t path,
                                  uint64_t *ret_id)
 {
@@ -238,7 +243,8 @@ void lease_renew_endpoint(const struct write_request *write)
     uint64_t id;
 
     if (!lease_body_read(write->req, write->loop, NULL, 0, &body)) {
-        return; /* Who sends a ttl would rely on it */
+        /* A renewal accepts no fields: a client that sends a ttl would expect it to take effect. */
+        return;
     }
     body_object_free(&body);
     struct runner *runner = runner_for(write->req, write->loop, write->rest, &id);

@@ -1,7 +1,9 @@
-/* See list.h: translates to kv_range() and back. Runs on the loop's thread.
+/* Lists the keys of a prefix with kv_range(), or deletes them. Runs on the loop's thread.
  *
- * A list ends when it has `limit` members or some megabytes. The answer then has a cursor, which says
- * everything about the rest. It only says where to go on: the rights are those of who sends it. */
+ * A page of a list ends after `limit` entries or about BYTES_MAX. The response then has a cursor,
+ * which fully describes the rest of the list. A cursor grants no access: each page is checked
+ * against the rights of the client that requests it.
+ */
 #include "api/native/list.h"
 
 #include "api/native/call.h"
@@ -20,7 +22,8 @@
 
 #define LIMIT_DEFAULT 1000
 #define LIMIT_MAX     10000
-/* Keys and values of one answer. A single key may exceed it. */
+/* A page ends after about this many bytes of keys and values. A single large value may exceed it.
+ */
 #define BYTES_MAX (4u << 20)
 
 /* ---- The query ---- */
@@ -70,7 +73,9 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
     return true;
 }
 
-/* False: the request was answered. */
+/* Fills `cursor` for this page: from the query for a first page, or by decoding ?next=. The query
+ * may override some options of a decoded cursor. If ?next= is invalid, sends 400 and returns false.
+ */
 static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query *query,
                       uint64_t given, struct list_cursor *cursor)
 {
@@ -96,13 +101,15 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
 
 /* ---- The list ---- */
 
-/* In the request's pool. */
+/* The state of one list request. It is allocated in the request's memory pool. */
 struct list {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct list_cursor cursor;
 };
 
-/* Keys that count as one come last. Each is a string, or {"key_base64":…} if it is not UTF-8. */
+/* Writes one entry of a list as JSON. A row with mod_revision 0 is a common prefix, which stands
+ * for all keys that ?delimiter= has grouped. Such rows come last, in the array "prefixes". Each is
+ * a string, or {"key_base64":…} if it is not UTF-8. */
 static void member_write(struct text *text, const struct kv_row *row, bool is_first,
                          bool with_value, bool with_details)
 {
@@ -110,7 +117,9 @@ static void member_write(struct text *text, const struct kv_row *row, bool is_fi
 
     if (is_first && is_folded) {
         text_add_string(text, "],\"prefixes\":[");
-    } else if (!is_first && text->n == 0) { /* Within a part, the writer adds the commas */
+    } else if (!is_first && text->n == 0) {
+        /* The list continues in a new buffer. The JSON writer adds commas only within one buffer.
+         */
         text_add_string(text, ",");
     }
     if (is_folded && utf8_prefix(row->key.at, row->key.n) == row->key.n) {
@@ -175,7 +184,8 @@ static void list_answer(struct runner *runner)
     char *end =
         stpcpy(after, cursor->delimiter_len > 0 && !page->has_folded ? "],\"prefixes\":[]" : "]");
     if (page->more) {
-        /* An import keeps no earlier state, so each page is then of its own moment. */
+        /* Pin the following pages to this revision. That is impossible during an import, which
+         * keeps no earlier versions: each page then shows the current state. */
         if (!replica_is_importing(call->replica)) {
             cursor->revision = page->revision;
         }
@@ -212,7 +222,9 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
     const char *from = cursor->from;
     list->runner.call.peeks |= cursor->peeks;
-    list->runner.call.peeks |= cursor->details; /* Or the answer would change what it tells */
+    /* With details, do not count the list as an access: that would change the tiers and read counts
+     * that it reports. */
+    list->runner.call.peeks |= cursor->details;
     kv_range(
         &list->runner.call,
         &(struct kv_range){.key = {from, cursor->prefix_len},
@@ -249,7 +261,8 @@ static void deleted(struct runner *runner)
     }
 }
 
-/* An empty prefix could be a variable that was not set. */
+/* Serves DELETE /key?prefix=P. An empty prefix also needs all=true, because it could come from an
+ * unset variable in a script. */
 void list_delete_endpoint(const struct write_request *write)
 {
     const struct parameter_text prefix = write->query.prefix;

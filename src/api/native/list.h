@@ -1,4 +1,5 @@
-/* GET, HEAD and DELETE /key?prefix=P, and GET /key?next=CURSOR: keys in order. */
+/* GET, HEAD and DELETE /key?prefix=P, and GET /key?next=CURSOR: list the keys of a prefix in sorted
+ * order, or delete them. */
 #ifndef TIERKV_API_NATIVE_LIST_H
 #define TIERKV_API_NATIVE_LIST_H
 

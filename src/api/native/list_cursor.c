@@ -1,9 +1,11 @@
-/* See list_cursor.h. The text is base64url of these bytes; integers are little-endian:
+/* Encodes and decodes the pagination cursor of a list. The text is base64url of these bytes;
+ * integers are little-endian:
  *
- *   u8 version, u8 values, u64 revision, u16 limit, u16 prefix_len, u16 from_len, u8 delimiter_len,
- *   from, delimiter
+ *   u8 version, u8 values, u64 revision, u16 limit, u16 prefix_len, u16 from_len,
+ *   u8 delimiter_len, from, delimiter
  *
- * `values` is 0 without values, 1 if it peeks at them, and 2 if it reads them. WITH_DETAILS may be added.
+ * `values` is 0 for a list without values, 1 for values with ?peek (which does not count as an
+ * access), and 2 for values that are read normally. The bit WITH_DETAILS may be added.
  */
 #include "api/native/list_cursor.h"
 

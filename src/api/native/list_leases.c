@@ -1,4 +1,5 @@
-/* See list_leases.h: translates to kv/lease_list.h and back. Runs on the loop's thread. */
+/* Serves GET /lease and GET /lock: gets a page of leases or held locks from kv/lease_list.h, and
+ * sends it as JSON. Runs on the loop's thread. */
 #include "api/native/list_leases.h"
 
 #include "api/native/call.h"
@@ -8,9 +9,9 @@
 #include "core/kv/lease_list.h"
 #include "front/http/respond.h"
 
-/* In the request's pool. */
+/* The state of one request. It is allocated in the request's memory pool. */
 struct list {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     union {
         struct kv_leases leases;
         struct kv_locks locks;

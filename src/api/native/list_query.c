@@ -1,4 +1,5 @@
-/* See list_query.h. The `next` of a scan is a key in base64url. */
+/* Parses the query parameters of lists and scans. The cursor `next` of a scan is the key at which
+ * to continue, in base64url. */
 #include "api/native/list_query.h"
 
 #include "base/base64.h"

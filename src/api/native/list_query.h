@@ -1,4 +1,5 @@
-/* What the queries of lists, searches and other scans have in common. Runs on the loop's thread. */
+/* The query parameters that lists, searches and other scans of keys have in common. Runs on the
+ * loop's thread. */
 #ifndef TIERKV_API_NATIVE_LIST_QUERY_H
 #define TIERKV_API_NATIVE_LIST_QUERY_H
 
@@ -23,19 +24,24 @@ struct list_query {
 #define LIST_PEEK      {.name = "peek", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(usual.peek)}
 /* clang-format on */
 
-/* Rows in the answer of a scan. */
+/* The default and the maximum number of rows in the response to a scan. */
 #define LIST_SCAN_LIMIT_DEFAULT 100
 #define LIST_SCAN_LIMIT_MAX     1000
 
 #define LIST_NEXT_WRONG "next must be the one of the answer before, unchanged"
 
-/* Texts lie in the request's pool. *ret_given as for parameters_parse(). False: the request was answered. */
+/* Parses the request's query string into `query`, whose strings are allocated in the request's
+ * memory pool. Bit i of *ret_given tells whether parameter i was given; `ret_given` may be NULL. If
+ * the query is invalid, sends 400 and returns false. */
 bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
                      struct list_query *query, uint64_t *ret_given);
 
-/* Sets the scan's prefix, from and limit. `room` has query->next.n bytes. False: LIST_NEXT_WRONG. */
+/* Sets the scan's `prefix`, `from` and `limit` from the query. `room` is a buffer of query->next.n
+ * bytes for the decoded cursor. Returns false if the cursor is invalid; the caller then reports
+ * LIST_NEXT_WRONG. */
 bool list_query_scan(const struct list_query *query, char *room, struct kv_scan *scan);
-/* Adds "next", unless the scan has reached its end. */
+/* Writes the cursor for the following page as the JSON field "next", unless the scan has reached
+ * its end. */
 void list_next_write(struct text *text, const struct kv_scan *scan);
 
 #endif

@@ -1,4 +1,5 @@
-/* See list_search.h: translates to kv_scan() and back. Runs on the loop's thread. */
+/* Serves GET /key?prefix=P&contains=T: searches keys or values with kv_scan(), and sends the
+ * matches as JSON. Runs on the loop's thread. */
 #include "api/native/list_search.h"
 
 #include "api/native/call.h"
@@ -7,9 +8,9 @@
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
 
-/* In the request's pool. */
+/* The state of one search. It is allocated in the request's memory pool. */
 struct search {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct kv_scan scan;
     bool details;
 };
@@ -48,7 +49,7 @@ static void search_answer(struct runner *runner)
                        h2o_iovec_init("}\n", 2));
 }
 
-/* Returns what is wrong with the query, or NULL. */
+/* Fills `scan` from the query. Returns an error message if the query is invalid, or else NULL. */
 static const char *question_make(h2o_req_t *req, const struct list_query *query,
                                  struct kv_scan *scan)
 {

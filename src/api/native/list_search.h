@@ -4,7 +4,8 @@
 
 #include "api/native/list_query.h"
 
-/* `query->values`: the client has asked for them. */
+/* Runs the search, and sends the response. query->values must be true only if the client has
+ * explicitly asked for values, which a search refuses. */
 void list_search(h2o_req_t *req, struct loop *loop, const struct list_query *query);
 
 #endif

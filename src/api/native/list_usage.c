@@ -1,13 +1,14 @@
-/* See list_usage.h: translates to kv_scan() and back. It needs no leader. Runs on the loop's thread. */
+/* Serves GET /tiers/usage: sums up a prefix's keys and bytes by tier with kv_scan(). The scan is
+ * local, and needs no leader. Runs on the loop's thread. */
 #include "api/native/list_usage.h"
 
 #include "api/native/list_query.h"
 #include "api/native/row.h"
 #include "base/json/writer.h"
 
-/* In the report's pool. */
+/* The state of one usage scan. It is allocated in the report's memory pool. */
 struct usage {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct report *report;
     struct kv_scan scan;
 };

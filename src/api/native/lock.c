@@ -1,7 +1,9 @@
-/* See lock.h: translates to kv_lock() and kv_unlock(), and back. Runs on the loop's thread.
+/* Serves POST and DELETE /lock/K with kv_lock() and kv_unlock(). Runs on the loop's thread.
  *
- * A write that waits for a lock goes on if its client leaves, and may take the lock after the client's right has
- * ended. So the call lasts without the client. */
+ * A write that waits for a lock continues if its client disconnects. It may even get the lock after
+ * the client has lost the right to it. To handle that result, the call outlives the HTTP request:
+ * see runner_new_lasting().
+ */
 #include "api/native/lock.h"
 
 #include "api/native/call.h"
@@ -23,14 +25,15 @@
 #define WAIT_MS_MAX    600000
 
 struct locking {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct kv_lock lock;
     char key[];
 };
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
-/* Answers 409 with the holder's value, which helps to find out who it is. */
+/* Sends 409 "locked". The response includes the lock key's value, which helps the client to
+ * identify the holder. */
 static void locked_answer(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
     static const char message[] = "another lease holds the lock";
@@ -94,7 +97,8 @@ static void unlock_done(struct runner *runner)
 
 /* ---- Requests ---- */
 
-/* Copies the value into the request's pool. false: the request was refused. */
+/* Copies the field "value" or "value_base64", if there is one, into the request's memory pool. If
+ * it is invalid, sends 400 and returns false. */
 static bool value_read(h2o_req_t *req, struct loop *loop, const struct body_object *body,
                        struct kv_lock *lock)
 {
@@ -142,7 +146,9 @@ static bool body_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
     return valid;
 }
 
-/* A header, since earlier releases refuse unknown members of the body. false: the request was refused. */
+/* Parses the header tierkv-waited, in which a retry says how long the client has waited already.
+ * This is a header because earlier releases refuse unknown fields in the body. If it is invalid,
+ * sends 400 and returns false. */
 static bool waited_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
 {
     const ssize_t at = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-waited"), -1);
@@ -159,7 +165,8 @@ static bool waited_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
     return true;
 }
 
-/* False: the request was answered. */
+/* Decodes the lock's key from the path. Checks the caller's right `lock`, and that this node can
+ * take the write. Returns false after sending an error or a redirect. */
 static bool key_read(const struct write_request *write, struct kv_bytes *ret_key)
 {
     return key_decode(write->req, write->loop, write->rest.base, write->rest.len, &ret_key->at,

@@ -1,4 +1,5 @@
-/* See patch.h: translates to kv_update() and back. Runs on the loop's thread. */
+/* Serves PATCH /key/K: applies a JSON merge patch (RFC 7396) to the key's value with kv_update().
+ * Runs on the loop's thread. */
 #include "api/native/patch.h"
 
 #include "api/native/call.h"
@@ -11,13 +12,13 @@
 
 #include <stdlib.h>
 
-/* In the request's pool. */
+/* The state of one PATCH. It is allocated in the request's memory pool. */
 struct patching {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct key_turn *turn;
     struct kv_update update;
     struct body_range patch;
-    struct body_error error; /* Of the last attempt that has failed */
+    struct body_error error; /* Why the last failed attempt to merge has failed */
 };
 
 static enum kv_update_outcome patch_edit(struct kv_call *call, struct kv_bytes *value)
@@ -53,7 +54,9 @@ static void guard_refuse(h2o_req_t *req, struct loop *loop, const struct kv_upda
 static void patch_done(struct runner *runner)
 {
     const struct patching *patching = (struct patching *)runner;
-    const struct body_error *error = &patching->error; /* A repetition may lack it */
+    /* This error may be unset if the outcome is the stored result of an earlier request with the
+     * same Idempotency-Key. */
+    const struct body_error *error = &patching->error;
     struct loop *loop = runner->loop;
 
     key_turn_end(patching->turn);

@@ -4,7 +4,8 @@
 
 #include "api/native/change.h"
 
-/* Answers now or later. The body is the patch. The key lies in the request's pool. */
+/* Applies the request's body to the key as a merge patch, and sends the response now or later.
+ * `key` must live as long as the request's memory pool. */
 void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
                   struct kv_bytes key);
 

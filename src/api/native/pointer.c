@@ -1,4 +1,6 @@
-/* See pointer.h. The part is sent straight from the record, which the call keeps. Runs on the loop's thread. */
+/* Serves GET /key/K?pointer=P: returns the part of a JSON value that a JSON Pointer (RFC 6901)
+ * selects. The part is sent without a copy from the key's record, which the call keeps alive. Runs
+ * on the loop's thread. */
 #include "api/native/pointer.h"
 
 #include "api/native/call.h"
@@ -19,12 +21,14 @@ struct pointer_query {
     struct parameter_text pointer;
 };
 
-/* In the request's pool. */
+/* The state of one request. It is allocated in the request's memory pool. */
 struct pointing {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct body_range pointer;
 };
 
+/* Sends the part of the value that the pointer selects, subject to If-Match and If-None-Match. If
+ * the memory budget has no room for it, the call waits and then reads the key again. */
 static void part_answer(struct runner *runner, struct kv_row row, struct body_range pointer)
 {
     h2o_req_t *req = runner->request->req;

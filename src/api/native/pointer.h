@@ -6,7 +6,7 @@
 #include "front/loop/loop.h"
 
 bool pointer_is_asked(const h2o_req_t *req);
-/* The key lies in the request's pool. */
+/* Serves a GET or HEAD with ?pointer=. `key` must live as long as the request's memory pool. */
 void pointer_endpoint(h2o_req_t *req, struct loop *loop, struct kv_bytes key);
 
 #endif

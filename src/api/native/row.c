@@ -1,4 +1,4 @@
-/* See row.h. */
+/* Writes a key with its value and metadata as JSON fields. See row.h. */
 #include "api/native/row.h"
 
 #include "base/json/text.h"
@@ -12,7 +12,8 @@ static char *number_write(char *out, const char *before, uint64_t number)
     return number == 0 ? out : json_number_write(stpcpy(out, before), number);
 }
 
-/* Ids of leases are strings: JavaScript would round them. */
+/* Writes the row's metadata fields. Lease ids are written as strings, because JavaScript would
+ * round 64-bit numbers. */
 char *row_numbers_write(char *out, const struct kv_row *row)
 {
     const struct tiers_claims *claims = &row->claims;

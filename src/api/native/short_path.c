@@ -1,4 +1,8 @@
-/* See short_path.h. The read level follows the rule of all calls. The front records the latencies. */
+/* The fast path for reading one key's current value and for plain writes. See short_path.h.
+ *
+ * Read levels follow the same rule as for all other reads: see kv/level.h. Latencies are recorded
+ * by src/front, not here.
+ */
 #include "api/native/short_path.h"
 
 #include "api/native/call.h"
@@ -10,7 +14,8 @@
 
 /* ---- GET ---- */
 
-/* This node may have learnt of a change of rights while the request waited. False: it was answered. */
+/* Checks the caller's right `read` again, because rights may have changed while the request waited.
+ * If the right is gone, sends an error response and returns false. */
 static bool is_still_permitted(struct request *request)
 {
     struct loop *loop = request->loop;
@@ -35,7 +40,7 @@ static void read_replied(struct request *request, int status, const struct tiers
     }
 }
 
-/* Lets the read of a waiting request end in value_answer(). */
+/* Prepares a waiting request to read the key, so that the result goes to read_replied(). */
 static void read_await(struct request *request, const struct value_asked *asked)
 {
     struct value_asked *own = h2o_mem_alloc_pool(&request->req->pool, sizeof(*own));
@@ -113,7 +118,7 @@ void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct r
     } else if ((request = request_new(req, loop)) != NULL) {
         asked->room = room;
         read_await(request, asked);
-        request->peeks = true; /* The first read has counted */
+        request->peeks = true; /* The first read has already counted as an access */
         request_read(request);
     }
 }
@@ -137,6 +142,9 @@ static void written(struct request *request, const struct replica_operation *ope
     }
 }
 
+/* Submits the write. It fails as corrupt if its conditions need a key that damage in the index
+ * makes unreadable. With an Idempotency-Key such a write is still submitted, but only to fetch the
+ * result of an earlier attempt. */
 void short_path_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
                       size_t fence)
 {

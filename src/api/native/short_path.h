@@ -1,19 +1,23 @@
-/* The short path: the present value of one key, and plain writes, need no call of the core. A read that the hot tier
- * answers does not even need a struct request. Runs on the loop's thread. */
+/* The fast path: reads of one key's current value, and plain writes, bypass the general machinery
+ * of kv/call.h. A read that is served from memory does not even allocate a struct request. Runs on
+ * the loop's thread. */
 #ifndef TIERKV_API_NATIVE_SHORT_PATH_H
 #define TIERKV_API_NATIVE_SHORT_PATH_H
 
 #include "api/native/value_answer.h"
 #include "front/loop/request.h"
 
-/* Checks the right, and answers now or later. */
+/* Checks the caller's right, reads the key, and sends the response now or later. */
 void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked *asked);
-/* For room_await(), with a struct value_asked in the request's pool: reads the key again. */
+/* Reads the key again after a large response has waited for memory. This is a callback for
+ * room_await(). `own` is a struct value_asked in the request's memory pool. */
 void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct room *room);
 
 #define SHORT_PATH_NO_FENCE SIZE_MAX
-/* Takes over a write that the caller may make, or NULL. Answers with its revision, or with why it has failed.
- * `fence` is the place of the guard of a lock's token in its command. */
+/* Submits a write whose rights are already checked, and responds with its revision or its error.
+ * Takes ownership of `operation`, which may be NULL if it could not be built. `fence` is the index,
+ * within the command, of the condition that checks a lock's fencing token, or SHORT_PATH_NO_FENCE.
+ */
 void short_path_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
                       size_t fence);
 

@@ -1,4 +1,5 @@
-/* See txn.h: translates to kv_branch() and back. Runs on the loop's thread. */
+/* Serves POST /txn: parses a transaction, runs it with kv_branch(), and sends the results as JSON.
+ * Runs on the loop's thread. */
 #include "api/native/txn.h"
 
 #include "api/native/call.h"
@@ -17,16 +18,16 @@
 enum mode {
     MODE_TXN,
     MODE_DRY_RUN,
-    MODE_ROWS, /* See txn_rows_endpoint() */
+    MODE_ROWS, /* POST /key?rows, which puts all keys of a list */
 };
 
-/* In the request's pool. */
+/* The state of one transaction. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     enum mode mode;
 };
 
-/* ---- The answer ---- */
+/* ---- The response ---- */
 
 static void result_write(struct text *text, const struct kv_op *op, const struct kv_result *result)
 {
@@ -96,7 +97,8 @@ static void done(struct runner *runner)
 
 /* ---- The request ---- */
 
-/* Control characters take six bytes each. */
+/* Estimates the size of a row's key and value in JSON. Escaping matters, because a control
+ * character takes six bytes. */
 static size_t encoded_bytes(const struct kv_row *row)
 {
     size_t n;
@@ -106,7 +108,9 @@ static size_t encoded_bytes(const struct kv_row *row)
                                                  : row->value.n + row->value.n / 3);
 }
 
-/* Whether the state machine can carry it out as it is. */
+/* Whether the state machine can execute the transaction without any prior read: it has no `else`,
+ * no `get`, and no condition on a value. *ret_has_token tells whether a condition checks a lock's
+ * fencing token. */
 static bool is_direct(const struct kv_branch *branch, bool *ret_has_token)
 {
     bool direct = branch->failure.n == 0;
@@ -122,6 +126,7 @@ static bool is_direct(const struct kv_branch *branch, bool *ret_has_token)
     return direct;
 }
 
+/* Parses the body, and starts the transaction. Sends an error response if the body is invalid. */
 static void run_new(const struct write_request *write, enum mode mode)
 {
     h2o_req_t *req = write->req;

@@ -5,7 +5,8 @@
 #include "front/http/write.h"
 
 void txn_endpoint(const struct write_request *write);
-/* Sets the keys of a list, as GET /key?prefix= answers it. The caller has checked the request. */
+/* Serves POST /key?rows: puts all keys of the body, which is a response of GET /key?prefix=. Call
+ * json_is_taken() first. */
 void txn_rows_endpoint(const struct write_request *write);
 
 #endif

@@ -1,4 +1,5 @@
-/* See txn_body.h. */
+/* Parses the JSON body of POST /txn into a struct kv_branch. The helper functions return false
+ * after they have filled in place->error. */
 #include "api/native/txn_body.h"
 
 #include "api/native/change.h"
@@ -17,9 +18,9 @@
 #define MEMBERS_MAX 16
 #define PLACE_BYTES 32
 
-/* What is being read. */
+/* The parser's context, with its current place in the body. */
 struct place {
-    char text[PLACE_BYTES]; /* For messages */
+    char text[PLACE_BYTES]; /* The place for error messages, such as "then[2]" */
     struct body_error *error;
     struct arena *arena;
     size_t value_bytes_max;
@@ -40,7 +41,8 @@ static bool out_of_memory(const struct place *place)
     return body_refuse(place->error, 503, "out_of_memory", "out of memory");
 }
 
-/* Copies NAME, or NAME_base64, into the arena. ret_bytes->at stays NULL if there is neither. */
+/* Copies the field NAME, or decodes the field NAME_base64, into the arena. ret_bytes->at stays NULL
+ * if the object has neither field. */
 static bool bytes_find(const struct place *place, const struct body_object *object,
                        const char *name, bool texts_only, struct kv_bytes *ret_bytes)
 {
@@ -70,7 +72,8 @@ static bool bytes_find(const struct place *place, const struct body_object *obje
            member_refuse(place, encoded_name, "must be base64");
 }
 
-/* Reads a whole number that stands as a number or as a text. An absent one leaves *ret_number. */
+/* Parses an unsigned integer field, which may be a JSON number or a string. If the field is absent,
+ * *ret_number stays unchanged. */
 static bool number_find(const struct place *place, const struct body_object *object,
                         const char *name, uint64_t *ret_number)
 {
@@ -118,7 +121,7 @@ static bool key_valid(const struct place *place, struct kv_bytes key)
            refuse(place, "a key has 1 to 2048 bytes");
 }
 
-/* Whether the object has no other members than these, which end with NULL. */
+/* Checks that the object has no other fields than those in `names`, a NULL-terminated array. */
 static bool only(const struct place *place, const struct body_object *object,
                  const char *const *names)
 {
@@ -170,7 +173,8 @@ static bool condition_read(const struct place *place, const struct body_object *
             }
         }
     }
-    if (body_object_find(object, "exists") != NULL) { /* Then its revision is not 0 */
+    if (body_object_find(object, "exists") != NULL) {
+        /* A key exists if its revision is not 0, so compare the revision with 0. */
         compare->target = KV_COMPARE_MOD;
         n++;
     }
@@ -250,7 +254,8 @@ static bool operation_read(const struct place *place, const struct body_object *
                           : refuse(place, "an operation is one of put, delete and get");
 }
 
-/* A row as GET answers it. What the server sets itself, such as revisions, has no effect. */
+/* Parses one key of a list response (GET /key?prefix=) into a put. Only key, value and flags are
+ * used. Other fields, such as revisions, are ignored. */
 static bool row_read(const struct place *place, const struct body_object *object, void *item)
 {
     struct kv_op *op = item;
@@ -268,7 +273,8 @@ static bool row_read(const struct place *place, const struct body_object *object
                : refuse(place, "a row needs a value: list the keys with their values");
 }
 
-/* The elements of an array. */
+/* The parsed elements of a JSON array, with the function that parses one element of `size` bytes.
+ */
 struct items {
     bool (*read)(const struct place *place, const struct body_object *object, void *item);
     size_t size;
@@ -276,6 +282,7 @@ struct items {
     size_t n;
 };
 
+/* Parses the body's array `name`, if there is one, into `items`. Each element must be an object. */
 static bool items_read(struct place place, const struct body_object *body, const char *name,
                        struct items *items)
 {

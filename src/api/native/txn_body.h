@@ -7,10 +7,12 @@
 #include "base/json/body_object.h"
 #include "core/kv/request.h"
 
-/* The result lies in the arena. NULL: the error names the place, such as then[2]. */
+/* Parses a transaction, and allocates the result in the arena. On failure, returns NULL and fills
+ * `ret_error`, which names the place, such as then[2]. */
 struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n,
                                 size_t value_bytes_max, struct body_error *ret_error);
-/* Reads a list of keys as GET /key answers it, into puts. */
+/* Like txn_body_read(), but parses a response of GET /key?prefix= into a transaction that puts all
+ * its keys. */
 struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, size_t n,
                                      size_t value_bytes_max, struct body_error *ret_error);
 

@@ -1,17 +1,17 @@
-/* See value_answer.h. Runs on the loop's thread.
+/* Sends the response to GET and HEAD /key/K, as JSON or as raw bytes. Runs on the loop's thread.
  *
- * A small value is answered at once, without an allocation outside the request's pool. A raw value
- * is sent straight from the record's memory. A hook in the pool keeps the record until the answer
- * has left.
+ * A small value is sent at once, without an allocation outside the request's pool. A raw value is
+ * sent straight from the record's memory. A hook in the pool keeps the record until the response
+ * has been sent.
  *
- * A large value takes time to turn into JSON. So that begins only after the loop has read all input
- * of this turn. If the client has cancelled the request in the meantime, no work is done. Then
- * libh2o asks for as many bytes as it can send, and they are written straight into its buffer. So a
- * client takes only as much of the loop's time as it reads bytes, and no other client waits for a
- * whole answer.
+ * A large value takes time to encode as JSON. So the encoding begins only after the event loop has
+ * read all input of this iteration. If the client has cancelled the request by then, no work is
+ * done. Then libh2o asks for as many bytes as it can send, and they are encoded straight into its
+ * buffer. So the loop spends time on a response only as fast as the client reads it, and no other
+ * client waits for a whole response.
  *
- * A large value that finds no room in the memory budget is given back. The request waits, and then reads the key
- * again.
+ * If a large response does not fit into the memory budget, the record is released. The request
+ * waits for memory, and then reads the key again.
  */
 #include "api/native/value_answer.h"
 
@@ -29,7 +29,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* ---- Fields ---- */
+/* ---- Response headers ---- */
 
 static void add_number(h2o_req_t *req, const char *name, size_t name_len, uint64_t number)
 {
@@ -74,7 +74,7 @@ static void answer_begin(h2o_req_t *req, struct loop *loop, const struct tiers_r
     respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, type, type_len);
 }
 
-/* ---- Bytes ---- */
+/* ---- Raw values ---- */
 
 static void record_release(void *pointer)
 {
@@ -103,7 +103,8 @@ size_t value_answer_bytes(const struct uri_query *query, const struct tiers_reco
     return bytes;
 }
 
-/* Counts an answer of this size. False: the record is released, and the request waits or was refused. */
+/* Charges a response of this size to the memory budget. If it does not fit, releases the record and
+ * returns false. The request then waits for memory and reads the key again, or is refused. */
 static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                       const struct tiers_record *record, size_t bytes)
 {
@@ -116,7 +117,8 @@ static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_aske
         return true;
     }
     tiers_record_release(record);
-    assert(asked->query.revision == 0); /* A read of the history comes with its room */
+    /* A read of an earlier revision has reserved its memory already, and never gets here. */
+    assert(asked->query.revision == 0);
     room_await(req, loop, bytes, short_path_get_again,
                memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*asked)), asked, sizeof(*asked)));
     return false;
@@ -141,8 +143,8 @@ struct pair {
     const struct tiers_record *record;
 };
 
-/* Begins the JSON answer. A key that is not UTF-8 is percent-encoded. Returns whether that
- * happened. */
+/* Sets up the stream that encodes {"K":"value"}. Returns true if the key is not UTF-8, and was
+ * therefore percent-encoded. */
 static bool open_stream(h2o_req_t *req, const struct pair *pair, struct json_stream *ret_stream)
 {
     const char *key = pair->key;
@@ -194,14 +196,15 @@ static void send_small(h2o_req_t *req, struct loop *loop, bool head, const struc
     respond_body(req, text, size, head);
 }
 
-/* A large answer. It lives in the request's pool. */
+/* A large JSON response that is encoded while it is sent. It is allocated in the request's memory
+ * pool. */
 struct large {
     h2o_generator_t generator;
     h2o_timeout_entry_t turn_end;
     h2o_req_t *req;
     struct loop *loop;
     struct value_asked asked;
-    const struct tiers_record *record; /* NULL: it was given back */
+    const struct tiers_record *record; /* An owned reference; NULL once it is released */
     struct json_stream stream;
 };
 
@@ -215,8 +218,9 @@ static void large_disposed(void *pointer)
     }
 }
 
-/* Called when libh2o has room for more. Its buffer for HTTP/1.1 may end with the answer, although it
- * names more room: nothing may be written beyond. */
+/* Fills libh2o's buffer with the next bytes of the response. With HTTP/1.1 the buffer may be only
+ * as long as the response, although buffer->len says more. So nothing may be written beyond the
+ * response's end. */
 static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
 {
     struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, generator, generator);
@@ -227,6 +231,7 @@ static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, 
     return large->stream.left > 0 ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL;
 }
 
+/* Starts a large response, after the event loop has read all input of this iteration. */
 static void on_turn_end(h2o_timeout_entry_t *entry)
 {
     struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, turn_end, entry);
@@ -246,7 +251,8 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
     }
     req->res.content_length = large->stream.left;
     h2o_start_response(req, &large->generator);
-    assert(req->_ostr_top->start_pull != NULL); /* No filter changes the answer */
+    /* No output filter is installed, so libh2o can pull the body. */
+    assert(req->_ostr_top->start_pull != NULL);
     req->_ostr_top->start_pull(req->_ostr_top, answer_pull);
 }
 
@@ -268,7 +274,7 @@ static void text_release(void *pointer)
     free(((struct text *)pointer)->bytes);
 }
 
-/* With everything that is known of the key. */
+/* Sends the value together with all its metadata, for ?meta. */
 static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                      const struct tiers_record *record)
 {

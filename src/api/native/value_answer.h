@@ -8,33 +8,34 @@
 
 struct room;
 
-/* Adds which log index this node had applied, and how old that state was. Both are from before a stale read, so
- * that its result is at least as new. */
+/* Adds the headers of a stale read: the log index that this node had applied, and the age of that
+ * state. Sample both before the read, so that its result is at least as new as the headers say. */
 void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms);
 
-/* What a request has asked for. */
+/* The parsed GET or HEAD request for one key. */
 struct value_asked {
     struct uri_query query;
     bool head;
-    const char *key; /* In the request's pool */
+    const char *key; /* Allocated in the request's memory pool */
     size_t key_len;
-    struct room *room; /* It has waited for this; else NULL */
+    struct room *room; /* Memory budget already reserved for the response, or NULL */
 };
 
-/* Answers with the result of a read, at once or at the end of the loop's turn. Takes over the
- * reference to the record. */
+/* Sends the result of a read, at once or at the end of the event loop's iteration. `status` is 0 or
+ * a TIERS_ error. Takes over the reference to the record. */
 void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *asked, int status,
                   const struct tiers_record *record);
 
-/* Adds the ETag of that revision. */
+/* Adds an ETag header with this revision to the response. */
 void value_answer_add_etag(h2o_req_t *req, uint64_t revision);
-/* Answers 410: the history, which begins with revision `oldest`, lacks what was asked for. The message
- * says what that is. */
+/* Sends 410 "compacted": the requested data is no longer in the history, which begins with revision
+ * `oldest`. The formatted message says which data is missing. */
 void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, const char *format,
                             ...) __attribute__((format(printf, 4, 5)));
-/* Answers a read that failed with this status of the engine. */
+/* Sends the error response for a read that failed with this TIERS_ code. */
 void value_answer_error(h2o_req_t *req, struct loop *loop, int status);
-/* The size of the value in the form that the query asks for. */
+/* Returns the approximate size of the value in the response: raw, or encoded for JSON, as the query
+ * asks. */
 size_t value_answer_bytes(const struct uri_query *query, const struct tiers_record *record);
 
 #endif

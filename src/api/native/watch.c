@@ -1,14 +1,16 @@
-/* See watch.h. Runs on the loop's thread.
+/* Serves GET /watch. This file parses the query and runs long polls; watch_stream.c runs streams.
+ * Runs on the loop's thread.
  *
- * Any node answers, from the changes that it has applied. A long poll ends with the first changes, or
- * with an empty list when its time is over. A stream of server-sent events goes on until the client
- * leaves.
+ * Any node answers, from the changes that it has applied. A long poll ends with the first changes,
+ * or with an empty list when it times out. A stream of server-sent events continues until the
+ * client disconnects.
  *
- * The caller needs the right watch on the whole range, for as long as it watches. What there is already
- * also needs read.
+ * The caller needs the right `watch` on the whole range, for as long as it watches. To get the
+ * existing keys first (?initial), it also needs the right `read`.
  *
- * Failure: a poll is answered with an error. A stream says why it ends, and the client may go on
- * elsewhere after the last id. */
+ * Failure: a long poll gets an error response. A stream's last event says why it ends, and the
+ * client may resume on another node after the last event id.
+ */
 #include "api/native/watch.h"
 
 #include "api/native/access_check.h"
@@ -33,7 +35,7 @@
 
 #define WAIT_MS     30000
 #define WAIT_MS_MAX 600000
-/* Of the answer to a poll for what there is */
+/* Limits on the existing keys that a long poll with ?initial returns. */
 #define STATE_KEYS_MAX  10000
 #define STATE_BYTES_MAX (4u << 20)
 
@@ -67,7 +69,8 @@ static void query_refuse(h2o_req_t *req, struct loop *loop, const char *message)
     respond_error(req, loop, 400, "invalid_query", message, OUTCOME_NONE);
 }
 
-/* A browser that connects again names the last id that it saw. It counts instead of `after`. */
+/* Parses the header Last-Event-ID, which a browser sends when it reconnects. The header overrides
+ * the parameter `after`. Returns false if it is not a number. */
 static bool last_id_read(const h2o_req_t *req, uint64_t *ret_after, uint64_t *given)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("last-event-id"), -1);
@@ -121,8 +124,8 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct watch_query *q
 /* ---- Long polls ---- */
 
 struct long_poll {
-    struct waiter waiter;   /* First */
-    struct range_keys keys; /* In the request's pool */
+    struct waiter waiter;   /* Must be the first field */
+    struct range_keys keys; /* The watched range; its bounds are copied to the request's pool */
     uint64_t after, until_ms;
     bool values;
 };
@@ -164,13 +167,15 @@ static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, ui
         revision);
 }
 
-/* In the request's pool. */
+/* The state of a long poll while this node catches up with the leader. It is allocated in the
+ * request's memory pool. */
 struct catching_up {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     const struct long_poll *poll;
 };
 
-/* This node has what the leader has, so it answers as the leader would. */
+/* Restarts the long poll after this node has caught up with the leader. If the client's revision is
+ * still in the future, the cluster has never reached it, and the response is 410. */
 static void caught_up(struct runner *runner)
 {
     const struct long_poll *poll = ((struct catching_up *)runner)->poll;
@@ -188,7 +193,8 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* This node lacks the client's revision. */
+/* Handles a long poll whose revision this node has not applied: redirects the client to the leader,
+ * or catches up with the leader and then calls caught_up(). */
 static void leader_ask(struct long_poll *poll)
 {
     struct loop *loop = poll->waiter.loop;
@@ -226,6 +232,8 @@ static void poll_end(struct waiter *waiter, enum waiter_end end)
     }
 }
 
+/* Starts a long poll for the changes after revision `after`, and lists it among this node's
+ * watchers. */
 static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
                        uint64_t after, uint64_t wait_ms, bool values)
 {
@@ -255,14 +263,14 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     }
 }
 
-/* ---- What there is, in one answer ---- */
+/* ---- Long polls with ?initial: all existing keys in one response ---- */
 
 static void state_read(struct runner *runner)
 {
     const struct kv_page *page = &runner->call.page;
     char head[64];
 
-    runner->call.stale.index = 0; /* A watch tells no age */
+    runner->call.stale.index = 0; /* Omit the age headers of a stale read */
     if (native_call_failed(runner, false)) {
         return;
     }
@@ -279,6 +287,8 @@ static void state_read(struct runner *runner)
                        h2o_iovec_init(H2O_STRLIT("]}\n")));
 }
 
+/* Answers a long poll with ?initial: reads the existing keys from this node's state, and sends them
+ * as put events. */
 static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
                        bool values)
 {

@@ -1,4 +1,5 @@
-/* See watch_state.h. Runs on the loop's thread. Each page is a call of its own, with its own timeout. */
+/* Reads the existing keys for a watch stream with ?initial, page by page. Each page is a separate
+ * kv_range() call with its own timeout. See watch_state.h. Runs on the loop's thread. */
 #include "api/native/watch_state.h"
 
 #include "front/http/caller.h"
@@ -10,7 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A page that was read: the keys from here on, up to the next part. */
+/* Records the revision of a page that was read. The page covered the keys from `from` up to the
+ * next part's `from`. */
 struct part {
     struct part *before;
     uint64_t revision;
@@ -19,17 +21,18 @@ struct part {
 };
 
 struct watch_state {
-    struct runner runner; /* First. Open if it has a request */
+    struct runner runner; /* Must be the first field. In use while runner.request is not NULL */
     struct loop *loop;
     const struct caller *caller;
     struct range_keys keys;
-    struct part *parts; /* The last one first */
+    struct part *parts; /* The pages read so far, newest first */
     watch_state_done done;
     void *owner;
     bool values, more;
-    size_t from_len;       /* Where the next page begins */
-    const char *from;      /* In `bytes`, or in the last part */
-    unsigned char bytes[]; /* Of the keys */
+    size_t from_len; /* Length of `from` */
+    /* The key at which the next page begins. Points into `bytes` or into the newest part. */
+    const char *from;
+    unsigned char bytes[]; /* Storage for the two bounds of `keys` */
 };
 
 static void call_end(struct watch_state *state)
@@ -54,7 +57,8 @@ static void state_disposed(void *pointer)
     }
 }
 
-/* Notes the page, and where the next one begins. */
+/* Records the page's first key and revision, and the key at which the next page begins. Returns
+ * false if out of memory. */
 static bool part_add(struct watch_state *state, const struct kv_page *page)
 {
     struct part *part = malloc(sizeof(*part) + state->from_len + page->next.n);
@@ -72,7 +76,8 @@ static bool part_add(struct watch_state *state, const struct kv_page *page)
     return true;
 }
 
-/* The owner may free the state. So the rows leave the call first. */
+/* Converts a page of rows to put events, and passes them to the owner's callback. The callback may
+ * free `state`, so the rows are copied and the call is closed first. */
 static void page_give(struct runner *runner)
 {
     struct watch_state *state = (struct watch_state *)runner;

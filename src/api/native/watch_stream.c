@@ -1,9 +1,14 @@
-/* See watch_stream.h. Runs on the loop's thread.
+/* Serves GET /watch as a stream of server-sent events (SSE). Runs on the loop's thread.
  *
- * One part is on its way at a time. Until the client has taken it, the watcher gets no events, and
- * only remembers its position.
+ * One chunk of the response is in flight at a time. Until the client has taken it, the watcher gets
+ * no events, and only remembers its position.
  *
- * Failure: the stream says why it ends, and the client may go on elsewhere after the last id. */
+ * With ?initial the stream first sends the initial state: the existing keys, in pages
+ * (watch_state.h). Then it sends the changes that these pages did not contain.
+ *
+ * Failure: the last event says why the stream ends, and the client may resume on another node after
+ * the last event id.
+ */
 #include "api/native/watch_stream.h"
 
 #include "api/native/access_check.h"
@@ -20,22 +25,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A quiet stream tells its revision that often. */
+/* An idle stream sends a progress event with its revision at this interval. */
 #define PROGRESS_MS 15000
-/* Of a page of what there is. */
+/* Size limits for one page of the initial state. */
 #define STATE_KEYS  1000
 #define STATE_BYTES (256u << 10)
 
 struct stream {
-    struct waiter waiter; /* First */
+    struct waiter waiter; /* Must be the first field */
     h2o_generator_t generator;
     struct page_text *sending;
-    char message[300]; /* Of the server itself */
+    char message[300]; /* Buffer for a progress, compacted or error event */
     uint64_t sent_ms;
     uint64_t wait_ms;
-    struct watch_state *state; /* Until the client has all that the pages had; else NULL */
+    /* The initial state. NULL without ?initial, and once the stream has reached the revision of the
+     * state's last page. */
+    struct watch_state *state;
     bool state_sent;
-    bool values; /* Its events have them */
+    bool values; /* Events include their values */
 };
 
 static void stream_send(struct stream *stream, const char *bytes, size_t n)
@@ -90,10 +97,11 @@ static void stream_page(struct stream *stream, struct watch_page *page, enum wat
     stream_send(stream, text->bytes, text->n);
 }
 
-/* ---- What there is ---- */
+/* ---- The initial state ---- */
 
-/* Sends the events that no page of the state had. Ids come only once the client has all of it:
- * before, it would have to begin anew. */
+/* Sends those events of the page that the initial state did not contain. No event id is sent until
+ * the stream has reached the revision of the state's last page, because a client that reconnects
+ * earlier must start over. */
 static void rest_deliver(struct stream *stream, const struct watch_page *page)
 {
     struct watch_event *events = calloc(page->n, sizeof(*events));
@@ -124,7 +132,9 @@ static void stream_deliver(struct waiter *waiter, struct watch_page *page)
 {
     struct stream *stream = (struct stream *)waiter;
 
-    if (waiter->sending) { /* It has told its progress while the page waited for room */
+    if (waiter->sending) {
+        /* A progress event was sent while this page waited for memory, and is still in flight. Take
+         * the page later. */
         subscriber_refuse(&waiter->subscriber, page);
     } else if (stream->state != NULL) {
         rest_deliver(stream, page);
@@ -155,7 +165,7 @@ static void stream_disposed(struct waiter *waiter)
 static const struct waiter_type stream_type = {
     .deliver = stream_deliver, .end = stream_end, .look = stream_look, .disposed = stream_disposed};
 
-/* ---- Beginning ---- */
+/* ---- Starting a stream ---- */
 
 static void stream_proceed(h2o_generator_t *generator, h2o_req_t *req)
 {
@@ -178,7 +188,8 @@ static void fields_send(h2o_req_t *req, struct loop *loop)
                    H2O_STRLIT("text/event-stream"));
 }
 
-/* Returns false if the request was refused. */
+/* Subscribes to the changes after revision `after`, and starts the response. Returns false after
+ * sending an error response. */
 static bool stream_begin(struct stream *stream, const struct range_keys *keys, uint64_t after)
 {
     struct waiter *waiter = &stream->waiter;
@@ -197,7 +208,8 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     return true;
 }
 
-/* A page of the state needs the right read, beside the watch's. False: the request has ended. */
+/* Checks the caller's rights before a page of the initial state is sent, which needs `read` as well
+ * as `watch`. If a right is missing, ends the request and returns false. */
 static bool state_is_permitted(struct stream *stream)
 {
     struct waiter *waiter = &stream->waiter;
@@ -221,6 +233,8 @@ static bool state_is_permitted(struct stream *stream)
     return refusal == 0;
 }
 
+/* Sends one page of the initial state. The first page also starts the response, and subscribes to
+ * the changes after its revision. */
 static void state_read(void *owner, int status, struct watch_page *page)
 {
     struct stream *stream = owner;
@@ -245,7 +259,8 @@ static void state_read(void *owner, int status, struct watch_page *page)
     }
     stream->state_sent = !watch_state_has_more(stream->state);
     if (stream->state_sent && page->revision == waiter_revision(waiter)) {
-        stream->state = NULL; /* All pages are as of one revision */
+        /* All pages show the same revision, so no later event needs to be filtered. */
+        stream->state = NULL;
     }
     if (page->n > 0) {
         stream_page(stream, page, stream->state == NULL ? WATCH_STATE : WATCH_PART);
@@ -272,7 +287,9 @@ void stream_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *ke
     stream->wait_ms = wait_ms;
     stream->values = values;
     if (stream_begin(stream, keys, after)) {
-        stream_progress(stream); /* A client that is cut off soon can go on from here */
+        /* Send an event id at once, so that a client that is disconnected early can resume from
+         * here. */
+        stream_progress(stream);
     }
 }
 

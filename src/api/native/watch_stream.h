@@ -5,14 +5,14 @@
 #include "front/loop/watching.h"
 
 bool stream_is_wanted(const h2o_req_t *req);
-/* Sends the changes after that revision (UINT64_MAX: from now on). wait_ms UINT64_MAX: the stream goes
- * on until the client leaves. */
+/* Streams the changes after revision `after`; UINT64_MAX means from now on. The stream ends after
+ * `wait_ms`. If that is UINT64_MAX, it continues until the client disconnects. */
 void stream_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys, uint64_t after,
                   uint64_t wait_ms, bool values);
-/* The same, but begins with what there is. */
+/* Like stream_watch(), but first sends all existing keys as put events. */
 void stream_watch_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
                         uint64_t wait_ms, bool values);
-/* Answers HEAD. */
+/* Answers a HEAD request with the headers that a stream would have. */
 void stream_head(h2o_req_t *req, struct loop *loop);
 
 #endif

@@ -1,4 +1,4 @@
-/* See watch_text.h. */
+/* Encodes watch events for the native API, as JSON or as server-sent events. See watch_text.h. */
 #include "api/native/watch_text.h"
 
 #include "api/native/row.h"
@@ -54,8 +54,8 @@ static void poll_write(struct text *text, const struct watch_page *page, bool va
     text_add_string(text, "]}\n");
 }
 
-/* Only the last event of a revision has an id. A client that was cut off before it gets the whole
- * revision again. Returns 0 if the event has none. */
+/* Returns the id of server-sent event i, or 0 if it gets none. Only the last event of a revision
+ * has an id. So a client that is disconnected before that event gets the whole revision again. */
 static uint64_t id_of(const struct watch_page *page, size_t i, enum watch_form form)
 {
     bool is_last = i + 1 == page->n;

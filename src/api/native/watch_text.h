@@ -1,5 +1,5 @@
-/* Pages of events as text: the answer to a long poll, or a part of a stream of server-sent events. One
- * thread. No I/O. */
+/* Encodes a page (a batch) of watch events: as the response to a long poll, or as a chunk of a
+ * stream of server-sent events. Not thread-safe. No I/O. */
 #ifndef TIERKV_API_NATIVE_WATCH_TEXT_H
 #define TIERKV_API_NATIVE_WATCH_TEXT_H
 
@@ -9,16 +9,18 @@
 enum watch_form {
     WATCH_POLL,
     WATCH_STREAM,
-    WATCH_PART,  /* A stream without ids: the client could not go on from there */
-    WATCH_STATE, /* The same, but the last event has the page's revision as id */
+    WATCH_PART,  /* Server-sent events without ids, where a client could not resume */
+    WATCH_STATE, /* Like WATCH_PART, but the last event has the page's revision as its id */
     WATCH_FORMS
 };
 
-/* For kv_list.encode: a key that is there, as an event of a poll. The second one leaves the value out. */
+/* Callbacks for kv_list.encode that write an existing key as a put event of a long poll.
+ * watch_text_listed_key() omits the value. */
 void watch_text_listed(struct text *text, const struct kv_row *row, bool is_first);
 void watch_text_listed_key(struct text *text, const struct kv_row *row, bool is_first);
 
-/* With a reference for the caller. NULL: out of memory. */
+/* Returns the page's text in this format, which is encoded once and cached in the page. The caller
+ * must release the text. Returns NULL if out of memory. */
 struct page_text *watch_text_of(struct budget *budget, struct watch_page *page,
                                 enum watch_form form, bool values);
 

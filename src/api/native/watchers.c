@@ -1,4 +1,9 @@
-/* See watchers.h. The list names no keys: a watch may reach beyond the caller's grants. Runs on the loop's thread. */
+/* Serves GET /watchers. The list does not show the watched keys, because a watch may cover keys on
+ * which the caller has no right. Runs on the loop's thread.
+ *
+ * A "host" is a client that runs `tierkv sync`, `render` or `exec`. It sends a delivery report with
+ * its watch requests.
+ */
 #include "api/native/watchers.h"
 
 #include "api/native/history_text.h"
@@ -22,9 +27,10 @@
 struct watcher_list {
     struct text text;
     size_t total;
-    unsigned long part, n_parts; /* The part counts from 1 */
-    bool is_parted;              /* The caller wants all hosts, and so also those that have left */
-    bool is_for_reader;          /* Only the hosts of a rollout, without users and addresses */
+    unsigned long part, n_parts; /* I and N of ?part=I/N; I counts from 1 */
+    bool is_parted;              /* ?part= was given, so also list the hosts that have stopped */
+    /* The caller may only read a rollout. List only its hosts, without users and addresses. */
+    bool is_for_reader;
 };
 
 static void word_write(struct text *text, const char *name, const char *word)
@@ -77,7 +83,9 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
     json_object_end(text);
 }
 
-/* A host stays in its part from poll to poll. Other watchers may all look alike, so the address of the seat decides. */
+/* Whether the watcher belongs to the requested part of the list. A host is hashed by its name and
+ * run id, so it stays in one part from poll to poll. Other watchers may all look alike, so they are
+ * hashed by the memory address of their entry. */
 static bool is_in_part(const struct watcher_list *list, const struct spectator *spectator)
 {
     const struct delivery_report *delivery = spectator->delivery;
@@ -121,7 +129,8 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     json_object_end(text);
 }
 
-/* Whoever may list watchers may ask each member, and needs their ids for that. A spare has only asked to join. */
+/* Writes the names of the cluster's members, which the caller needs to ask each of them for its
+ * watchers. Spares are omitted: they have only asked to join. */
 static void members_write(struct text *text, const struct replica *replica)
 {
     struct replica_status status;
@@ -169,7 +178,8 @@ static void list_send(struct report *report, const struct range_keys *keys,
     report_text(report, &list.text);
 }
 
-/* Whether the key is the plan of a rollout, and the caller may read it and the whole prefix. */
+/* Whether the key holds the plan of a rollout (.rollout/PREFIX), and the caller may read both this
+ * key and all of PREFIX. */
 static bool is_rollout_reader(const struct report *report, struct parameter_text key)
 {
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
@@ -231,8 +241,8 @@ void watchers_report(struct report *report)
     }
 }
 
-/* ---- Hosts that end. Between members, the query is the run in 8 bytes, and then the host ---- */
-
+/* Removes a stopping host from this node's list, and tells the other members to do the same. The
+ * query sent to them is binary: the host's run id in 8 bytes, and then its name. */
 void watchers_sign_off(h2o_req_t *req, struct loop *loop, const struct delivery_report *delivery)
 {
     unsigned char run[RUN_BYTES];

@@ -1,4 +1,5 @@
-/* GET /watchers: who watches a key or a prefix on this node, by any API, and what each has been sent. */
+/* GET /watchers: lists the clients of any API that watch a key or a prefix on this node, with the
+ * revision that each has been sent. */
 #ifndef TIERKV_API_NATIVE_WATCHERS_H
 #define TIERKV_API_NATIVE_WATCHERS_H
 
@@ -8,9 +9,11 @@ void watchers_report(struct report *report);
 
 struct delivery_report;
 
-/* Takes a host that ends off the lists of all members: a load balancer or a failover has spread its polls. */
+/* Removes a stopping `tierkv sync`, `render` or `exec` from the watcher lists of all members. A
+ * load balancer or a failover may have spread its polls over several members. */
 void watchers_sign_off(h2o_req_t *req, struct loop *loop, const struct delivery_report *delivery);
-/* The part of the other members. It is the report of /watch, and so needs the right of a poll. */
+/* Handles the message that watchers_sign_off() sends to the other members. It is registered on the
+ * route /watch, so it needs the same right as a long poll. */
 void watchers_sign_off_report(struct report *report);
 
 #endif

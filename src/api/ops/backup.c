@@ -1,8 +1,10 @@
-/* See backup.h. Runs on the loop's thread, which never waits: another thread makes the pieces
- * (storage/backups.h), and an eventfd tells when there is one. libh2o has one piece at a time.
+/* Serves GET /backup: streams a backup to the client. Runs on the loop's thread, which never
+ * blocks: another thread produces the backup piece by piece (storage/backups.h), and an eventfd
+ * signals each piece. libh2o is given one piece at a time.
  *
- * Failure before the first piece: an error as JSON. Later the connection breaks, and the client can go
- * on where it was, or learns why not. */
+ * A failure before the first piece is sent as a JSON error. A later failure aborts the response.
+ * The client then asks to resume, and either continues where it stopped or gets the error.
+ */
 #include "api/ops/backup.h"
 
 #include "core/storage/backups.h"
@@ -21,7 +23,7 @@
 
 struct backup_query {
     enum uri_level level;
-    uint64_t id; /* 0: a new backup */
+    uint64_t id; /* The backup to resume; 0: start a new one */
     uint64_t part;
     bool skips_damaged;
 };
@@ -58,17 +60,17 @@ static bool backup_query_read(h2o_req_t *req, struct loop *loop, struct backup_q
     return false;
 }
 
-/* ---- The answer ---- */
+/* ---- The response ---- */
 
-/* Lives in the request's pool. */
+/* The state of one backup download. It is allocated in the request's memory pool. */
 struct download {
     h2o_generator_t generator;
     h2o_req_t *req;
     struct loop *loop;
     struct backup_stream *stream;
-    h2o_socket_t *news; /* Readable: there may be a piece */
+    h2o_socket_t *news; /* The stream's eventfd. It is readable when a piece may be ready */
     bool begun;
-    bool wanted; /* libh2o takes the next piece */
+    bool wanted; /* libh2o is ready for the next piece */
 };
 
 static void download_disposed(void *pointer)
@@ -114,7 +116,8 @@ static void failure_send(const struct download *download, enum backup_piece kind
                   backup_stream_error(download->stream), OUTCOME_NONE);
 }
 
-/* Sends the next piece if there is one. The request may be gone afterwards. */
+/* Sends the next piece of the backup, if one is ready. Sending may free the request and `download`.
+ */
 static void piece_send(struct download *download)
 {
     const void *bytes = NULL;
@@ -194,7 +197,8 @@ static void download_begin(h2o_req_t *req, struct loop *loop, struct backup_stre
     h2o_socket_read_start(download->news, on_news);
 }
 
-/* This node has applied all that the leader had, so its snapshot is as good as the leader's. */
+/* Starts the backup after this node has applied everything that the leader had committed. Its
+ * snapshot is then as current as the leader's would be. */
 static void caught_up(struct runner *runner)
 {
     struct loop *loop = runner->loop;
@@ -225,8 +229,9 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* A follower makes a new backup itself where it would forward another request. A leader first asks
- * a quorum too, since it may have a successor before its lease ends. */
+/* Redirects the client to the leader, or confirms this node's state with a quorum and then calls
+ * caught_up(). A follower that would forward other requests makes a new backup itself. Even the
+ * leader asks a quorum first, because it may have been replaced before its leader lease expires. */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
     struct request *request;
@@ -267,7 +272,8 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
                                                .skips_damaged = query.skips_damaged};
         error = backup_stream_open(options->backups, &request, &stream);
     }
-    /* An interrupted backup goes on where it was begun, whoever leads by then. */
+    /* An interrupted backup resumes on the node that has its snapshot, whichever node leads now. So
+     * turn to the leader only if no stream could be opened here. */
     if (error == BACKUPS_GONE && query.level != URI_LEVEL_STALE &&
         (query.id == 0 ? !is_current : !status.leads)) {
         leader_ask(req, loop, &query);

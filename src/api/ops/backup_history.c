@@ -1,4 +1,5 @@
-/* See backup_history.h. Runs on the loop's thread. The node keeps nothing between two requests. */
+/* Serves GET /backup/history, one piece of the history per request. The client's cursor holds the
+ * position, so the node keeps no state between requests. Runs on the loop's thread. */
 #include "api/ops/backup_history.h"
 
 #include "base/number.h"

@@ -1,6 +1,8 @@
-/* GET /backup/history: this node's history up to a revision, piece by piece.
+/* GET /backup/history: downloads this node's history up to a revision, piece by piece.
  *
- * An answer is a line with the cursor for the next piece, which is empty after the last one. Then comes the piece. */
+ * A response begins with a line that holds the cursor for the next request. The piece's bytes
+ * follow. For the last piece, the line is empty.
+ */
 #ifndef TIERKV_API_OPS_BACKUP_HISTORY_H
 #define TIERKV_API_OPS_BACKUP_HISTORY_H
 

@@ -1,4 +1,5 @@
-/* See console.h. */
+/* Serves the static files of the web console, which are embedded in the program, with their
+ * security headers. */
 #include "api/ops/console.h"
 
 #include "api/console/files.h"
@@ -30,7 +31,8 @@ void console_entry_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     respond_begin(req, loop, 307);
-    header_set(req, "location", "ui/"); /* Relative, since a proxy may add a path */
+    /* The URL is relative, because a proxy may add a path prefix. */
+    header_set(req, "location", "ui/");
     respond_body(req, NULL, 0, true);
 }
 

@@ -4,9 +4,9 @@
 
 #include "front/loop/loop.h"
 
-/* GET / and GET /ui: sends a browser on to the page. */
+/* GET / and GET /ui: redirects a browser to the console at /ui/. */
 void console_entry_endpoint(h2o_req_t *req, struct loop *loop);
-/* GET /ui/PATH */
+/* GET /ui/PATH: sends one file of the console. */
 void console_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 
 #endif

@@ -1,4 +1,5 @@
-/* See cost_query.h. Numbers are plain decimals, so that they need no percent-encoding. */
+/* Parses the query of GET /tiers/cost. Numbers are plain decimals, so that they need no
+ * percent-encoding. */
 #include "api/ops/cost_query.h"
 
 #include <stdio.h>
@@ -10,7 +11,7 @@
 
 struct parameter {
     const char *name;
-    size_t offset; /* In struct cost_query */
+    size_t offset; /* Offset of the parameter's double in struct cost_query */
 };
 
 static const struct parameter parameters[] = {
@@ -52,7 +53,8 @@ static bool number_parse(const char *text, size_t n, double *ret_number)
     return end == copy + n;
 }
 
-/* A name that is too long is cut, and then matches no policy. */
+/* Parses "policy=NAME", and returns false for any other parameter. A name that is too long is
+ * truncated, and then matches no policy. */
 static bool policy_parse(const char *text, size_t n, struct cost_query *query)
 {
     static const char name[] = "policy=";

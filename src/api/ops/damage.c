@@ -1,4 +1,4 @@
-/* See damage.h. */
+/* Reports damaged data and its repair, as JSON for /status and as samples for /metrics. */
 #include "api/ops/damage.h"
 
 #include "base/base64.h"
@@ -14,7 +14,8 @@
 
 #define LOST_KEYS_MAX 100
 
-/* Many parsers refuse a NUL in a string. */
+/* Adds a key to the object as the field NAME, unless the key is empty. A key that is not UTF-8
+ * becomes NAME_base64. So does a key with a NUL, which many JSON parsers refuse in a string. */
 static void key_set(json_t *object, const char *name, const unsigned char *bytes, size_t n)
 {
     char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)], other_name[16];
@@ -44,6 +45,8 @@ static bool may_read(const struct report *report, const unsigned char *key, size
            caller_has(report->loop, report->caller, RIGHT_READ, scope_key(key, key_len));
 }
 
+/* Lists the keys and ranges that damage in the index makes unreadable, as far as the caller may
+ * read them. */
 static json_t *hidden_json(const struct report *report)
 {
     struct tiers_hidden hidden[TIERS_HIDDEN_MAX];
@@ -62,7 +65,8 @@ static json_t *hidden_json(const struct report *report)
     return places;
 }
 
-/* Records of the node's own are named only by their kind, which needs no right. */
+/* Adds "lost_keys", with the lost keys that the caller may read, and "lost_records", with the lost
+ * internal records. An internal record is shown only by its kind, so this needs no right. */
 static void lost_add(json_t *object, const struct report *report, bool has_any)
 {
     struct tiers *tiers = report->loop->server->options.tiers;

@@ -1,4 +1,5 @@
-/* See defragment.h. Runs on the loop's thread. */
+/* Serves POST /defragment, which returns unused disk space to the file system. Runs on the loop's
+ * thread. */
 #include "api/ops/defragment.h"
 
 #include "base/clock.h"
@@ -11,7 +12,7 @@
 #include <jansson.h>
 
 struct defragment {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field */
     struct disk_usage before;
     uint64_t began_ms;
 };

@@ -6,8 +6,8 @@
 #include "front/http/write.h"
 
 void defragment_endpoint(const struct write_request *write);
-/* With node=ID: that member begins the work, and answers at once with a ticket. With the ticket, it tells whether
- * the work is done. */
+/* Serves POST /defragment?node=ID. That member starts to defragment, and responds at once with a
+ * ticket number. A later request with &ticket=N tells whether the work is done. */
 void defragment_report(struct report *report);
 
 #endif

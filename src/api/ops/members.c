@@ -1,4 +1,5 @@
-/* See members.h. Runs on the loop's thread; the replica answers later. */
+/* Serves the endpoints that list and change the cluster's members. A change is submitted to the
+ * replica, and the response is sent when its result arrives. Runs on the loop's thread. */
 #include "api/ops/members.h"
 
 #include "front/http/body.h"
@@ -18,8 +19,9 @@
 
 /* ---- Changes of the membership ---- */
 
-/* After REPLICA_UNKNOWN, REPLICA_UNREACHABLE or REPLICA_NOT_LEADER the change may still happen. After any other
- * error nothing was changed. */
+/* Sends the response to a membership change that has failed. After REPLICA_UNKNOWN,
+ * REPLICA_UNREACHABLE or REPLICA_NOT_LEADER the change may still happen. After any other error
+ * nothing was changed. */
 static void failure_answer(struct request *request, const struct replica_operation *operation)
 {
     struct loop *loop = request->loop;
@@ -37,8 +39,8 @@ static void failure_answer(struct request *request, const struct replica_operati
         respond_unavailable(request_take(request), loop, "unavailable", reason, OUTCOME_UNKNOWN);
         break;
     case REPLICA_NOT_LEADER:
-        /* If a transfer had begun, another leader would mean success. So it did not begin, and the
-         * client can simply go to the leader. */
+        /* A leadership transfer that had begun would report a new leader as success. So this
+         * transfer has not begun, and the client can safely repeat it at the leader. */
         if (operation->type == REPLICA_TRANSFER) {
             respond_redirect(request_take(request), loop);
         } else {
@@ -102,7 +104,8 @@ static bool leads_elsewhere(struct loop *loop)
     return loop->view.role != REPLICA_LEADER && loop->view.leader_len > 0;
 }
 
-/* Submits a copy of the change and waits for the replica. */
+/* Submits a copy of the change to the replica, or redirects the client to the leader. change_done()
+ * sends the result later. */
 static void change_submit(h2o_req_t *req, struct loop *loop, enum replica_operation_type type,
                           struct replica_change *change)
 {
@@ -150,7 +153,8 @@ static bool body_fits(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-/* Reads the body. Returns false if the request was refused and answered. */
+/* Parses a body in the format of POST /join. If it is invalid, sends an error response and returns
+ * false. */
 static bool join_read(h2o_req_t *req, struct loop *loop, struct replica_join *ret_join)
 {
     struct body_error error;
@@ -212,13 +216,14 @@ void transfer_endpoint(const struct write_request *write)
     }
 }
 
-/* The path goes on with the member's name. */
+/* Submits a change of this type for the member that the path names: /members/NAME or
+ * /members/NAME/ACTION. */
 static void member_change(const struct write_request *write, enum replica_operation_type type)
 {
     struct replica_change change = {.force = write->query.force};
     const char *name = write->rest.base, *slash = memchr(name, '/', write->rest.len);
     const size_t name_len = slash != NULL ? (size_t)(slash - name) : write->rest.len;
-    /* Decoding never makes a text longer. */
+    /* Percent-decoding never makes the name longer, so it is enough that the encoded name fits. */
     const long n = name_len < sizeof(change.name) ? uri_decode(name, name_len, change.name) : -1;
 
     if (n < 1 || memchr(change.name, '\0', (size_t)n) != NULL) {
@@ -250,7 +255,7 @@ void member_demote_endpoint(const struct write_request *write)
     member_change(write, REPLICA_DEMOTE);
 }
 
-/* ---- The members ---- */
+/* ---- Listing the members ---- */
 
 static const char *role_of(const struct replica_member *member)
 {
@@ -264,7 +269,8 @@ static const char *role_of(const struct replica_member *member)
     }
 }
 
-/* Only the leader knows how far a member is behind, and when it last heard from it. */
+/* Adds the member's replication lag and time of last contact to `object`, and returns `object`.
+ * Only the leader knows them, so other nodes add nothing. */
 static json_t *progress_json(const struct replica_member *member,
                              const struct replica_status *status, json_t *object)
 {

@@ -6,7 +6,7 @@
 #include "front/http/write.h"
 
 void join_endpoint(const struct write_request *write);
-/* As /join, but a new member gets no vote. */
+/* POST /observers: like /join, but the new member gets no vote. */
 void observers_endpoint(const struct write_request *write);
 void leave_endpoint(const struct write_request *write);
 void member_remove_endpoint(const struct write_request *write);

@@ -1,4 +1,4 @@
-/* See openapi.h. */
+/* Serves GET /openapi.json, the description of the API that the build embeds in the program. */
 #include "api/ops/openapi.h"
 
 #include "front/http/respond.h"

@@ -1,4 +1,5 @@
-/* See probes.h. */
+/* Serves the health probes /livez, /readyz and /leader. An "obstacle" is one reason why a node is
+ * not ready. */
 #include "api/ops/probes.h"
 
 #include "base/text.h"
@@ -43,8 +44,8 @@ static h2o_iovec_t query_of(const h2o_req_t *req)
 /* The query of /livez and /readyz. */
 struct probe {
     bool is_verbose;
-    bool has_unknown;  /* A parameter, or a reason */
-    unsigned excluded; /* Obstacles, as bits */
+    bool has_unknown;  /* The query has an unknown parameter, or excludes an unknown reason */
+    unsigned excluded; /* The obstacles to ignore, one bit for each enum replica_obstacle */
 };
 
 /* Reads "exclude=NAME" and returns that obstacle. Returns REPLICA_OBSTACLES_N if there is no such
@@ -66,7 +67,8 @@ static enum replica_obstacle obstacle_excluded(const char *parameter, size_t n)
     return obstacle;
 }
 
-/* As in Kubernetes and etcd, the value of `verbose` does not matter. */
+/* Parses the query of a probe. As in Kubernetes and etcd, the value of `verbose` does not matter.
+ */
 static struct probe probe_parse(h2o_iovec_t query)
 {
     struct probe probe = {0};
@@ -116,8 +118,8 @@ static void checks_list(const struct replica_status *status, unsigned excluded, 
     }
 }
 
-/* Returns the status of /readyz. Unless that is 200, `ret_verdict` says why. A verbose query also adds the whole
- * body to `list`. */
+/* Returns the HTTP status of /readyz. Unless it is 200, `ret_verdict` says why. For a verbose
+ * query, the response body with all checks is also written to `list`. */
 static int readiness(struct http_server *server, h2o_iovec_t query, char ret_verdict[VERDICT_BYTES],
                      struct text *list)
 {

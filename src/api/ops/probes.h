@@ -13,11 +13,13 @@ void readyz_endpoint(h2o_req_t *req, struct loop *loop);
  * no difference: the leader still answers reads, and no other node would accept writes. */
 void leader_endpoint(h2o_req_t *req, struct loop *loop);
 
-/* For status_open_page. They add the text to the empty `body`, and return the status. Any thread. */
+/* The probes as plain text, for status_open_page(). Both functions write the response into the
+ * empty `body`, and return the HTTP status. Any thread. */
 int livez_page(const char *query, struct text *body);
 int readyz_page(struct http_server *server, const char *query, struct text *body);
 
-/* The most serious one that is not among the bits of `excluded`. REPLICA_OBSTACLES_N: there is none. */
+/* Returns the most serious reason why the node is not ready, or REPLICA_OBSTACLES_N if there is
+ * none. Reasons whose bit is set in `excluded` are ignored. */
 enum replica_obstacle probes_obstacle_first(const struct replica_status *status, unsigned excluded);
 
 #endif

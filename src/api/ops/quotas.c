@@ -1,4 +1,4 @@
-/* See quotas.h. */
+/* Reports the usage and limits of quota rules, as JSON for /status and as samples for /metrics. */
 #include "api/ops/quotas.h"
 
 #include "base/clock.h"
@@ -11,7 +11,7 @@
 #define LABEL_BYTES (2 * RULE_NAME_BYTES_MAX + 1)
 #define RECENT_MS   60000
 
-/* NULL: there is none. */
+/* Returns the limit as a JSON number, or NULL if it is 0, which means no limit. */
 static json_t *limit_json(uint64_t limit)
 {
     return limit != 0 ? json_integer((json_int_t)limit) : NULL;
@@ -74,7 +74,8 @@ static const struct {
     {"tierkv_quota_refused_total", ",limit=\"rate\"", "counter", REFUSED_HELP},
 };
 
-/* Negative: the rule has no such sample. */
+/* Returns the value of one metric for a quota. Returns -1 if the rule has no such limit, or its
+ * usage is not counted. */
 static double sample_value(const struct replica_quota *quota, enum sample sample)
 {
     const struct rule *rule = quota->rule;
@@ -89,7 +90,8 @@ static double sample_value(const struct replica_quota *quota, enum sample sample
     return limits[at] == 0 ? -1 : (double)(sample < REFUSED_BYTES ? limits[at] : refused[at]);
 }
 
-/* A name has no control characters. */
+/* Escapes a rule's name for a Prometheus label, and returns `ret_label`. Only quotes and
+ * backslashes need escaping, because names have no control characters. */
 static const char *label_of(const char *name, char ret_label[static LABEL_BYTES])
 {
     size_t n = 0;

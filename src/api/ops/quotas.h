@@ -1,4 +1,4 @@
-/* What the keys of the rules about room take, for /status and /metrics. Any thread. */
+/* Reports the usage and limits of quota rules in /status and /metrics. Any thread. */
 #ifndef TIERKV_API_OPS_QUOTAS_H
 #define TIERKV_API_OPS_QUOTAS_H
 
@@ -8,9 +8,11 @@
 
 struct replica;
 
-/* A list without the rules whose keys are still being counted. NULL: out of memory. */
+/* Returns a JSON array with the usage of each quota, or NULL if out of memory. Rules whose keys are
+ * still being counted are omitted. */
 json_t *quotas_json(struct replica *replica);
-/* The samples name rules, but not their prefixes. */
+/* Appends the quota metrics to `text`. Their labels show the rules' names, but not their key
+ * prefixes. */
 void quotas_render(struct text *text, struct replica *replica);
 
 #endif

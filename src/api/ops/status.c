@@ -1,4 +1,4 @@
-/* See status.h. */
+/* Serves /status as JSON, and /metrics in Prometheus's text format. */
 #include "api/ops/status.h"
 
 #include "api/ops/damage.h"
@@ -64,14 +64,15 @@ static void readiness_add(json_t *object, const struct replica_status *status)
     if (obstacle != REPLICA_OBSTACLES_N) {
         char cause[REPLICA_REFUSAL_BYTES];
         snprintf(cause, sizeof(cause), "%s", replica_obstacle_cause(status, obstacle));
-        utf8_repair(cause, strlen(cause)); /* It may name a path */
+        /* The message may contain a file path that is not UTF-8. */
+        utf8_repair(cause, strlen(cause));
         json_object_set_new(
             object, "not_ready",
             json_pack("{ss ss}", "reason", replica_obstacle_name(obstacle), "message", cause));
     }
 }
 
-/* NULL: the space is not known. */
+/* Returns the disk's size and free space as JSON, or NULL if they are unknown. */
 static json_t *disk_json(enum metrics_disk disk)
 {
     const struct metrics_disk_space space = metrics_disk_space(disk);
@@ -95,7 +96,7 @@ static void agreement_add(json_t *object, const struct replica_status *status)
     }
 }
 
-/* NULL: this node keeps none. */
+/* Returns the object "history" of /status, or NULL if this node keeps no history. */
 static json_t *history_json(const struct replica_status *status)
 {
     return status->history_oldest == 0 && !status->history_copying
@@ -321,7 +322,8 @@ static void render_identity(struct text *text, const char *member,
     metrics_render_one(text, name, "gauge", "Name of this node, and its cluster", 1);
 }
 
-/* Omits the leader itself, and members that are still joining. */
+/* Writes one member's sample of the gauge `family`. Writes nothing for the leader itself, and for
+ * members that are still joining. */
 static void render_peer(struct text *text, const struct replica_status *status,
                         const struct replica_member *member, const char *family, const char *help,
                         uint64_t value)
@@ -378,8 +380,8 @@ static void render_hosts(struct text *text, struct audience *audience)
     }
 }
 
-/* Anybody may read this on metrics_listen: no sample may name a key, a service or a user. The names of rules
- * are shown. */
+/* Writes all metrics. Anybody may read them on the port metrics_listen, so no sample may name a
+ * key, a service or a user. The names of rules are shown. */
 static void render_all(struct text *text, struct http_server *server)
 {
     struct replica_status status;
@@ -412,7 +414,7 @@ void status_report(struct report *report)
     static const struct parameter_list parameters = {"metrics and node", known, 1};
     bool wants_metrics = false;
 
-    /* Any other query is ignored. */
+    /* Parse the query only if it begins with "metrics". Any other query is ignored. */
     if (h2o_strstr(report->query.base, report->query.len, H2O_STRLIT("metrics")) == 0 &&
         !report_query_read(report, &parameters, &wants_metrics, sizeof(wants_metrics), NULL)) {
         return;

@@ -1,5 +1,9 @@
-/* See tiers.h. Each endpoint asks the engine, which answers from memory, and turns the result into
- * JSON. If memory is short, a field is missing, or the answer is 503. */
+/* Serves /tiers, /tiers/curve and /tiers/cost. Each endpoint gets its numbers from the storage
+ * engine, without disk I/O, and encodes them as JSON. If an allocation fails, a field is missing,
+ * or the response is 503.
+ *
+ * A "split" is one way to divide the data among memory, SSD and hard disk.
+ */
 #include "api/ops/tiers.h"
 
 #include "api/ops/cost_query.h"
@@ -13,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Significant digits of a share or a price. */
+/* Significant digits of the floating-point numbers in a response, such as ratios and prices. */
 #define DIGITS_SENT 6
 
 #define MIB (1u << 20)
@@ -171,7 +175,9 @@ static json_t *keep_warm_json(const struct tiers_stats *stats)
     return object;
 }
 
-/* The advice leaves half of the tier to the values, so that the index can grow by half. */
+/* Returns the warning that the index fills most of the warm tier. It advises twice the index's
+ * size: that leaves half of the tier to the values, and lets the index grow by half before the next
+ * warning. */
 static json_t *index_warning_json(const struct tiers_stats *stats)
 {
     return json_sprintf(
@@ -190,7 +196,8 @@ static json_t *fit_tier_json(const struct tiers_fit_tier *tier)
     return object;
 }
 
-/* Has a field for each of the two fast tiers that has room for all data. */
+/* Returns the object "fits". It has the field "hot" if all data fits in memory, and "warm" if all
+ * data fits on the SSD. */
 static json_t *fits_json(struct tiers *tiers)
 {
     json_t *object = json_object();
@@ -251,7 +258,7 @@ void tiers_curve_report(struct report *report)
     json_t *object = json_object(), *points = json_array();
 
     tiers_curve(report->loop->server->options.tiers, &curve);
-    /* Without curves there are neither policies nor points. */
+    /* If the engine predicts no hit rates, n_policies is 0, and the list of points stays empty. */
     for (size_t i = 0; curve.n_policies > 0 && i < TIERS_CURVE_POINTS; i++) {
         json_array_append_new(points, point_json(&curve, i));
     }
@@ -283,7 +290,7 @@ static json_t *split_json(const struct tiers_cost_input *input,
 
     json_object_set_new(object, "meets_target", json_boolean(split->feasible));
     json_object_set_new(object, "hot_bytes", json_integer((uint64_t)split->hot_bytes));
-    /* The same bytes as in the setting: values and index. */
+    /* Include the index, because the setting warm-bytes covers both values and index. */
     json_object_set_new(object, "warm_bytes",
                         json_integer((uint64_t)(split->warm_bytes + input->index_bytes)));
     json_object_set_new(object, "cold_bytes", json_integer((uint64_t)split->cold_bytes));
@@ -317,7 +324,8 @@ static json_t *cost_json(const struct tiers_cost_input *input, const struct tier
     return object;
 }
 
-/* Adds the split that the query asks for, if any. False: its policy is unknown. */
+/* Adds the field "asked": the prediction for the tier sizes and the policy in the query, if it
+ * names any. Returns false if the policy is unknown. */
 static bool asked_add(json_t *object, struct tiers *tiers, const struct cost_query *asked,
                       const struct tiers_cost_measured *now)
 {

@@ -1,8 +1,8 @@
 /* Three endpoints about the tiers:
  *
- *   GET /tiers        where the data lies, and why
- *   GET /tiers/curve  hit rate by memory size, for each policy
- *   GET /tiers/cost   the cheapest split that meets a latency
+ *   GET /tiers        how much data each tier holds, and why
+ *   GET /tiers/curve  the predicted hit rate by memory size, for each eviction policy
+ *   GET /tiers/cost   the cheapest tier sizes that meet a latency target
  */
 #ifndef TIERKV_API_OPS_TIERS_H
 #define TIERKV_API_OPS_TIERS_H

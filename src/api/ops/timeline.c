@@ -1,11 +1,12 @@
-/* See timeline.h. */
+/* Serves /status/series and /status/events: this node's recent load figures and events, as JSON. */
 #include "api/ops/timeline.h"
 
 #include "core/monitor/monitor.h"
 #include "core/monitor/series.h"
 #include "runtime/events.h"
 
-/* Members that were removed since have no name, and are left out. */
+/* Returns each peer's replication lag at this step of the time series, by name. Members that have
+ * been removed since are omitted, because their names are no longer known. */
 static json_t *lag_json(const struct series_step *step, const struct replica_status *status)
 {
     json_t *object = json_object();

@@ -1,4 +1,5 @@
-/* See top.h. */
+/* Serves GET /tiers/top: lists the most read keys or prefixes, with their reads per second by tier.
+ */
 #include "api/ops/top.h"
 
 #include "base/base64.h"
@@ -12,7 +13,8 @@
 
 #define ROWS_MAX 50
 
-/* The figures of a prefix tell of all its keys, so the caller needs the right on all of them. */
+/* Whether the caller may see this row. The numbers of a prefix reveal something about all its keys,
+ * so the caller needs the right `read` on all of them. */
 static bool is_readable(struct loop *loop, const struct caller *caller, const struct top_row *row)
 {
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
