@@ -82,8 +82,11 @@ static void renewal_begin(struct renewals *renewals, int64_t id)
 {
     struct renewal *renewal = calloc(1, sizeof(*renewal));
     int status = REPLICA_NO_MEMORY;
-    struct request *request =
-        renewal != NULL ? request_new_call(renewals->loop, renewal_refused, &status) : NULL;
+    struct request *request = NULL;
+
+    if (renewal != NULL) {
+        request = request_new_call(renewals->loop, renewal_refused, &status);
+    }
 
     if (request == NULL) {
         free(renewal);

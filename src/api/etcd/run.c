@@ -86,14 +86,20 @@ static void answer_send(struct run *run, size_t head_bytes)
     struct text *out = run->out;
     const bool is_large =
         call->page.blob == NULL && !run->method->json_repeats && out->n >= BUFFERS_LARGE_BYTES;
-    struct blob *blob = is_large ? kv_call_blob(call, out) : call->page.blob;
+    struct blob *blob = call->page.blob;
+
+    if (is_large) {
+        blob = kv_call_blob(call, out);
+    }
     h2o_req_t *req = request_take(run->runner.request);
 
     if (is_large ? blob == NULL : out->failed) {
         run_answer_refusal(req, loop, ETCD_TIMEOUT, run->method->json_repeats);
         return;
     }
-    blob = blob != NULL && !is_large ? blob_retain(blob) : blob;
+    if (blob != NULL && !is_large) {
+        blob = blob_retain(blob);
+    }
     kv_call_answered(call);
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,

@@ -81,8 +81,11 @@ struct page_text *watch_events_text(const struct watch_filter *filter, struct wa
     const size_t bytes = page_text_bytes(page, filter->prev_kv ? previous : NULL);
     const bool is_cut = filter->form->cuts && bytes <= CUT_BYTES_MAX &&
                         page->events[0].revision < page->events[page->n - 1].revision;
-    struct page_cut *cuts = is_cut ? malloc(page->n * sizeof(*cuts)) : NULL;
+    struct page_cut *cuts = NULL;
     size_t n_cuts = 0;
+    if (is_cut) {
+        cuts = malloc(page->n * sizeof(*cuts));
+    }
     (void)text_room(&text, bytes);
     if (cuts != NULL) {
         n_cuts = events_write_cut(filter, page, previous, cuts, &text);

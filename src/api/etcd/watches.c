@@ -131,9 +131,10 @@ static enum verdict previous_check(struct watch *watch, const struct range_keys 
 {
     const struct watches *watches = watch->watches;
 
-    return watch->filter.prev_kv
-               ? caller_check(watches->loop, watches->caller, RIGHT_READ, subscriber_scope(keys))
-               : VERDICT_ALLOWED;
+    if (!watch->filter.prev_kv) {
+        return VERDICT_ALLOWED;
+    }
+    return caller_check(watches->loop, watches->caller, RIGHT_READ, subscriber_scope(keys));
 }
 
 /* Checks again that the caller has the rights for an open watch. Returns 0, SUBSCRIBER_UNKNOWN or
@@ -159,7 +160,9 @@ static const char *watch_refusal(struct watch *watch, const struct range_keys *k
     enum verdict verdict =
         caller_check(watches->loop, watches->caller, RIGHT_WATCH, subscriber_scope(keys));
 
-    verdict = verdict == VERDICT_ALLOWED ? previous_check(watch, keys) : verdict;
+    if (verdict == VERDICT_ALLOWED) {
+        verdict = previous_check(watch, keys);
+    }
     return verdict == VERDICT_ALLOWED   ? NULL
            : verdict == VERDICT_UNKNOWN ? REASON_NO_IDENTITY
                                         : REASON_DENIED;
@@ -491,12 +494,15 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
 {
     struct watch *watch = (struct watch *)subscriber;
     struct watches *watches = watch->watches;
-    const int refusal = watch->filter.prev_kv ? watch_check(watch) : 0;
+    struct page_text *text;
 
-    if (refusal != 0) {
-        subscriber_refuse(subscriber, page);
-        failed(subscriber, refusal, 0);
-        return;
+    if (watch->filter.prev_kv) {
+        const int refusal = watch_check(watch);
+        if (refusal != 0) {
+            subscriber_refuse(subscriber, page);
+            failed(subscriber, refusal, 0);
+            return;
+        }
     }
     released_end(watch);
     turn_ask(watch);
@@ -505,9 +511,11 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
         watch->has_page = true;
         return;
     }
-    struct page_text *text = watch->fragment && page_text_bytes(page, previous) > FRAGMENT_BYTES_MAX
-                                 ? fragments_make(watch, page, previous)
-                                 : watch_events_text(&watch->filter, page, previous);
+    if (watch->fragment && page_text_bytes(page, previous) > FRAGMENT_BYTES_MAX) {
+        text = fragments_make(watch, page, previous);
+    } else {
+        text = watch_events_text(&watch->filter, page, previous);
+    }
     if (text == NULL) {
         watches->form->fail(watches, ETCD_BUSY);
         return;
@@ -599,10 +607,12 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     if (!subscriber_add(&watch->subscriber, watches->loop, &type, &keys, after)) {
         return false;
     }
-    while (watch->id == 0 && watch_find(watches, watches->next_id) != NULL) {
-        watches->next_id++;
+    if (watch->id == 0) {
+        while (watch_find(watches, watches->next_id) != NULL) {
+            watches->next_id++;
+        }
+        watch->id = watches->next_id++;
     }
-    watch->id = watch->id == 0 ? watches->next_id++ : watch->id;
     watch->subscribed = true;
     subscriber_list(&watch->subscriber, watches->client, AUDIENCE_ETCD, false, NULL);
     watch->revision = watch_revision(watch);
@@ -630,8 +640,33 @@ static const char *refusal_find(struct watch *watch, const struct etcd_watch_cre
     if (watch->id != 0 && watch_find(watches, watch->id) != NULL) {
         return "mvcc: duplicate watch ID provided on the WatchStream";
     }
-    return waiting_has_room(watches->loop) ? watch_refusal(watch, &keys)
-                                           : etcd_error_text(ETCD_BUSY);
+    if (!waiting_has_room(watches->loop)) {
+        return etcd_error_text(ETCD_BUSY);
+    }
+    return watch_refusal(watch, &keys);
+}
+
+/* Starts a new watch, or queues the response that refuses it. Returns false if memory has run out
+ * or too many refusals are waiting; the caller then still owns the watch. */
+static bool begin_or_refuse(struct watch *watch, const struct etcd_watch_create *create,
+                            struct arena *arena)
+{
+    static const struct kv_bytes lowest = {"", 1};
+    struct watches *watches = watch->watches;
+    struct kv_span span;
+
+    if (watches->n_refused >= REFUSED_MAX) {
+        return false;
+    }
+    if (!span_make(arena, create->key.n > 0 ? create->key : lowest, create->range_end, &span)) {
+        return false;
+    }
+    const char *refusal = refusal_find(watch, create, &span);
+    if (refusal != NULL) {
+        watch_refuse(watches, watch, refusal);
+        return true;
+    }
+    return watch_begin(watches, watch, &span);
 }
 
 static void watches_create(struct watches *watches, const struct etcd_watch_create *create)
@@ -645,20 +680,13 @@ static void watches_create(struct watches *watches, const struct etcd_watch_crea
         watches->form->fail(watches, ETCD_IMPORTING);
         return;
     }
-    static const struct kv_bytes lowest = {"", 1};
-    struct arena arena = {0};
     struct watch *watch = watch_new(watches, create);
-    struct kv_span span;
-    bool done =
-        watch != NULL && watches->n_refused < REFUSED_MAX &&
-        span_make(&arena, create->key.n > 0 ? create->key : lowest, create->range_end, &span);
-    const char *refusal = done ? refusal_find(watch, create, &span) : NULL;
-
-    if (refusal != NULL) {
-        watch_refuse(watches, watch, refusal);
-    } else {
-        done = done && watch_begin(watches, watch, &span);
+    if (watch == NULL) {
+        watches->form->fail(watches, ETCD_BUSY);
+        return;
     }
+    struct arena arena = {0};
+    const bool done = begin_or_refuse(watch, create, &arena);
     arena_clear(&arena);
     if (done) {
         watches_go_on(watches);

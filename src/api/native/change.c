@@ -296,9 +296,10 @@ static enum kv_step present_read(struct kv_call *call)
 
     kv_attempt(call, NULL);
     call->fetch = (struct fetch){.avoids_value = true};
-    return span_make(&call->arena, put->op.key, (struct kv_bytes){0}, &call->fetch.span)
-               ? fetch_key(call, present_found)
-               : kv_fail_memory(call);
+    if (!span_make(&call->arena, put->op.key, (struct kv_bytes){0}, &call->fetch.span)) {
+        return kv_fail_memory(call);
+    }
+    return fetch_key(call, present_found);
 }
 
 static enum kv_step present_begin(struct kv_call *call)

@@ -36,9 +36,13 @@ static bool bytes_read(struct step *step, const char *text, struct kv_bytes *ret
     const size_t n = strlen(text);
     char *bytes = arena_take(&step->arena, n + 1);
     ret_bytes->at = bytes;
-    return bytes == NULL ? out_of_memory(step)
-                         : base64_decode(text, n, bytes, &ret_bytes->n) ||
-                               refuse(step, "key_base64 and value_base64 must be base64");
+    if (bytes == NULL) {
+        return out_of_memory(step);
+    }
+    if (!base64_decode(text, n, bytes, &ret_bytes->n)) {
+        return refuse(step, "key_base64 and value_base64 must be base64");
+    }
+    return true;
 }
 
 static bool lease_read(const char *text, uint64_t *ret_lease)
@@ -71,8 +75,10 @@ static bool key_read(struct step *step, json_t *object, size_t value_bytes_max,
         return refuse(step, "a key has 1 to 2048 bytes");
     }
     if (value == NULL) {
-        return json_object_size(object) == 1 ||
-               refuse(step, "a put needs value_base64, and a delete has only key_base64");
+        if (json_object_size(object) != 1) {
+            return refuse(step, "a put needs value_base64, and a delete has only key_base64");
+        }
+        return true;
     }
     if (version < 1 || created < 1 || created > revision ||
         (uint64_t)revision > COMMAND_IMPORT_REVISION_MAX || !lease_read(lease, &ret_key->lease)) {
@@ -82,9 +88,11 @@ static bool key_read(struct step *step, json_t *object, size_t value_bytes_max,
     if (!bytes_read(step, value, &ret_key->value)) {
         return false;
     }
-    return ret_key->value.n <= value_bytes_max ||
-           body_refuse(&step->error, 413, "too_large",
-                       "a value has at most %zu bytes (max_value_bytes)", value_bytes_max);
+    if (ret_key->value.n > value_bytes_max) {
+        return body_refuse(&step->error, 413, "too_large",
+                           "a value has at most %zu bytes (max_value_bytes)", value_bytes_max);
+    }
+    return true;
 }
 
 /* Returns the import step with this name, or 0 if there is none. */
@@ -159,8 +167,10 @@ static bool members_read(struct step *step, json_t *root, json_t **keys)
                                                                                   : (uint64_t)other,
                                       .number = (uint64_t)number,
                                       .revision = (uint64_t)revision};
-    return source == NULL || source_is_valid(source) ||
-           refuse(step, "a source has 1 to 128 characters of ASCII");
+    if (source != NULL && !source_is_valid(source)) {
+        return refuse(step, "a source has 1 to 128 characters of ASCII");
+    }
+    return true;
 }
 
 /* Parses the whole body into step->import, which borrows from `root`. Returns false with
@@ -169,6 +179,9 @@ static bool step_read(struct step *step, json_t *root, size_t value_bytes_max)
 {
     json_t *keys = NULL;
 
+    if (!json_is_object(root)) {
+        return refuse(step, "the body must be a JSON object");
+    }
     if (!members_read(step, root, &keys)) {
         return false;
     }
@@ -181,11 +194,12 @@ static bool step_read(struct step *step, json_t *root, size_t value_bytes_max)
     if (step->import.keys == NULL) {
         return out_of_memory(step);
     }
-    bool is_good = true;
-    for (size_t i = 0; i < n && is_good; i++) {
-        is_good = key_read(step, json_array_get(keys, i), value_bytes_max, &step->import.keys[i]);
+    for (size_t i = 0; i < n; i++) {
+        if (!key_read(step, json_array_get(keys, i), value_bytes_max, &step->import.keys[i])) {
+            return false;
+        }
     }
-    return is_good;
+    return true;
 }
 
 static void refusal_answer(h2o_req_t *req, struct loop *loop, uint64_t refusal)
@@ -220,12 +234,12 @@ void import_endpoint(const struct write_request *write)
 {
     const h2o_iovec_t body = write->req->entity;
     struct step step = {0};
-    json_t *root = body.len > 0 && json_tree_fits(body.base, body.len)
-                       ? json_loadb(body.base, body.len, JSON_REJECT_DUPLICATES, NULL)
-                       : NULL;
+    json_t *root = NULL;
 
-    if (json_is_object(root) ? step_read(&step, root, write->loop->server->options.max_value_bytes)
-                             : refuse(&step, "the body must be a JSON object")) {
+    if (body.len > 0 && json_tree_fits(body.base, body.len)) {
+        root = json_loadb(body.base, body.len, JSON_REJECT_DUPLICATES, NULL);
+    }
+    if (step_read(&step, root, write->loop->server->options.max_value_bytes)) {
         struct runner *runner =
             native_call_new(write->req, write->loop, NULL, sizeof(*runner), done);
         if (runner != NULL) {

@@ -232,9 +232,10 @@ static struct runner *runner_for(h2o_req_t *req, struct loop *loop, h2o_iovec_t 
         id_refuse(req, loop);
         return NULL;
     }
-    return write_is_taken_here(req, loop)
-               ? native_call_new(req, loop, NULL, sizeof(struct runner), answer)
-               : NULL;
+    if (!write_is_taken_here(req, loop)) {
+        return NULL;
+    }
+    return native_call_new(req, loop, NULL, sizeof(struct runner), answer);
 }
 
 void lease_renew_endpoint(const struct write_request *write)

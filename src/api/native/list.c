@@ -154,6 +154,16 @@ static void value_details_write(struct text *text, const struct kv_row *row, boo
     member_write(text, row, is_first, true, true);
 }
 
+typedef void row_encoder(struct text *text, const struct kv_row *row, bool is_first);
+
+static row_encoder *encoder_of(const struct list_cursor *cursor)
+{
+    if (cursor->details) {
+        return cursor->values ? value_details_write : key_details_write;
+    }
+    return cursor->values ? value_write : key_write;
+}
+
 static void list_answer(struct runner *runner)
 {
     struct list_cursor *cursor = &((struct list *)runner)->cursor;
@@ -225,25 +235,22 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
     /* With details, do not count the list as an access: that would change the tiers and read counts
      * that it reports. */
     list->runner.call.peeks |= cursor->details;
-    kv_range(
-        &list->runner.call,
-        &(struct kv_range){.key = {from, cursor->prefix_len},
-                           .is_prefix = true,
-                           .limit = (int64_t)cursor->limit,
-                           .revision =
-                               cursor->revision < INT64_MAX ? (int64_t)cursor->revision : INT64_MAX,
-                           .keys_only = !cursor->values},
-        &(struct kv_list){.encode = cursor->details
-                                        ? (cursor->values ? value_details_write : key_details_write)
-                                        : (cursor->values ? value_write : key_write),
-                          .details = cursor->details,
-                          .from = {from, cursor->from_len},
-                          .separator = {cursor->delimiter, cursor->delimiter_len},
-                          .folds_last = true,
-                          .bytes_enough = BYTES_MAX,
-                          .bytes_max = SIZE_MAX,
-                          .skips_hidden = true,
-                          .relists = true});
+    kv_range(&list->runner.call,
+             &(struct kv_range){.key = {from, cursor->prefix_len},
+                                .is_prefix = true,
+                                .limit = (int64_t)cursor->limit,
+                                .revision = cursor->revision < INT64_MAX ? (int64_t)cursor->revision
+                                                                         : INT64_MAX,
+                                .keys_only = !cursor->values},
+             &(struct kv_list){.encode = encoder_of(cursor),
+                               .details = cursor->details,
+                               .from = {from, cursor->from_len},
+                               .separator = {cursor->delimiter, cursor->delimiter_len},
+                               .folds_last = true,
+                               .bytes_enough = BYTES_MAX,
+                               .bytes_max = SIZE_MAX,
+                               .skips_hidden = true,
+                               .relists = true});
     runner_run(&list->runner);
 }
 

@@ -71,9 +71,10 @@ static const char *question_make(h2o_req_t *req, const struct list_query *query,
     if (query->limit > LIST_SCAN_LIMIT_MAX) {
         return "with contains, limit must be a number from 1 to 1000";
     }
-    return list_query_scan(query, h2o_mem_alloc_pool(&req->pool, query->next.n + 1), scan)
-               ? NULL
-               : LIST_NEXT_WRONG;
+    if (!list_query_scan(query, h2o_mem_alloc_pool(&req->pool, query->next.n + 1), scan)) {
+        return LIST_NEXT_WRONG;
+    }
+    return NULL;
 }
 
 void list_search(h2o_req_t *req, struct loop *loop, const struct list_query *query)

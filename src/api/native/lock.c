@@ -38,14 +38,16 @@ static void locked_answer(h2o_req_t *req, struct loop *loop, const struct tiers_
 {
     static const char message[] = "another lease holds the lock";
     json_t *value = NULL, *answer;
-    char *text;
+    char *text = NULL;
 
     if (record != NULL) {
         value = json_stringn(tiers_record_value(record), record->value_len);
     }
     answer = json_pack("{s:{s:s, s:s, s:s}, s:o*}", "error", "code", "locked", "message", message,
                        "outcome", "not applied", "value", value);
-    text = answer != NULL ? json_dumps(answer, JSON_COMPACT) : NULL;
+    if (answer != NULL) {
+        text = json_dumps(answer, JSON_COMPACT);
+    }
     json_decref(answer);
     if (text == NULL) {
         respond_error(req, loop, 409, "locked", message, OUTCOME_NOT_APPLIED);

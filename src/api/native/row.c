@@ -9,7 +9,10 @@ const char *const row_tier_names[] = {"hot", "warm", "cold"};
 
 static char *number_write(char *out, const char *before, uint64_t number)
 {
-    return number == 0 ? out : json_number_write(stpcpy(out, before), number);
+    if (number == 0) {
+        return out;
+    }
+    return json_number_write(stpcpy(out, before), number);
 }
 
 /* Writes the row's metadata fields. Lease ids are written as strings, because JavaScript would

@@ -136,15 +136,24 @@ static void run_new(const struct write_request *write, enum mode mode)
                                                 .encoded_bytes = encoded_bytes}};
     struct body_error error = {0};
     struct run *run = native_call_new(req, loop, NULL, sizeof(*run), done);
-    bool has_token;
+    bool has_token = false;
 
     if (run == NULL) {
         return;
     }
     struct kv_call *call = &run->runner.call;
-    struct kv_branch *branch = (mode == MODE_ROWS ? txn_body_read_rows : txn_body_read)(
-        &call->arena, req->entity.base, req->entity.len, call->value_bytes_max, &error);
-    if (branch != NULL && !(options.is_direct = is_direct(branch, &has_token)) && has_token) {
+    struct kv_branch *branch;
+    if (mode == MODE_ROWS) {
+        branch = txn_body_read_rows(&call->arena, req->entity.base, req->entity.len,
+                                    call->value_bytes_max, &error);
+    } else {
+        branch = txn_body_read(&call->arena, req->entity.base, req->entity.len,
+                               call->value_bytes_max, &error);
+    }
+    if (branch != NULL) {
+        options.is_direct = is_direct(branch, &has_token);
+    }
+    if (has_token && !options.is_direct) {
         branch = NULL;
         (void)body_refuse(
             &error, 400, "invalid_body",

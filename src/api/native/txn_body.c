@@ -66,10 +66,14 @@ static bool bytes_find(const struct place *place, const struct body_object *obje
     if (copy == NULL) {
         return out_of_memory(place);
     }
-    return plain != NULL ||
-           (encoded->kind == BODY_TEXT &&
-            base64_decode_in_place(copy, encoded->value_len, &ret_bytes->n)) ||
-           member_refuse(place, encoded_name, "must be base64");
+    if (plain != NULL) {
+        return true;
+    }
+    if (encoded->kind != BODY_TEXT ||
+        !base64_decode_in_place(copy, encoded->value_len, &ret_bytes->n)) {
+        return member_refuse(place, encoded_name, "must be base64");
+    }
+    return true;
 }
 
 /* Parses an unsigned integer field, which may be a JSON number or a string. If the field is absent,
@@ -91,8 +95,10 @@ static bool number_find(const struct place *place, const struct body_object *obj
     text[member->value_len] = '\0';
     errno = 0;
     *ret_number = strtoull(text, NULL, 10);
-    return (text[strspn(text, "0123456789")] == '\0' && errno == 0) ||
-           member_refuse(place, name, "must be a whole number from 0 on");
+    if (text[strspn(text, "0123456789")] != '\0' || errno != 0) {
+        return member_refuse(place, name, "must be a whole number from 0 on");
+    }
+    return true;
 }
 
 static bool flag_find(const struct place *place, const struct body_object *object, const char *name,
@@ -111,14 +117,21 @@ static bool ttl_find(const struct place *place, const struct body_object *object
 {
     const struct body_member *member = body_object_find(object, "ttl");
 
-    return member == NULL || (body_duration_read(member, ret_ms) && *ret_ms > 0) ||
-           refuse(place, "ttl must be a duration such as \"30s\"");
+    if (member == NULL) {
+        return true;
+    }
+    if (!body_duration_read(member, ret_ms) || *ret_ms == 0) {
+        return refuse(place, "ttl must be a duration such as \"30s\"");
+    }
+    return true;
 }
 
 static bool key_valid(const struct place *place, struct kv_bytes key)
 {
-    return (key.n >= 1 && key.n <= TIERS_LONG_KEY_BYTES_MAX) ||
-           refuse(place, "a key has 1 to 2048 bytes");
+    if (key.n == 0 || key.n > TIERS_LONG_KEY_BYTES_MAX) {
+        return refuse(place, "a key has 1 to 2048 bytes");
+    }
+    return true;
 }
 
 /* Checks that the object has no other fields than those in `names`, a NULL-terminated array. */
@@ -188,8 +201,11 @@ static bool condition_read(const struct place *place, const struct body_object *
     compare->number = (int64_t)number;
     compare->result = is_not != exists ? KV_NOT_EQUAL : KV_EQUAL;
     compare->holds_if_absent = is_not;
-    return n == 1 || refuse(place, "a condition has exactly one of revision, created, version, "
-                                   "lease, token, exists and value");
+    if (n != 1) {
+        return refuse(place, "a condition has exactly one of revision, created, version, "
+                             "lease, token, exists and value");
+    }
+    return true;
 }
 
 static bool put_read(const struct place *place, const struct body_object *object,
@@ -250,8 +266,10 @@ static bool operation_read(const struct place *place, const struct body_object *
         return false;
     }
     *op = (struct kv_op){.type = KV_RANGE, .range.key = key};
-    return key.at != NULL ? only(place, object, get_names) && key_valid(place, key)
-                          : refuse(place, "an operation is one of put, delete and get");
+    if (key.at == NULL) {
+        return refuse(place, "an operation is one of put, delete and get");
+    }
+    return only(place, object, get_names) && key_valid(place, key);
 }
 
 /* Parses one key of a list response (GET /key?prefix=) into a put. Only key, value and flags are
@@ -267,10 +285,13 @@ static bool row_read(const struct place *place, const struct body_object *object
         !bytes_find(place, object, "value", false, &put->value)) {
         return false;
     }
-    return put->value.at != NULL
-               ? put->value.n <= place->value_bytes_max ||
-                     refuse(place, "the value is larger than max_value_bytes")
-               : refuse(place, "a row needs a value: list the keys with their values");
+    if (put->value.at == NULL) {
+        return refuse(place, "a row needs a value: list the keys with their values");
+    }
+    if (put->value.n > place->value_bytes_max) {
+        return refuse(place, "the value is larger than max_value_bytes");
+    }
+    return true;
 }
 
 /* The parsed elements of a JSON array, with the function that parses one element of `size` bytes.
@@ -282,12 +303,28 @@ struct items {
     size_t n;
 };
 
+/* Parses the JSON object in `text` into the next element of `items`, which is already allocated. */
+static bool item_read(const struct place *place, const char *text, size_t n, struct items *items)
+{
+    struct body_object object;
+
+    if (text[0] != '{') {
+        return refuse(place, "must be an object");
+    }
+    if (!body_object_read(text, n, MEMBERS_MAX, &object, place->error)) {
+        return false;
+    }
+    void *item = memset((char *)items->items + items->n * items->size, 0, items->size);
+    const bool is_valid = items->read(place, &object, item);
+    body_object_free(&object);
+    return is_valid;
+}
+
 /* Parses the body's array `name`, if there is one, into `items`. Each element must be an object. */
 static bool items_read(struct place place, const struct body_object *body, const char *name,
                        struct items *items)
 {
     const struct body_member *member = body_object_find(body, name);
-    struct body_object object;
     struct body_list list;
     const char *text;
     size_t n, capacity = 0;
@@ -308,15 +345,7 @@ static bool items_read(struct place place, const struct body_object *body, const
         if (!arena_reserve(place.arena, &items->items, items->n, &capacity, items->size)) {
             return out_of_memory(&place);
         }
-        bool is_valid = text[0] == '{'
-                            ? body_object_read(text, n, MEMBERS_MAX, &object, place.error)
-                            : refuse(&place, "must be an object");
-        if (is_valid) {
-            void *item = memset((char *)items->items + items->n * items->size, 0, items->size);
-            is_valid = items->read(&place, &object, item);
-            body_object_free(&object);
-        }
-        if (!is_valid) {
+        if (!item_read(&place, text, n, items)) {
             snprintf(place.error->place, sizeof(place.error->place), "%s", place.text);
             return false;
         }
@@ -328,7 +357,10 @@ static struct kv_branch *branch_keep(const struct place *place, const struct kv_
 {
     struct kv_branch *copy = arena_copy(place->arena, branch, sizeof(*branch));
 
-    return copy != NULL || out_of_memory(place) ? copy : NULL;
+    if (copy == NULL) {
+        (void)out_of_memory(place);
+    }
+    return copy;
 }
 
 struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n,
@@ -348,15 +380,19 @@ struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n
     const bool is_valid = only(&place, &object, names) &&
                           items_read(place, &object, "if", &conditions) &&
                           items_read(place, &object, "then", &success) &&
-                          items_read(place, &object, "else", &failure) &&
-                          (conditions.n + success.n + failure.n > 0 ||
-                           refuse(&place, "there is nothing to do: name `if`, `then` or `else`"));
+                          items_read(place, &object, "else", &failure);
     body_object_free(&object);
-    return is_valid ? branch_keep(&place, &(struct kv_branch){conditions.items,
-                                                              conditions.n,
-                                                              {success.items, success.n},
-                                                              {failure.items, failure.n}})
-                    : NULL;
+    if (!is_valid) {
+        return NULL;
+    }
+    if (conditions.n + success.n + failure.n == 0) {
+        (void)refuse(&place, "there is nothing to do: name `if`, `then` or `else`");
+        return NULL;
+    }
+    return branch_keep(&place, &(struct kv_branch){conditions.items,
+                                                   conditions.n,
+                                                   {success.items, success.n},
+                                                   {failure.items, failure.n}});
 }
 
 struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, size_t n,
@@ -370,9 +406,14 @@ struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, siz
         body_fault_add_example(ret_error, "{\"keys\":[{\"key\":\"key\",\"value\":\"text\"}]}");
         return NULL;
     }
-    const bool is_valid = items_read(place, &object, "keys", &rows) &&
-                          (rows.n > 0 || refuse(&place, "it has no rows in `keys`"));
+    const bool is_valid = items_read(place, &object, "keys", &rows);
     body_object_free(&object);
-    return is_valid ? branch_keep(&place, &(struct kv_branch){.success = {rows.items, rows.n}})
-                    : NULL;
+    if (!is_valid) {
+        return NULL;
+    }
+    if (rows.n == 0) {
+        (void)refuse(&place, "it has no rows in `keys`");
+        return NULL;
+    }
+    return branch_keep(&place, &(struct kv_branch){.success = {rows.items, rows.n}});
 }

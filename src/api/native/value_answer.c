@@ -373,8 +373,13 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *a
                   const struct tiers_record *record)
 {
     struct value_asked unchanged;
-    const bool compares = status == 0 && has_condition(req);
-    const uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
+
+    if (status != 0) {
+        value_answer_error(req, loop, status);
+        return;
+    }
+    const bool compares = has_condition(req);
+    const uint64_t revision = tiers_record_meta(record)->mod_revision;
 
     if (compares && !preferences_match_holds(req, revision)) {
         tiers_record_release(record);
@@ -388,9 +393,7 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *a
         unchanged.head = true;
         asked = &unchanged;
     }
-    if (status != 0) {
-        value_answer_error(req, loop, status);
-    } else if (asked->query.meta) {
+    if (asked->query.meta) {
         send_row(req, loop, asked, record);
     } else if (asked->query.raw) {
         send_raw(req, loop, asked, record);

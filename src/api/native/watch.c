@@ -328,9 +328,11 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     text = given & GIVEN_KEY ? &query.key : &query.prefix;
     keys.from = (const unsigned char *)text->bytes;
     keys.from_len = text->n;
-    keys.to_len = given & GIVEN_KEY
-                      ? range_key_end(text->bytes, text->n, TIERS_LONG_KEY_BYTES_MAX, end)
-                      : range_prefix_end(text->bytes, text->n, end);
+    if (given & GIVEN_KEY) {
+        keys.to_len = range_key_end(text->bytes, text->n, TIERS_LONG_KEY_BYTES_MAX, end);
+    } else {
+        keys.to_len = range_prefix_end(text->bytes, text->n, end);
+    }
     after = given & GIVEN_AFTER ? query.after : UINT64_MAX;
     query.initial = query.initial && !(given & GIVEN_AFTER);
     if (!caller_may(req, loop, RIGHT_WATCH, subscriber_scope(&keys)) ||

@@ -223,9 +223,12 @@ static bool state_is_permitted(struct stream *stream)
         }
         return verdict == VERDICT_ALLOWED;
     }
-    const int refusal = verdict == VERDICT_ALLOWED   ? subscriber_check(&waiter->subscriber)
-                        : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
-                                                     : SUBSCRIBER_DENIED;
+    int refusal;
+    if (verdict == VERDICT_ALLOWED) {
+        refusal = subscriber_check(&waiter->subscriber);
+    } else {
+        refusal = verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN : SUBSCRIBER_DENIED;
+    }
     if (refusal != 0) {
         waiter->status = refusal;
         stream_end(waiter, WAITER_DENIED);

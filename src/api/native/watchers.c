@@ -152,7 +152,10 @@ static bool part_read(struct parameter_text given, struct watcher_list *list)
     snprintf(text, sizeof(text), "%.*s", (int)given.n, given.bytes);
     list->is_parted = true;
     list->part = strtoul(text, &end, 10);
-    list->n_parts = *end == '/' ? strtoul(end + 1, &end, 10) : 0;
+    list->n_parts = 0;
+    if (*end == '/') {
+        list->n_parts = strtoul(end + 1, &end, 10);
+    }
     return end == text + given.n && list->part >= 1 && list->part <= list->n_parts &&
            list->n_parts <= PARTS_MAX;
 }
@@ -224,21 +227,24 @@ void watchers_report(struct report *report)
                      "name either a key or a prefix: /watchers?key=K or /watchers?prefix=P");
         return;
     }
-    const size_t end_len = given == GIVEN_KEY
-                               ? range_key_end(name.bytes, name.n, TIERS_LONG_KEY_BYTES_MAX, end)
-                               : range_prefix_end(name.bytes, name.n, end);
+    size_t end_len;
+    if (given == GIVEN_KEY) {
+        end_len = range_key_end(name.bytes, name.n, TIERS_LONG_KEY_BYTES_MAX, end);
+    } else {
+        end_len = range_prefix_end(name.bytes, name.n, end);
+    }
     const struct range_keys keys = {(const unsigned char *)name.bytes, end, name.n, end_len};
     const struct scope scope = subscriber_scope(&keys);
     list.is_for_reader = given == GIVEN_KEY && is_rollout_reader(report, name) &&
                          !caller_has(report->loop, report->caller, RIGHT_WRITE, scope);
-    const enum verdict verdict =
-        list.is_for_reader ? VERDICT_ALLOWED
-                           : caller_check(report->loop, report->caller, RIGHT_WRITE, scope);
-    if (verdict == VERDICT_ALLOWED) {
-        list_send(report, &keys, list);
-    } else {
-        report_refuse(report, verdict, RIGHT_WRITE);
+    if (!list.is_for_reader) {
+        const enum verdict verdict = caller_check(report->loop, report->caller, RIGHT_WRITE, scope);
+        if (verdict != VERDICT_ALLOWED) {
+            report_refuse(report, verdict, RIGHT_WRITE);
+            return;
+        }
     }
+    list_send(report, &keys, list);
 }
 
 /* Removes a stopping host from this node's list, and tells the other members to do the same. The

@@ -44,7 +44,10 @@ void console_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
         return;
     }
     const bool takes_gzip = h2o_get_compressible_types(&req->headers) & H2O_COMPRESSIBLE_GZIP;
-    const char *body = takes_gzip ? file->gzip : console_file_plain(file);
+    const char *body = file->gzip;
+    if (!takes_gzip) {
+        body = console_file_plain(file);
+    }
     if (body == NULL) {
         respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
         return;

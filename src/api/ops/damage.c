@@ -70,8 +70,15 @@ static json_t *hidden_json(const struct report *report)
 static void lost_add(json_t *object, const struct report *report, bool has_any)
 {
     struct tiers *tiers = report->loop->server->options.tiers;
-    struct tiers_damaged *lost = has_any ? malloc(LOST_KEYS_MAX * sizeof(*lost)) : NULL;
-    const size_t n = lost != NULL ? tiers_repair_lost(tiers, lost, LOST_KEYS_MAX) : 0;
+    struct tiers_damaged *lost = NULL;
+    size_t n = 0;
+
+    if (has_any) {
+        lost = malloc(LOST_KEYS_MAX * sizeof(*lost));
+    }
+    if (lost != NULL) {
+        n = tiers_repair_lost(tiers, lost, LOST_KEYS_MAX);
+    }
     json_t *keys = json_array(), *records = json_array();
 
     for (size_t i = 0; i < n; i++) {

@@ -102,15 +102,23 @@ void defragment_report(struct report *report)
     if (!report_query_read(report, &parameters, &ticket, sizeof(ticket), NULL)) {
         return;
     }
-    const int status = ticket != 0 ? tiers_defragment_status(options->tiers, ticket) : 0;
+    int status = 0;
+    if (ticket != 0) {
+        status = tiers_defragment_status(options->tiers, ticket);
+    }
     if (status != 0 && status != TIERS_PENDING) {
         const struct failure failure = failure_of(status);
         report_error(report, failure.status, failure.code, failure.message);
         return;
     }
-    json_t *usage = status == 0 ? usage_json(disk_usage_of(options->tiers)) : NULL;
+    json_t *usage = NULL;
+    if (status == 0) {
+        usage = usage_json(disk_usage_of(options->tiers));
+    }
     const char *when = ticket != 0 ? "after" : "before";
-    ticket = ticket != 0 ? ticket : tiers_defragment(options->tiers);
+    if (ticket == 0) {
+        ticket = tiers_defragment(options->tiers);
+    }
     report_object(
         report,
         json_pack("{s:s,s:I,s:o*}", "id", options->name, "ticket", (json_int_t)ticket, when, usage),

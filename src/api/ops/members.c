@@ -223,9 +223,12 @@ static void member_change(const struct write_request *write, enum replica_operat
     struct replica_change change = {.force = write->query.force};
     const char *name = write->rest.base, *slash = memchr(name, '/', write->rest.len);
     const size_t name_len = slash != NULL ? (size_t)(slash - name) : write->rest.len;
-    /* Percent-decoding never makes the name longer, so it is enough that the encoded name fits. */
-    const long n = name_len < sizeof(change.name) ? uri_decode(name, name_len, change.name) : -1;
+    long n = -1;
 
+    /* Percent-decoding never makes the name longer, so it is enough that the encoded name fits. */
+    if (name_len < sizeof(change.name)) {
+        n = uri_decode(name, name_len, change.name);
+    }
     if (n < 1 || memchr(change.name, '\0', (size_t)n) != NULL) {
         respond_error(write->req, write->loop, 400, "invalid_name",
                       "the id of a node is 1 to 64 letters, digits, dots, dashes and underscores",
@@ -283,10 +286,12 @@ static json_t *progress_json(const struct replica_member *member,
     json_object_set_new(
         object, "lag",
         json_integer((json_int_t)(last > member->match_index ? last - member->match_index : 0)));
-    json_object_set_new(object, "lastContactMs",
-                        member->last_contact_ms != UINT64_MAX
-                            ? json_integer((json_int_t)member->last_contact_ms)
-                            : json_null());
+    if (member->last_contact_ms != UINT64_MAX) {
+        json_object_set_new(object, "lastContactMs",
+                            json_integer((json_int_t)member->last_contact_ms));
+    } else {
+        json_object_set_new(object, "lastContactMs", json_null());
+    }
     if (member->last_return_ms != UINT64_MAX && !member->answers) {
         json_object_set_new(object, "lastReturnMs",
                             json_integer((json_int_t)member->last_return_ms));

@@ -14,7 +14,10 @@
 /* Returns the limit as a JSON number, or NULL if it is 0, which means no limit. */
 static json_t *limit_json(uint64_t limit)
 {
-    return limit != 0 ? json_integer((json_int_t)limit) : NULL;
+    if (limit == 0) {
+        return NULL;
+    }
+    return json_integer((json_int_t)limit);
 }
 
 json_t *quotas_json(struct replica *replica)

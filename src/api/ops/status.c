@@ -77,9 +77,11 @@ static json_t *disk_json(enum metrics_disk disk)
 {
     const struct metrics_disk_space space = metrics_disk_space(disk);
 
-    return space.size_bytes == 0 ? NULL
-                                 : json_pack("{sI sI}", "free_bytes", (json_int_t)space.free_bytes,
-                                             "size_bytes", (json_int_t)space.size_bytes);
+    if (space.size_bytes == 0) {
+        return NULL;
+    }
+    return json_pack("{sI sI}", "free_bytes", (json_int_t)space.free_bytes, "size_bytes",
+                     (json_int_t)space.size_bytes);
 }
 
 static void agreement_add(json_t *object, const struct replica_status *status)
@@ -99,12 +101,13 @@ static void agreement_add(json_t *object, const struct replica_status *status)
 /* Returns the object "history" of /status, or NULL if this node keeps no history. */
 static json_t *history_json(const struct replica_status *status)
 {
-    return status->history_oldest == 0 && !status->history_copying
-               ? NULL
-               : json_pack("{sI sI sI sb sI}", "oldest", (json_int_t)status->history_oldest,
-                           "oldest_ms", (json_int_t)status->history_oldest_ms, "bytes",
-                           (json_int_t)status->history_bytes, "copying", status->history_copying,
-                           "copied_bytes", (json_int_t)status->history_copied_bytes);
+    if (status->history_oldest == 0 && !status->history_copying) {
+        return NULL;
+    }
+    return json_pack("{sI sI sI sb sI}", "oldest", (json_int_t)status->history_oldest, "oldest_ms",
+                     (json_int_t)status->history_oldest_ms, "bytes",
+                     (json_int_t)status->history_bytes, "copying", status->history_copying,
+                     "copied_bytes", (json_int_t)status->history_copied_bytes);
 }
 
 static void import_add(json_t *object, const struct replica_status *status)

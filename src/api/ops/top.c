@@ -31,9 +31,13 @@ static json_t *row_json(const struct top_row *row, double seconds)
 {
     char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)];
     const bool is_text = utf8_prefix(row->name, row->name_len) == row->name_len;
-    json_t *name = is_text ? json_stringn(row->name, row->name_len)
-                           : json_stringn(base64, base64_encode(base64, row->name, row->name_len));
+    json_t *name;
 
+    if (is_text) {
+        name = json_stringn(row->name, row->name_len);
+    } else {
+        name = json_stringn(base64, base64_encode(base64, row->name, row->name_len));
+    }
     return json_pack("{so sf sf sf sf}", is_text ? "key" : "key_base64", name, "reads",
                      (double)row->reads / seconds, "hot",
                      (double)row->reads_by_tier[TIERS_TIER_HOT] / seconds, "warm",
