@@ -98,7 +98,7 @@ size_t etcd_prefix_length(const char *path, size_t length)
 
 /* ---- Tokens ---- */
 
-static h2o_iovec_t field_of(const h2o_req_t *req, const char *name)
+static h2o_iovec_t header_of(const h2o_req_t *req, const char *name)
 {
     const ssize_t at = h2o_find_header_by_str(&req->headers, name, strlen(name), -1);
 
@@ -124,13 +124,14 @@ static h2o_iovec_t item_take(h2o_iovec_t *list, char separator)
 static h2o_iovec_t socket_token(const h2o_req_t *req)
 {
     static const char name[] = "token=";
-    h2o_iovec_t offers = field_of(req, "sec-websocket-protocol"), cookies = field_of(req, "cookie");
+    h2o_iovec_t offers = header_of(req, "sec-websocket-protocol"),
+                cookies = header_of(req, "cookie");
     const h2o_iovec_t first = item_take(&offers, ',');
 
     if (h2o_memis(first.base, first.len, H2O_STRLIT("Bearer"))) {
         return item_take(&offers, ',');
     }
-    while (cookies.len > 0 && field_of(req, "authorization").len == 0) {
+    while (cookies.len > 0 && header_of(req, "authorization").len == 0) {
         const h2o_iovec_t cookie = item_take(&cookies, ';');
         if (cookie.len >= strlen(name) && memcmp(cookie.base, name, strlen(name)) == 0) {
             return h2o_iovec_init(cookie.base + strlen(name), cookie.len - strlen(name));
@@ -141,7 +142,7 @@ static h2o_iovec_t socket_token(const h2o_req_t *req)
 
 static h2o_iovec_t token_find(h2o_req_t *req)
 {
-    const h2o_iovec_t token = field_of(req, "grpc-metadata-token");
+    const h2o_iovec_t token = header_of(req, "grpc-metadata-token");
 
     return token.len == 0 && websocket_is_wanted(req) ? socket_token(req) : token;
 }
@@ -150,7 +151,7 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
 {
     const h2o_iovec_t token = token_find(req);
 
-    return token.len > 0 ? token : credentials_bearer_read(field_of(req, "authorization"));
+    return token.len > 0 ? token : credentials_bearer_read(header_of(req, "authorization"));
 }
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)

@@ -280,15 +280,15 @@ const struct grpc_method rpc_keep_alive = {.path = RPC_KEEP_ALIVE_PATH,
 struct health {
     struct waiting_client client; /* Must be the first field */
     struct grpc_call *call;       /* NULL until the request arrives */
-    enum cluster_health told;
+    enum cluster_health last_sent;
 };
 
 /* Sends the health status if it has changed. This needs no flow control: a message takes seven
  * bytes, and changes are seconds apart. */
-static void health_tell(struct health *health, enum cluster_health status)
+static void health_send(struct health *health, enum cluster_health status)
 {
-    if (status != health->told) {
-        health->told = status;
+    if (status != health->last_sent) {
+        health->last_sent = status;
         proto_put_number(grpc_message_begin(health->call), 1, status);
         grpc_message_end(health->call);
     }
@@ -299,7 +299,7 @@ static void health_look(struct waiting_client *client, uint64_t now_ms)
     struct health *health = (struct health *)client;
 
     (void)now_ms;
-    health_tell(health, cluster_health(health->call->loop));
+    health_send(health, cluster_health(health->call->loop));
 }
 
 /* Ends the health stream if the server stops. Without a leader the stream stays open, because its
@@ -331,9 +331,9 @@ static void health_message(struct grpc_call *call, const void *bytes, size_t n)
     } else if (health->call == NULL) {
         health->call = call;
         if (request.service.n > 0) {
-            health_tell(health, HEALTH_SERVICE_UNKNOWN);
+            health_send(health, HEALTH_SERVICE_UNKNOWN);
         } else {
-            health_tell(health, cluster_health(call->loop));
+            health_send(health, cluster_health(call->loop));
             waiting_client_begin(call->loop, &health->client, &type, UINT64_MAX);
         }
     }

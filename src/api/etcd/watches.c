@@ -5,7 +5,7 @@
  * - A watch with nothing pending uses its turn to ask for the next page (batch) of events.
  *   delivered() sends that page, and queues the watch again.
  * - If the stream is full, the page is dropped, and the watch reads it again at its next turn. At
- *   most RELEASED_MAX watches do so at a time: a page may have to come from the history, and may
+ *   most REREADING_MAX watches do so at a time: a page may have to come from the history, and may
  *   fill the stream again before the other pages arrive.
  *
  * Failures: a watch whose changes are compacted is canceled. If the changes cannot be read, the
@@ -21,7 +21,7 @@
 
 /* The approximate size of the events in one response, if the client accepts fragments. */
 #define FRAGMENT_BYTES_MAX (1u << 20)
-#define RELEASED_MAX       4
+#define REREADING_MAX      4
 /* The most refused watches whose responses may wait to be sent. A further create request ends the
  * stream. */
 #define REFUSED_MAX 1000
@@ -49,9 +49,9 @@ struct watch {
     const char *refused;
     bool progress_notify, fragment;
     bool subscribed;
-    bool tells_created, tells_canceled, tells_progress;
-    bool has_page; /* A page of events was dropped because the stream was full */
-    bool released; /* The watch is reading its dropped page again */
+    bool created_pending, canceled_pending, progress_pending;
+    bool page_dropped; /* A page of events was dropped because the stream was full */
+    bool rereading;    /* The watch is reading its dropped page again */
 };
 
 /* ---- Hash table of watches by id ---- */
@@ -278,27 +278,27 @@ static void watches_progress(struct watches *watches)
 
 /* ---- The queue of watches that wait to send ---- */
 
-static void turn_ask(struct watch *watch)
+static void watch_enqueue(struct watch *watch)
 {
     if (!h2o_linklist_is_linked(&watch->turn)) {
         h2o_linklist_insert(&watch->watches->turns, &watch->turn);
     }
 }
 
-static void released_end(struct watch *watch)
+static void rereading_end(struct watch *watch)
 {
-    watch->watches->n_released -= watch->released;
-    watch->released = false;
+    watch->watches->n_rereading -= watch->rereading;
+    watch->rereading = false;
 }
 
 /* Unsubscribes the watch from events, and makes its id available again. Does not free the watch. */
-static void watch_leave(struct watch *watch)
+static void watch_unsubscribe(struct watch *watch)
 {
     struct watches *watches = watch->watches;
 
     watch_unlist(watch);
-    released_end(watch);
-    watch->has_page = false;
+    rereading_end(watch);
+    watch->page_dropped = false;
     watches->lagging = watches->lagging == watch ? NULL : watches->lagging;
     if (watch->subscribed) {
         watch->subscribed = false;
@@ -311,7 +311,7 @@ static void watch_free(struct watch *watch)
 {
     struct watches *watches = watch->watches;
 
-    watch_leave(watch);
+    watch_unsubscribe(watch);
     if (h2o_linklist_is_linked(&watch->turn)) {
         h2o_linklist_unlink(&watch->turn);
     }
@@ -325,15 +325,15 @@ static void watch_free(struct watch *watch)
 
 static void watch_cancel(struct watch *watch, uint64_t compact_revision)
 {
-    watch_leave(watch);
+    watch_unsubscribe(watch);
     watch->compact_revision = compact_revision;
-    watch->tells_canceled = true;
-    turn_ask(watch);
+    watch->canceled_pending = true;
+    watch_enqueue(watch);
 }
 
 /* Sends the response to a create request. Frees the watch if it was refused, and cancels it if its
  * start revision is compacted. Returns false if the stream has ended. */
-static bool created_tell(struct watch *watch)
+static bool send_created(struct watch *watch)
 {
     struct watches *watches = watch->watches;
     const struct etcd_watch_answer answer = {.revision = watch->revision,
@@ -342,7 +342,7 @@ static bool created_tell(struct watch *watch)
                                              .canceled = watch->refused != NULL,
                                              .cancel_reason = watch->refused};
 
-    watch->tells_created = false;
+    watch->created_pending = false;
     if (watch->refused != NULL) {
         watch_free(watch);
     } else if (watch->start != 0 && watch->start < etcd_call_floor() &&
@@ -350,12 +350,12 @@ static bool created_tell(struct watch *watch)
         watch_cancel(watch, etcd_call_floor());
         watch->revision = 0;
     } else {
-        turn_ask(watch); /* At its next turn the watch asks for events */
+        watch_enqueue(watch); /* At its next turn the watch asks for events */
     }
     return watches->form->send(watches, &answer);
 }
 
-static bool canceled_tell(struct watch *watch)
+static bool send_canceled(struct watch *watch)
 {
     struct watches *watches = watch->watches;
     const struct etcd_watch_answer answer = {.revision =
@@ -369,15 +369,15 @@ static bool canceled_tell(struct watch *watch)
     return watches->form->send(watches, &answer);
 }
 
-static bool progress_tell(struct watch *watch)
+static bool send_progress(struct watch *watch)
 {
     struct watches *watches = watch->watches;
     const struct etcd_watch_answer answer = {.revision = watch_revision(watch),
                                              .watch_id = watch->id};
 
-    watch->tells_progress = false;
+    watch->progress_pending = false;
     watch->sent_ms = clock_now_ms();
-    turn_ask(watch);
+    watch_enqueue(watch);
     return watches->form->send(watches, &answer);
 }
 
@@ -386,19 +386,19 @@ static bool progress_tell(struct watch *watch)
 static bool turn_take(struct watch *watch)
 {
     h2o_linklist_unlink(&watch->turn);
-    if (watch->tells_created) {
-        return created_tell(watch);
+    if (watch->created_pending) {
+        return send_created(watch);
     }
-    if (watch->tells_canceled) {
-        return canceled_tell(watch);
+    if (watch->canceled_pending) {
+        return send_canceled(watch);
     }
-    if (watch->tells_progress) {
-        return progress_tell(watch);
+    if (watch->progress_pending) {
+        return send_progress(watch);
     }
-    if (watch->has_page) {
-        watch->has_page = false;
-        watch->released = true;
-        watch->watches->n_released++;
+    if (watch->page_dropped) {
+        watch->page_dropped = false;
+        watch->rereading = true;
+        watch->watches->n_rereading++;
     }
     subscriber_ready(&watch->subscriber);
     return true;
@@ -433,7 +433,7 @@ void watches_go_on(struct watches *watches)
             return;
         }
         struct watch *watch = H2O_STRUCT_FROM_MEMBER(struct watch, turn, watches->turns.next);
-        if ((watch->has_page && watches->n_released >= RELEASED_MAX) || !turn_take(watch)) {
+        if ((watch->page_dropped && watches->n_rereading >= REREADING_MAX) || !turn_take(watch)) {
             return;
         }
     }
@@ -504,11 +504,11 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
             return;
         }
     }
-    released_end(watch);
-    turn_ask(watch);
+    rereading_end(watch);
+    watch_enqueue(watch);
     if (watches->fragments != NULL || !watches->form->has_room(watches)) {
         subscriber_refuse(subscriber, page);
-        watch->has_page = true;
+        watch->page_dropped = true;
         return;
     }
     if (watch->fragment && page_text_bytes(page, previous) > FRAGMENT_BYTES_MAX) {
@@ -572,7 +572,7 @@ static struct watch *watch_new(struct watches *watches, const struct etcd_watch_
         watch->subscriber.rights = RIGHT_WATCH;
         watch->progress_notify = create->progress_notify;
         watch->fragment = create->fragment;
-        watch->tells_created = true;
+        watch->created_pending = true;
     }
     return watch;
 }
@@ -583,7 +583,7 @@ static void watch_refuse(struct watches *watches, struct watch *watch, const cha
     watch->refused = reason;
     watch->revision = subscriber_applied(watches->loop);
     watches->n_refused++;
-    turn_ask(watch);
+    watch_enqueue(watch);
 }
 
 static struct range_keys keys_of(const struct kv_span *span)
@@ -619,7 +619,7 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     watch->sent_ms = clock_now_ms();
     waiting_count(watches->loop, 1);
     watch_list(watches, watch);
-    turn_ask(watch);
+    watch_enqueue(watch);
     return true;
 }
 
@@ -724,8 +724,8 @@ void watches_look(struct watches *watches, uint64_t now)
             }
             if (refusal == 0 && watch->progress_notify && now >= watch->sent_ms + quiet_ms_max &&
                 !watch_starts_later(watch, watch_revision(watch))) {
-                watch->tells_progress = true;
-                turn_ask(watch);
+                watch->progress_pending = true;
+                watch_enqueue(watch);
             }
         }
     }

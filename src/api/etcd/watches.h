@@ -72,7 +72,7 @@ struct watches {
     size_t n_buckets, n;
     int64_t next_id;
     h2o_linklist_t turns; /* Queue of watches that wait to send a response or to ask for events */
-    unsigned n_released, n_refused;
+    unsigned n_rereading, n_refused;
     struct page_text *fragments; /* The unsent fragments of a large response */
     int64_t fragments_id;
     uint64_t fragments_before, fragments_revision;

@@ -181,7 +181,7 @@ static void put_done(struct runner *runner)
             change_answer(request_take(runner->request), loop, call->revision);
         }
     } else if (call->written.guard >= put->change.write.n_guards && put->change.query.from != 0) {
-        /* This is a retry, and got the stored refusal that repetition_ask() caused in the first
+        /* This is a retry, and got the stored refusal that earlier_result_fetch() caused in the first
          * request. */
         respond_error(request_take(runner->request), loop, 410, "compacted",
                       "the first request with this Idempotency-Key did not find the version: try "
@@ -248,7 +248,7 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
     }
 }
 
-static void repetition_told(struct runner *runner)
+static void earlier_result_fetched(struct runner *runner)
 {
     if (runner->call.error == KV_REFUSED) {
         runner->call.error = KV_COMPACTED;
@@ -265,7 +265,7 @@ static void repetition_told(struct runner *runner)
  * stores the refusal for later retries. put_done() recognizes a stored refusal by the index of the
  * failed guard.
  */
-static void repetition_ask(struct put *put)
+static void earlier_result_fetch(struct put *put)
 {
     struct kv_call *call = &put->runner.call;
 
@@ -278,7 +278,7 @@ static void repetition_ask(struct put *put)
     }
     call->error = KV_OK;
     kv_write(call, &put->change.write, NULL, 0);
-    put->runner.done = repetition_told;
+    put->runner.done = earlier_result_fetched;
     runner_run(&put->runner);
 }
 
@@ -317,7 +317,7 @@ static void put_continue(struct runner *runner)
 
     if (runner->call.error == KV_COMPACTED && runner->call.cause != REPLICA_HISTORY_FAILED &&
         runner->call.request_id.n > 0) {
-        repetition_ask(put);
+        earlier_result_fetch(put);
         return;
     }
     if (change_failed(runner, runner->request->id_is_added)) {

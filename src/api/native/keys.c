@@ -94,7 +94,7 @@ void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
 
 /* Whether this value of Content-Encoding means an uncompressed body. "utf-8" is accepted, because
  * some clients wrongly put the character set into this header. */
-static bool is_unpacked(h2o_iovec_t encoding)
+static bool is_uncompressed(h2o_iovec_t encoding)
 {
     return encoding.len == 0 || h2o_lcstris(encoding.base, encoding.len, H2O_STRLIT("identity")) ||
            h2o_lcstris(encoding.base, encoding.len, H2O_STRLIT("utf-8"));
@@ -102,14 +102,14 @@ static bool is_unpacked(h2o_iovec_t encoding)
 
 /* Checks that the body is neither compressed nor partial (Content-Range). Otherwise sends an error
  * response and returns false. */
-static bool is_whole(h2o_req_t *req, struct loop *loop)
+static bool body_is_whole(h2o_req_t *req, struct loop *loop)
 {
     char message[200];
 
     for (ssize_t i = -1;
          (i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_ENCODING, i)) != -1;) {
         h2o_iovec_t encoding = req->headers.entries[i].value;
-        if (is_unpacked(encoding)) {
+        if (is_uncompressed(encoding)) {
             continue;
         }
         snprintf(
@@ -133,7 +133,7 @@ static bool is_whole(h2o_req_t *req, struct loop *loop)
 
 /* Checks that the body of a PUT is the value itself, not a multipart HTML form. Otherwise sends 415
  * and returns false. */
-static bool is_bare(h2o_req_t *req, struct loop *loop)
+static bool body_is_not_form(h2o_req_t *req, struct loop *loop)
 {
     static const char form[] = "multipart/form-data";
     ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_TYPE, -1);
@@ -178,7 +178,7 @@ void key_put_endpoint(const struct write_request *write)
     struct loop *loop = write->loop;
     struct change change;
 
-    if (!change_read(write, &change) || !is_whole(req, loop) || !is_bare(req, loop)) {
+    if (!change_read(write, &change) || !body_is_whole(req, loop) || !body_is_not_form(req, loop)) {
         return;
     }
     if (req->entity.len > loop->server->options.max_value_bytes) {
@@ -240,7 +240,7 @@ bool json_is_taken(h2o_req_t *req, struct loop *loop)
 {
     uint64_t bytes_max = loop->server->options.max_body_bytes;
 
-    if (!is_whole(req, loop) || !type_fits(req, loop)) {
+    if (!body_is_whole(req, loop) || !type_fits(req, loop)) {
         return false;
     }
     if (req->entity.len > bytes_max) {

@@ -50,8 +50,8 @@ static void search_answer(struct runner *runner)
 }
 
 /* Fills `scan` from the query. Returns an error message if the query is invalid, or else NULL. */
-static const char *question_make(h2o_req_t *req, const struct list_query *query,
-                                 struct kv_scan *scan)
+static const char *scan_from_query(h2o_req_t *req, const struct list_query *query,
+                                   struct kv_scan *scan)
 {
     const bool in_values = h2o_memis(query->in.bytes, query->in.n, H2O_STRLIT("values"));
 
@@ -80,7 +80,7 @@ static const char *question_make(h2o_req_t *req, const struct list_query *query,
 void list_search(h2o_req_t *req, struct loop *loop, const struct list_query *query)
 {
     struct kv_scan scan;
-    const char *wrong = question_make(req, query, &scan);
+    const char *wrong = scan_from_query(req, query, &scan);
 
     if (wrong != NULL) {
         respond_error(req, loop, 400, "invalid_query", wrong, OUTCOME_NONE);

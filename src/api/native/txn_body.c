@@ -135,8 +135,8 @@ static bool key_valid(const struct place *place, struct kv_bytes key)
 }
 
 /* Checks that the object has no other fields than those in `names`, a NULL-terminated array. */
-static bool only(const struct place *place, const struct body_object *object,
-                 const char *const *names)
+static bool has_only_fields(const struct place *place, const struct body_object *object,
+                            const char *const *names)
 {
     for (size_t i = 0; i < object->n; i++) {
         const struct body_member *member = &object->members[i];
@@ -172,9 +172,9 @@ static bool condition_read(const struct place *place, const struct body_object *
     uint64_t number = 0;
     unsigned n = 0;
 
-    if (!only(place, object, names) || !bytes_find(place, object, "key", true, &compare->key) ||
-        !key_valid(place, compare->key) || !flag_find(place, object, "not", &is_not) ||
-        !flag_find(place, object, "exists", &exists)) {
+    if (!has_only_fields(place, object, names) ||
+        !bytes_find(place, object, "key", true, &compare->key) || !key_valid(place, compare->key) ||
+        !flag_find(place, object, "not", &is_not) || !flag_find(place, object, "exists", &exists)) {
         return false;
     }
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -216,7 +216,7 @@ static bool put_read(const struct place *place, const struct body_object *object
     uint64_t lease = 0, ttl_ms = 0;
     bool keeps = false;
 
-    if (!only(place, object, names) || !key_valid(place, put->key) ||
+    if (!has_only_fields(place, object, names) || !key_valid(place, put->key) ||
         !bytes_find(place, object, "value", false, &put->value)) {
         return false;
     }
@@ -260,7 +260,7 @@ static bool operation_read(const struct place *place, const struct body_object *
     if (key.at != NULL) {
         *op =
             (struct kv_op){.type = KV_DELETE, .delete_range = {.key = key, .is_prefix = is_prefix}};
-        return only(place, object, delete_names) && key_valid(place, key);
+        return has_only_fields(place, object, delete_names) && key_valid(place, key);
     }
     if (!bytes_find(place, object, "get", true, &key)) {
         return false;
@@ -269,7 +269,7 @@ static bool operation_read(const struct place *place, const struct body_object *
     if (key.at == NULL) {
         return refuse(place, "an operation is one of put, delete and get");
     }
-    return only(place, object, get_names) && key_valid(place, key);
+    return has_only_fields(place, object, get_names) && key_valid(place, key);
 }
 
 /* Parses one key of a list response (GET /key?prefix=) into a put. Only key, value and flags are
@@ -377,7 +377,7 @@ struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n
         body_fault_add_example(ret_error, "{\"then\":[{\"put\":\"key\",\"value\":\"text\"}]}");
         return NULL;
     }
-    const bool is_valid = only(&place, &object, names) &&
+    const bool is_valid = has_only_fields(&place, &object, names) &&
                           items_read(place, &object, "if", &conditions) &&
                           items_read(place, &object, "then", &success) &&
                           items_read(place, &object, "else", &failure);

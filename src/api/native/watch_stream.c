@@ -102,7 +102,7 @@ static void stream_page(struct stream *stream, struct watch_page *page, enum wat
 /* Sends those events of the page that the initial state did not contain. No event id is sent until
  * the stream has reached the revision of the state's last page, because a client that reconnects
  * earlier must start over. */
-static void rest_deliver(struct stream *stream, const struct watch_page *page)
+static void deliver_unseen_events(struct stream *stream, const struct watch_page *page)
 {
     struct watch_event *events = calloc(page->n, sizeof(*events));
     struct watch_page rest = {.events = events, .revision = page->revision};
@@ -137,7 +137,7 @@ static void stream_deliver(struct waiter *waiter, struct watch_page *page)
          * the page later. */
         subscriber_refuse(&waiter->subscriber, page);
     } else if (stream->state != NULL) {
-        rest_deliver(stream, page);
+        deliver_unseen_events(stream, page);
     } else {
         stream_page(stream, page, WATCH_STREAM);
     }
@@ -181,7 +181,7 @@ static void stream_proceed(h2o_generator_t *generator, h2o_req_t *req)
     }
 }
 
-static void fields_send(h2o_req_t *req, struct loop *loop)
+static void headers_set(h2o_req_t *req, struct loop *loop)
 {
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
@@ -203,7 +203,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     subscriber_list(&waiter->subscriber, spectator_client(waiter->req), AUDIENCE_NATIVE, false,
                     spectator_delivery(waiter->req));
     stream->generator.proceed = stream_proceed;
-    fields_send(waiter->req, waiter->loop);
+    headers_set(waiter->req, waiter->loop);
     respond_stream(waiter->req, &stream->generator);
     return true;
 }
@@ -312,6 +312,6 @@ void stream_watch_state(h2o_req_t *req, struct loop *loop, const struct range_ke
 
 void stream_head(h2o_req_t *req, struct loop *loop)
 {
-    fields_send(req, loop);
+    headers_set(req, loop);
     respond_body(req, NULL, 0, true);
 }

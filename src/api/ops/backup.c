@@ -68,7 +68,7 @@ struct download {
     h2o_req_t *req;
     struct loop *loop;
     struct backup_stream *stream;
-    h2o_socket_t *news; /* The stream's eventfd. It is readable when a piece may be ready */
+    h2o_socket_t *wakeup; /* The stream's eventfd. It is readable when a piece may be ready */
     bool begun;
     bool wanted; /* libh2o is ready for the next piece */
 };
@@ -77,8 +77,8 @@ static void download_disposed(void *pointer)
 {
     struct download *download = pointer;
 
-    if (download->news != NULL) {
-        h2o_socket_close(download->news);
+    if (download->wakeup != NULL) {
+        h2o_socket_close(download->wakeup);
     }
     if (download->stream != NULL) {
         backup_stream_close(download->stream);
@@ -142,7 +142,7 @@ static void piece_send(struct download *download)
                                         : H2O_SEND_STATE_ERROR);
 }
 
-static void on_news(h2o_socket_t *socket, const char *error)
+static void on_wakeup(h2o_socket_t *socket, const char *error)
 {
     struct download *download = socket->data;
 
@@ -192,9 +192,10 @@ static void download_begin(h2o_req_t *req, struct loop *loop, struct backup_stre
         respond_unavailable(req, loop, "busy", "too many files are open", OUTCOME_NONE);
         return;
     }
-    download->news = h2o_evloop_socket_create(loop->context.loop, copy, H2O_SOCKET_FLAG_DONT_READ);
-    download->news->data = download;
-    h2o_socket_read_start(download->news, on_news);
+    download->wakeup =
+        h2o_evloop_socket_create(loop->context.loop, copy, H2O_SOCKET_FLAG_DONT_READ);
+    download->wakeup->data = download;
+    h2o_socket_read_start(download->wakeup, on_wakeup);
 }
 
 /* Starts the backup after this node has applied everything that the leader had committed. Its
