@@ -1,4 +1,4 @@
-/* See bad_blocks.h. */
+/* Keeps the list of the log's unreadable blocks, and retries reading them. See bad_blocks.h. */
 #include "cluster/log/bad_blocks.h"
 
 #include "base/file.h"
@@ -22,7 +22,8 @@ void log_bad_blocks_note(struct log_bad_blocks *bad, struct log_block block)
     }
 }
 
-/* Takes the result of an open, and closes it. 0 or an errno number. */
+/* Reads the block at `offset`, and closes `fd`. `fd` may be the -1 of an open that has just failed.
+ * Returns 0 or a positive errno number. */
 static int block_try(int fd, uint64_t offset)
 {
     _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];

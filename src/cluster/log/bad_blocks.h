@@ -1,5 +1,9 @@
-/* The blocks of a log that a start could not read. A read error may pass, so the start gives nothing up for it.
- * The owner tries the blocks again for a while, and tells the next start what that has proved. One thread at a time. */
+/* The list of blocks that log_open could not read.
+ *
+ * A read error may be temporary, so log_open does not treat it as damage at first. The caller
+ * retries the blocks for a while. If they keep failing, it raises `proof` and opens the log again.
+ * Only one thread at a time may use the list.
+ */
 #ifndef TIERKV_CLUSTER_LOG_BAD_BLOCKS_H
 #define TIERKV_CLUSTER_LOG_BAD_BLOCKS_H
 
@@ -7,29 +11,31 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Further ones are never proved. */
+/* The capacity of the list. If more blocks are unreadable, they never count as damage. */
 #define LOG_BAD_BLOCKS_MAX 256
 
+/* How certain it is that the blocks will stay unreadable. */
 enum log_proof {
     LOG_PROOF_NONE,
-    LOG_PROOF_STUCK, /* They count as damaged bytes, unless they may hide the end of the log */
-    LOG_PROOF_DEAD   /* Also then: see log_damage.is_end_unknown */
+    LOG_PROOF_STUCK, /* The blocks count as damage, unless they may hide the end of the log */
+    LOG_PROOF_DEAD   /* The blocks always count as damage: see log_damage.is_end_unknown */
 };
 
-/* Begins as zeros. */
+/* Initialize the list with zeros. */
 struct log_bad_blocks {
-    enum log_proof proof; /* Of all of them. The owner raises it */
+    enum log_proof proof; /* Applies to all listed blocks. The caller of log_open raises it */
     size_t n;
     struct log_block {
         uint64_t segment, offset;
     } blocks[LOG_BAD_BLOCKS_MAX];
 };
 
-/* A block that is not in the list yet takes the proof away. */
+/* Adds a block to the list. A block that was not listed yet resets `proof` to LOG_PROOF_NONE. */
 void log_bad_blocks_note(struct log_bad_blocks *bad, struct log_block block);
-/* Reads them as a start would. Whether each one still fails. */
+/* Reads the listed blocks as log_open would. Returns true if each read still fails with EIO. */
 bool log_bad_blocks_fail(const struct log_bad_blocks *bad, const char *directory);
-/* Whether the disk reads term and vote, past the page cache. If not, a failed read proves nothing. Any thread. */
+/* Tests whether the disk works at all, by reading the file of term and vote with direct I/O. If
+ * this test fails, another failed read is no evidence of a bad sector. Any thread may call it. */
 bool log_reads_elsewhere(const char *directory);
 
 #endif

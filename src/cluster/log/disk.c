@@ -1,8 +1,11 @@
-/* See disk.h. Segments are named NUMBER.log. A thread prepares and removes them; the owner's thread
- * reads, and gives synced writes to the writer.
+/* The log's file operations on a real disk. See disk.h.
  *
- * Writes go past the page cache where the file system allows that. So an error belongs to its
- * write, and no later one can hide it. */
+ * Segment files are named NUMBER.log. A worker thread prepares and removes them. The calling thread
+ * reads them, and passes synced writes to writer.c.
+ *
+ * Writes bypass the page cache where the file system allows that. So each write reports its own
+ * error, and a later write cannot hide it.
+ */
 #include "cluster/log/disk.h"
 
 #include "base/disk.h"
@@ -26,16 +29,17 @@
 #include <unistd.h>
 
 #define NAME_BYTES      24       /* 16 digits and the suffix */
-#define PURGED_NAME     "purged" /* Has the serial of the last purge as a line of text */
+#define PURGED_NAME     "purged" /* File with the last purge's serial number, as text */
 #define ZEROS_BYTES     (1u << 20)
 #define XFS_SUPER_MAGIC 0x58465342
-/* Segments that were given up, and wait to be used again. */
+/* How many discarded segment files are normally kept for reuse. */
 #define GIVEN_UP_MIN 2
-/* A flush frees several at once, and a new segment costs a write of its size in zeros. So more of them
- * wait while writes come, and while the disk has that much room. */
+/* Up to GIVEN_UP_MAX discarded files are kept while writes arrive and the disk has PLENTY_BYTES
+ * free. A flush discards several segments at once, and a new file must be filled with zeros first.
+ */
 #define GIVEN_UP_MAX 8
 #define PLENTY_BYTES (1ull << 30)
-/* That wait for the worker: far more than a log has segments. */
+/* The limit on removals in the worker's queue. It is far above the number of segments in a log. */
 #define REMOVALS_MAX (1u << 20)
 
 struct log_disk {
@@ -44,24 +48,24 @@ struct log_disk {
     struct worker *worker;
     struct log_writer *writer;
     struct receipt_writer *receipts;
-    bool overwrites; /* The file system writes a block again in its place */
+    bool overwrites; /* The file system overwrites blocks in place (no copy-on-write) */
 
-    int write_fd; /* -1: none */
+    int write_fd; /* The open file of write_segment, or -1 */
     uint64_t write_segment;
-    int read_fd; /* -1: none */
+    int read_fd; /* The open file of read_segment, or -1 */
     uint64_t read_segment;
 
     struct worker_job prepare;
-    uint64_t segment; /* To be prepared */
+    uint64_t segment; /* The number of the segment to prepare */
     uint64_t bytes;
     bool preparing;
-    bool has_removed; /* Since the last log_disk_rest */
+    bool has_removed; /* A segment was discarded since the last log_disk_rest */
 
     struct worker_job purge;
     uint64_t purge_serial;
     _Atomic uint64_t reuse_from;
 
-    /* Only for the worker */
+    /* The discarded segments that are kept for reuse. Only the worker thread uses these fields. */
     uint64_t given_up[GIVEN_UP_MAX + 1];
     unsigned n_given_up;
 };
@@ -96,6 +100,8 @@ static int write_zeros(int fd, uint64_t bytes)
     return error;
 }
 
+/* Creates a segment file, allocates its blocks, and syncs the file and its folder. Removes the file
+ * on failure. */
 static int segment_make(const struct log_disk *disk, const char *name, uint64_t bytes)
 {
     int fd = file_open_direct(disk->folder, name, O_WRONLY | O_CREAT | O_TRUNC, LOG_BLOCK_BYTES);
@@ -122,8 +128,9 @@ static int segment_make(const struct log_disk *disk, const char *name, uint64_t 
     return error;
 }
 
-/* Uses a segment that was given up, if it is large enough. Its first block names another segment, and all its groups
- * belong to that one. False: there is none. */
+/* Renames a discarded segment file of at least `bytes` to `name`, and deletes the unsuitable files
+ * that it meets. Returns false if no file could be reused. The old contents do no harm: the header
+ * and the checksums are valid only for the old segment number. */
 static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t bytes)
 {
     while (disk->n_given_up > 0) {
@@ -188,7 +195,9 @@ static int remove_surplus(struct worker_job *job)
     return 0;
 }
 
-/* Goes by the folder, since an earlier removal may have failed. */
+/* Durably deletes all segment files with a number below `reuse_from`, and then stores the purge's
+ * serial number. It lists the folder to find the files, since an earlier removal may have failed.
+ */
 static int purge(struct worker_job *job)
 {
     struct log_disk *disk = (struct log_disk *)((char *)job - offsetof(struct log_disk, purge));
@@ -274,6 +283,7 @@ int log_disk_list(struct log_disk *disk, uint64_t **ret_numbers, size_t *ret_n)
     return log_files_list(disk->folder, ".log", ret_numbers, ret_n);
 }
 
+/* Opens the segment's file as `read_fd`, unless it is open already. */
 static int reader(struct log_disk *disk, uint64_t segment)
 {
     if (disk->read_fd >= 0 && disk->read_segment == segment) {
@@ -368,7 +378,8 @@ int log_disk_prepared(struct log_disk *disk, bool wait)
     return error;
 }
 
-/* Without memory or room in the queue, the segments stay until the next start. */
+/* Queues a removal job for the worker. If there is no memory or the queue is full, the segment
+ * files stay until the next start. */
 static void removal_begin(struct log_disk *disk, int (*run)(struct worker_job *job),
                           uint64_t segment)
 {

@@ -1,4 +1,4 @@
-/* See files.h. */
+/* Lists numbered files, and finds the last entry of a log without opening the log. See files.h. */
 #include "cluster/log/files.h"
 
 #include "base/array.h"
@@ -58,7 +58,8 @@ int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers, size_
     return 0;
 }
 
-/* Follows the entries after `index`, also across damage. */
+/* Scans the bytes of segment `number`, and returns the highest entry index, at least `index`. It
+ * continues past damage. A damaged entry counts if its header still shows the next index. */
 static uint64_t groups_last_index(uint64_t number, const char *bytes, size_t n, uint64_t index)
 {
     for (size_t at = 0, needed; at < n;) {
@@ -74,7 +75,8 @@ static uint64_t groups_last_index(uint64_t number, const char *bytes, size_t n, 
     return index;
 }
 
-/* 0: there is no receipt. */
+/* Returns the index of the last durable entry according to the receipt (see format.h), or 0 if
+ * there is no receipt. */
 static uint64_t receipt_index(int folder)
 {
     unsigned char block[LOG_BLOCK_BYTES] = {0};
@@ -88,7 +90,8 @@ static uint64_t receipt_index(int folder)
     return n > 0 && log_receipt_decode(block, &receipt) ? receipt.origin.index : 0;
 }
 
-/* False: the segment was never used. */
+/* Sets *ret_index to the last entry index in a segment file, or to 0 if the file is unreadable.
+ * Returns false if the segment was never used. */
 static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
 {
     char name[32];
@@ -96,7 +99,7 @@ static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
     snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)number);
     const int fd = file_open(folder, name, O_RDONLY, 0);
     if (fd < 0 && errno == ENOENT) {
-        return false; /* A log that has just opened removes such files */
+        return false; /* A log that was just opened removes its unused files */
     }
     const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
     const size_t n = size > 0 ? (size_t)size : 0;

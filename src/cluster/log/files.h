@@ -1,5 +1,5 @@
-/* Files that are named by a number. Any thread. The functions return 0 or a
- * negative errno number. */
+/* The names of the log's files, and functions that inspect the files without an open log. Any
+ * thread may call them. An int result is 0 or a negative errno number. */
 #ifndef TIERKV_CLUSTER_LOG_FILES_H
 #define TIERKV_CLUSTER_LOG_FILES_H
 
@@ -8,18 +8,20 @@
 
 #define LOG_RECORD_NAME "vote"
 
-/* For base/named_files.h: the files of a log, and those of release 0.1, which libraft's backend has written. */
+/* File name patterns for base/named_files.h. The first matches the files of a log. The second
+ * matches the files that libraft's own storage wrote in release 0.1. */
 #define LOG_FILE_NAMES "[0-9]{16}\\.log|vote|purged(\\.new)?"
 #define LOG_FORMER_FILE_NAMES                                                                      \
     "(tmp-|corrupt-[0-9]+-)?(metadata[12]|open-[0-9]+|[0-9]{16}-[0-9]{16}|snapshot(-[0-9]+){3}("   \
     "\\.meta)?)|truncation|\\.probe"
 
-/* The numbers of the files named NUMBER and `suffix` in a folder, ascending. NUMBER has 16 digits. The
- * caller frees the array. */
+/* Lists, in ascending order, the numbers of a folder's files whose name is 16 digits and `suffix`.
+ * The caller frees the array. */
 int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers, size_t *ret_n);
 
-/* The index of the last entry in the log of that directory, to which nobody appends. Damaged and unfinished entries count if
- * they have left a trace. 0: it cannot tell. */
+/* Returns the index of the last entry of the log in `directory`, or 0 if it is unknown. Damaged and
+ * half-written entries count if they are still recognizable. Nobody may append to the log
+ * meanwhile. */
 uint64_t log_files_last_index(const char *directory);
 
 #endif

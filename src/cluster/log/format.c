@@ -1,4 +1,4 @@
-/* See format.h. */
+/* Encodes and decodes the log's entries, segment headers and receipts. format.h has the layout. */
 #include "cluster/log/format.h"
 
 #include <assert.h>
@@ -27,7 +27,8 @@ struct origin_header {
 };
 _Static_assert(sizeof(struct origin_header) == LOG_ORIGIN_HEADER_BYTES, "stored on disk");
 
-/* The check covers all of a header but its last field, and what follows the header. */
+/* Computes the checksum of a header and its payload. It leaves out the header's last field, which
+ * stores the checksum. */
 static uint64_t check(uint64_t segment, const void *header, size_t header_bytes,
                       const void *payload, size_t bytes)
 {

@@ -1,11 +1,12 @@
-/* What a segment contains. All integers are little-endian.
+/* The format of a segment file of the log. All integers are little-endian.
  *
- *   header    (`origin` in the code) 56 bytes: magic, version, number of the segment, index and term before the
- *             first entry, settled index, size of the contents, check; then the contents. Padded to
- *             whole blocks
- *   writes    groups, one for each entry; each write is padded to whole blocks
+ *   header    56 bytes: magic, version, number of the segment, index and term before the first
+ *             entry, settled index (see log.h), size of the contents, checksum. The caller's
+ *             contents follow. Padded to whole blocks
+ *   writes    one group for each entry; each write is padded to whole blocks
  *
- * A group is a header of 48 bytes and the payload, padded to 8 bytes:
+ * A group is the stored form of one entry: a header of 48 bytes and the payload, padded to 8 bytes.
+ * Its header has:
  *
  *   u32       magic
  *   u32       size of the payload
@@ -16,10 +17,12 @@
  *   u32       zero
  *   u64       XXH3 of the header, seeded with XXH3 of the payload and the segment's number
  *
- * The seed tells apart the groups of a file that was used before under another number.
+ * The seed invalidates the old groups in a file that is reused under a new number.
  *
- * A receipt says that a write was durable. It lies in another file, and looks like a segment header after the write's last
- * entry. In place of the settled index it has the offset at which the write ends. */
+ * A receipt records that a write was durable. It is stored in the file of term and vote, and is
+ * encoded like the header of a segment that begins after the write's last entry. In place of the
+ * settled index it has the offset at which the write ends.
+ */
 #ifndef TIERKV_CLUSTER_LOG_FORMAT_H
 #define TIERKV_CLUSTER_LOG_FORMAT_H
 
@@ -43,26 +46,31 @@ static inline size_t log_round_up(size_t bytes, size_t unit)
 /* The size of a group in the segment, without the padding of the write. */
 size_t log_group_bytes(size_t payload_bytes);
 void log_group_encode(uint64_t segment, const struct log_group *group, void *ret_bytes);
-/* Only its first LOG_HEADER_BYTES. The payload follows them, then zeros up to log_group_bytes(). */
+/* Encodes only the group's header, which has LOG_HEADER_BYTES. The caller appends the payload, and
+ * then zeros up to log_group_bytes(). */
 void log_group_header_encode(uint64_t segment, const struct log_group *group, void *ret_bytes);
-/* Whether a valid group of that segment begins there. *ret_needed: if the group is longer than the
- * buffer, the size that it claims; else 0. */
+/* Decodes the group at `bytes`. Returns false unless it is a valid group of `segment`. If the
+ * group's header states a size above `available`, *ret_needed is that size; otherwise it is 0. */
 bool log_group_decode(uint64_t segment, const void *bytes, size_t available,
                       struct log_group *ret_group, size_t *ret_needed);
 
-/* Whether a header with that index lies there, valid or not. */
+/* Returns whether `bytes` begins with a group header for `index`. The checksum is not verified. */
 bool log_group_begins(const void *bytes, size_t available, uint64_t index);
 
-/* Finds the next group: at *at, or at the next block, where a write begins. The bytes are those of
- * the segment from `offset` on. *at moves there. If there is none, *ret_needed is the number of bytes
- * from *at on that a group claims which is longer than the buffer; else 0. */
+/* Decodes the next group, and moves *at to its start. The group is at position *at of `bytes`, or
+ * at the next block boundary, where a new write begins. `bytes` holds the segment from `offset` on.
+ *
+ * Returns false if there is no valid group. If a group extends beyond the buffer, *ret_needed is
+ * then the number of bytes needed from *at on; otherwise it is 0.
+ */
 bool log_group_find(uint64_t segment, uint64_t offset, const void *bytes, size_t available,
                     size_t *at, struct log_group *ret_group, size_t *ret_needed);
 
 size_t log_origin_bytes(size_t contents_bytes);
 void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes);
-/* The contents lie in the buffer. 0; -ENOENT: the segment was never used, or its header is damaged;
- * -EPROTO: a later version of the program has written it. */
+/* Decodes a segment header. Its `contents` point into `bytes`. Returns 0, -ENOENT if the segment
+ * was never used or its header is damaged, or -EPROTO if a later version of the program wrote it.
+ */
 int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
                       struct log_origin *ret_origin);
 
@@ -71,9 +79,11 @@ struct log_receipt {
     struct log_origin origin;
 };
 
-/* Returns how many bytes of the block it has set. Omits contents that do not fit. */
+/* Encodes a receipt, and returns its size in bytes. Contents that do not fit into one block are
+ * omitted. */
 size_t log_receipt_encode(const struct log_receipt *receipt, void *ret_block);
-/* The contents lie in the block. False: it has no receipt. */
+/* Decodes a receipt. Its `contents` point into `block`. Returns false if the block has no valid
+ * receipt. */
 bool log_receipt_decode(const void *block, struct log_receipt *ret_receipt);
 
 #endif

@@ -1,11 +1,13 @@
-/* Appending and completion. See log.h.
+/* Opens the log, appends entries, and discards old segments. See log.h.
  *
- * log_append encodes entries into the write that is being filled. When the disk is free, that write
- * begins, and the next entries fill the other one. log_reap moves the end of the durable log on.
+ * There are two write buffers. log_append encodes entries into one of them. When the disk is free,
+ * that buffer is written, and later entries fill the other buffer. log_reap collects the finished
+ * write, advances the durable end of the log, and calls the requests' callbacks.
  *
- * A new segment is prepared as soon as the last one is taken. Where that fails, for example because
- * the disk is full, writes wait and the preparation is repeated. A failed write is final: nobody
- * knows what the disk has of it. */
+ * The next segment file is prepared as soon as the previous one comes into use. If that fails, for
+ * example because the disk is full, writes that need the file wait, and log_retry tries again. A
+ * failed write is final, because it is unknown which part of it reached the disk.
+ */
 #include "cluster/log/private.h"
 
 #include "base/array.h"
@@ -20,7 +22,9 @@
 
 /* A write takes no more entries from this size on. */
 #define WRITE_BYTES_MAX (1u << 20)
-/* A write that another follows at once needs no receipt. One of so many gets it for the owner's contents. */
+/* A receipt (see format.h) proves that a write was durable, and so does the next write. Under
+ * steady load only one write in RECEIPT_WRITES gets a receipt, to keep the caller's data in the
+ * receipt recent. */
 #define RECEIPT_WRITES 16
 
 /* ---- Segments ---- */
@@ -108,8 +112,9 @@ int log_trouble(const struct log *log)
     return log->trouble;
 }
 
-/* A crash may bring a segment back that was given up. So only those go that the next start will not
- * look at, by what the disk says. */
+/* Discards the oldest segments if log_trim has released them and the next start will not read them.
+ * The settled index on disk decides that, not the newer one in memory, since a crash may bring a
+ * discarded segment back. */
 static void segments_trim(struct log *log)
 {
     uint64_t first =
@@ -130,7 +135,8 @@ void log_trim(struct log *log, uint64_t settled, uint64_t first)
 
 /* ---- The next segment ---- */
 
-/* Sees to it that a segment of this size is ready. After a failure only log_retry tries again. */
+/* Returns whether the next segment is prepared and has at least `bytes`. If not, it begins the
+ * preparation. After a failed preparation only log_retry tries again. */
 static bool next_ready(struct log *log, uint64_t bytes)
 {
     if (log->next_state == LOG_NEXT_READY && log->next_bytes >= bytes) {
@@ -178,7 +184,7 @@ static int write_reserve(struct log_write *write, size_t bytes)
     if (wanted <= write->capacity) {
         return 0;
     }
-    /* Room for a usual write at once, and no more than needed for a large entry. */
+    /* Allocate enough for any normal write at once, but no extra room for a large entry. */
     size_t usual = WRITE_BYTES_MAX + LOG_BLOCK_BYTES;
     wanted = wanted < usual ? usual : wanted;
     void *grown;
@@ -209,6 +215,8 @@ static int origin_add(struct log *log, struct log_write *write, const struct log
     return 0;
 }
 
+/* Sets up an empty write buffer for entry `index`, which needs `bytes`. The write begins a new
+ * segment if the entry does not follow the last one, does not fit, or log_roll has asked for it. */
 static int write_begin(struct log *log, struct log_write *write, uint64_t index, size_t bytes)
 {
     write->first = index;
@@ -316,12 +324,13 @@ void log_receipt_give(struct log *log, uint64_t last_term)
     struct log_receipt receipt = {.segment = segment->number, .end = segment->end};
     log->options.describe(log->options.context, log->last, &receipt.origin);
     receipt.origin.index = log->last;
-    if (receipt.origin.term == last_term) { /* Otherwise the entry is being replaced */
+    if (receipt.origin.term == last_term) { /* Otherwise the last entry is being replaced */
         log_disk_receipt_write(log->disk, block, log_receipt_encode(&receipt, block));
     }
 }
 
-/* The write is durable: its entries count from now on. */
+/* Records that a write is durable. Registers the segment that it begins, if any, advances the end
+ * of the log, and empties the write buffer. */
 static int write_finish(struct log *log, struct log_write *write)
 {
     if (write->begins) {
@@ -353,7 +362,8 @@ static int write_finish(struct log *log, struct log_write *write)
         log_receipt_give(log, write->last_term);
     }
     write->used = 0;
-    if (write->capacity > 4 * (size_t)WRITE_BYTES_MAX) { /* It had a large entry */
+    if (write->capacity > 4 * (size_t)WRITE_BYTES_MAX) {
+        /* Free a buffer that grew for a large entry. */
         free(write->buffer);
         write->buffer = NULL;
         write->capacity = 0;
@@ -361,7 +371,8 @@ static int write_finish(struct log *log, struct log_write *write)
     return error;
 }
 
-/* Tells the owners of requests that are done; with an error all of them. */
+/* Calls the callbacks of the append requests that are durable. If `error` is not 0, it fails all
+ * pending requests with that error. */
 static void tell(struct log *log, int error)
 {
     while (log->first != NULL) {
@@ -380,10 +391,11 @@ static void tell(struct log *log, int error)
     }
 }
 
+/* Collects a finished preparation and a finished write, and then begins the next write. */
 static int advance(struct log *log, bool wait)
 {
     int error = 0;
-    /* A write that begins a segment waits for that first. */
+    /* Wait for the preparation of a segment only if a filled write is blocked on it. */
     next_reap(log, wait && !log->writing && log->writes[log->filling].used > 0);
     if (log->writing) {
         error = log_disk_written(log->disk, wait);
@@ -407,7 +419,7 @@ void log_reap(struct log *log, bool wait)
     if (log->error == 0) {
         log->error = advance(log, wait);
     }
-    if (log->error == 0) { /* The other write can be filled while this one is under way */
+    if (log->error == 0) { /* Fill the other buffer while the disk writes */
         log->error = fill(log);
     }
     tell(log, log->error);
@@ -424,8 +436,8 @@ void log_abandon(struct log *log, int error)
     tell(log, log->error);
 }
 
-/* Drops entries that are in no write yet and are replaced now: they would come after their
- * replacement's segment header. */
+/* Drops the queued entries from index `from` on that are not encoded yet. A new request replaces
+ * them, and they must not be written after the header of its segment. */
 static void queue_cut(struct log *log, uint64_t from)
 {
     for (struct log_append *append = log->encoding; append != NULL; append = append->next) {
@@ -457,7 +469,9 @@ void log_append(struct log *log, struct log_append *append)
     if (log->error == 0) {
         log->error = submit(log);
     }
-    if (log->error != 0) { /* No write will end that makes the owner call log_reap */
+    if (log->error != 0) {
+        /* Wake the caller, so that it calls log_reap and gets the error. No finished write will do
+         * so. */
         uint64_t one = 1;
         ssize_t written = write(log->options.event_fd, &one, sizeof(one));
         (void)written; /* Only fails if the descriptor is readable anyway */

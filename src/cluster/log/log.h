@@ -1,16 +1,19 @@
-/* The log of one node: entries in the order of their index, kept on disk.
+/* The Raft log of one node: entries in the order of their index, kept in files called segments. The
+ * "owner" is the code that has opened the log.
  *
- * Entries that wait go to the disk together, in one synced write, and there is one write at a time.
- * So whatever follows a write on the disk proves that the write was complete. Nothing that is
- * stored is overwritten. An entry with an index that the log already has replaces that entry and
- * all later ones: it begins a new segment, and from that index on only the new segment counts.
+ * All queued entries go to the disk in one synced write, and only one write runs at a time. So any
+ * later write on the disk proves that the earlier writes were complete. Stored bytes are never
+ * overwritten. An entry with an index that the log already has replaces that entry and all later
+ * ones: it begins a new segment, and from that index on only the new segment counts.
  *
- * The owner says which entries are settled: the state has them, and Raft will not replace them. A
- * start reads the others. It drops only a write at the very end that a crash has cut off. A receipt,
- * which follows a write, tells that from damage. The owner decides about damage: see log_damage.
+ * The owner says which entries are "settled": the node's state contains them, and Raft will not
+ * replace them. log_open reads the other entries. It drops only a last write that a crash has torn.
+ * To tell a torn write from damage, the log stores a "receipt", which names the last durable entry.
+ * The owner decides what to do about damage: see log_damage.
  *
  * The functions return 0 or a negative errno number, unless marked otherwise. One thread calls
- * them. Only disk.h touches files. */
+ * them. The log changes its files only through disk.h.
+ */
 #ifndef TIERKV_CLUSTER_LOG_LOG_H
 #define TIERKV_CLUSTER_LOG_LOG_H
 
@@ -18,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* What the owner stores at the beginning of each segment. */
+/* The size limit of the owner's data in a segment header. */
 #define LOG_ORIGIN_BYTES_MAX 65536
 
 struct log;
@@ -26,17 +29,17 @@ struct log_bad_blocks;
 
 struct log_entry {
     uint64_t term;
-    uint8_t type; /* Of the owner's choice */
+    uint8_t type; /* Chosen by the owner; the log only stores it */
     const void *payload;
     size_t bytes;
 };
 
-/* Where entries begin: after this one. */
+/* A segment header. `index` and `term` identify the entry just before the segment's first entry. */
 struct log_origin {
-    uint64_t index; /* 0: the first entry of all follows */
+    uint64_t index; /* 0 if the segment begins with the very first entry */
     uint64_t term;
-    uint64_t settled;     /* Only for the log: see log_trim */
-    const void *contents; /* The owner's, for example the cluster's configuration at that index */
+    uint64_t settled;     /* The last settled entry (see log_trim). The log sets this field */
+    const void *contents; /* The owner's data, such as the cluster's configuration at `index` */
     size_t bytes;
 };
 
@@ -44,18 +47,20 @@ struct log_position {
     uint64_t index, term;
 };
 
-/* An entry, a segment header, or neither: then entries are missing after `at`. */
+/* One item that log_open has found in a damaged log: an entry or a segment header. If both pointers
+ * are NULL, entries are missing after `at`. */
 struct log_finding {
     struct log_position at;
     const struct log_entry *entry;
     const struct log_origin *origin;
 };
 
-/* Entries that were stored, and that the start has not found. */
+/* Describes the entries that were once stored, but that log_open could not load. */
 struct log_damage {
-    int error;                /* -EBADMSG; 0: there are none. After another one they may return */
-    struct log_position last; /* Of all entries that were stored */
-    uint64_t settled;         /* As the files say */
+    /* 0 if no entry is missing, or -EBADMSG for damage. Any other error may be temporary. */
+    int error;
+    struct log_position last; /* The last entry that is known to have been stored */
+    uint64_t settled;         /* The last settled entry, according to the segment headers */
     bool can_cut;             /* The log can go on from the entries that were loaded */
     bool is_end_unknown;      /* Bad sectors may hide entries after `last`, even if `error` is 0 */
     char text[512];           /* Names the file and the cause */
@@ -64,106 +69,122 @@ struct log_damage {
 struct log_options {
     const char *directory;
     uint64_t segment_bytes; /* At least 64 KiB; whole blocks are used */
-    int event_fd;           /* Becomes readable when log_reap has something to do */
-    /* The state contains all entries up to here. A log that begins later is damaged. */
+    int event_fd;           /* Becomes readable when log_reap has work */
+    /* The last entry that the state contains. A log that begins later is damaged. */
     uint64_t applied;
     bool only_reads; /* The owner wants the loaded entries, and then closes the log */
-    struct log_bad_blocks
-        *bad_blocks; /* Only log_open uses it. NULL: no read error ever counts as damage */
+    /* log_open lists unreadable blocks here. If NULL, a read error never counts as damage. */
+    struct log_bad_blocks *bad_blocks;
     void *context;
-    /* Called by log_open, once, before the entries: what lies before the first. Not called for a
-     * log without entries. */
+    /* Called once by log_open, before any entry, with the header of the first segment that it
+     * loads. Not called for a log without segments. */
     int (*load_origin)(void *context, const struct log_origin *origin);
     /* Called by log_open for each entry in order. The payload is valid during the call. */
     int (*load_entry)(void *context, uint64_t index, const struct log_entry *entry);
-    /* From the first missing entry on, log_open calls this instead of those two. NULL: it fails there. */
+    /* From the first missing entry on, log_open calls this instead of the two callbacks above. If
+     * it is NULL, log_open fails at a missing entry. */
     int (*survey)(void *context, const struct log_finding *finding);
-    /* Says what lies before a new segment: sets the term of the entry `index`, and the contents,
-     * which stay valid until the next call. */
+    /* Called to fill in a segment header or a receipt. It must set `term` to the term of entry
+     * `index`, and set the contents, which must stay valid until the next call. */
     void (*describe)(void *context, uint64_t index, struct log_origin *ret_origin);
 };
 
 /* Entries to append. Request, entries and payloads are borrowed until `done`. */
 struct log_append {
-    uint64_t index; /* Of the first entry: the last one plus 1, or an earlier one */
+    uint64_t index; /* The first entry's index: at most 1 above the last appended index */
     const struct log_entry *entries;
-    size_t n; /* Becomes less if a later request replaces entries before they are written */
-    /* Called by log_reap or log_close, in the order of the requests. 0: the first `n` entries are
-     * durable. Not 0: a write has failed, or -ECANCELED: the log was closed first. */
+    /* The number of entries. The log lowers it if a later request replaces unwritten entries. */
+    size_t n;
+    /* Called by log_reap or log_close, in the order of the requests. If `error` is 0, the first `n`
+     * entries are durable. -ECANCELED means that the log was closed first. Any other error means
+     * that a write has failed. */
     void (*done)(struct log_append *append, int error);
 
-    /* Only for the log */
+    /* The remaining fields are private to the log. */
     struct log_append *next;
     size_t n_encoded;
-    uint64_t write; /* The last write that has a part of it */
+    uint64_t write; /* Sequence number of the last write that has entries of this request */
 };
 
-/* `options` is copied, its texts are borrowed. On failure error_text gets a sentence that names the
- * file and the cause: -EBADMSG for damage, else from the system. */
+/* Opens the log, and passes its entries to the callbacks. `options` is copied, but its strings are
+ * borrowed. Returns -EBADMSG for damage, or an error of the system. On failure `error_text` names
+ * the file and the cause. */
 int log_open(const struct log_options *options, struct log **ret_log, char *error_text,
              size_t error_text_size);
-/* Waits for a write under way, and cancels what was not begun. */
+/* Waits for the running write, cancels the remaining requests, and frees the log. */
 void log_close(struct log *log);
 
-/* What log_open has found. A damaged log ends before its first missing entry. Its files stay until an append replaces
- * the later entries. The owner must close it, call log_resume, or remember what is lost. */
+/* Returns the damage that log_open has found. A damaged log ends before its first missing entry.
+ * Its files stay until an append replaces the later entries. The owner must close a damaged log,
+ * call log_resume, or record the loss with log_lost_set. */
 const struct log_damage *log_damage(const struct log *log);
-/* Before any append: makes a damaged log begin after `index` instead. That entry is settled, and no later one is missing. */
+/* Makes a damaged log begin after entry `index`, so that the entries behind the damage count again.
+ * That entry must be settled, and no later entry may be missing. Call it before any append. */
 void log_resume(struct log *log, uint64_t index);
 
-/* Queues entries, and begins to write them if the disk is free. The request may be done with an
- * error during a later log_reap. */
+/* Queues entries, and begins to write them if the disk is free. A later log_reap reports success or
+ * failure through `done`. */
 void log_append(struct log *log, struct log_append *append);
-/* Whether a request has not ended yet. */
+/* Returns whether any append request is still pending. */
 bool log_waits(const struct log *log);
-/* Gives up what waits: requests end with this error. The log takes nothing any more. */
+/* Fails all pending requests with `error`, or with the log's earlier error. Later appends fail too.
+ */
 void log_abandon(struct log *log, int error);
-/* Handles what the disk has done, and begins the next write. With `wait` it first waits for what the
- * next entries need: the write under way, or a new segment. */
+/* Completes the requests whose write has finished, and begins the next write. With `wait` it first
+ * blocks for the running write, or for the new segment that the next write needs. */
 void log_reap(struct log *log, bool wait);
 
-/* Begins the log anew after the segment header, durably, and gives all entries up. Nothing may wait. */
+/* Discards all entries, and durably begins an empty log with the given segment header. No request
+ * may be pending. */
 int log_restart(struct log *log, const struct log_origin *origin);
-/* The state has all entries up to `settled` durably, and none of them will be replaced: a start need
- * not read them. Gives up segments that have no entry from `first` on. */
+/* Marks the entries up to `settled` as settled, so that log_open need not read them. The state must
+ * contain them durably. Also discards settled segments that have no entry from `first` on. */
 void log_trim(struct log *log, uint64_t settled, uint64_t first);
 
-/* Removes from the files every byte that was written before the first call with a new serial. Call it again and
- * again, until log_purged has reached the serial; a higher one waits for that. It returns the last entry that the owner
- * has to settle and give up for it, by log_trim; 0: none now. After a failure of the disk it tries again. */
+/* Advances a purge, which removes from the files every byte that was written before the first call
+ * with this `serial`. Call it repeatedly until log_purged reaches `serial`. A purge with a higher
+ * serial waits for the running purge. Disk failures are retried.
+ *
+ * Returns the index up to which the owner must now settle and release entries with log_trim, or 0.
+ */
 uint64_t log_purge(struct log *log, uint64_t serial);
-/* The serial of the last purge that is done, also before a restart; 0: none. */
+/* Returns the serial of the last completed purge, or 0. The value survives a restart. */
 uint64_t log_purged(const struct log *log);
-/* As log_purge, until log_first is above `index`. The bytes of the entries may stay in the files. */
+/* Advances the removal of the segments with entries up to `index`. Call it repeatedly until
+ * log_first is above `index`. The result is as for log_purge, but the entries' bytes may stay in
+ * reused files. */
 uint64_t log_leave(struct log *log, uint64_t index);
 
 struct log_scrub_options {
-    uint64_t interval_ms, bytes_per_second_max; /* 0: never; no limit */
-    bool is_suspected;                          /* A reader has failed: the next pass comes soon */
+    /* An interval of 0 turns scrubbing off. A rate of 0 means no limit. */
+    uint64_t interval_ms, bytes_per_second_max;
+    bool is_suspected; /* A read has failed, so the next pass should begin soon */
 };
-/* Checks the files on a thread, and logs what it finds. Call it again and again; it never waits. It works towards a log
- * without damaged segments, and returns what log_leave does. Failed reads count as damage only if they last. */
+/* Advances the scrubber, which verifies the segment files on a thread and logs the faults. Call it
+ * repeatedly; it never blocks. If a segment is damaged, it calls log_leave to get rid of it, and
+ * returns that result; otherwise it returns 0. Read errors count as damage only if they persist. */
 uint64_t log_scrub(struct log *log, const struct log_scrub_options *options, uint64_t now_ms);
 struct log_faults {
-    uint64_t files; /* That the scrubber has found damaged or unreadable, and that still are */
-    uint64_t total; /* Its findings and those of log_open */
+    uint64_t files; /* Files that the scrubber currently knows to be damaged or unreadable */
+    uint64_t total; /* All faults that the scrubber and log_open have found */
 };
-/* As of the last log_scrub. */
+/* Returns the fault counters as of the last call of log_scrub. */
 struct log_faults log_faults(const struct log *log);
-/* Readers get no entry up to `index` any more, although the files stay. */
+/* Hides the entries up to `index` from readers. Their files stay. */
 void log_hide(struct log *log, uint64_t index);
 
-/* The first entry on disk, and the last durable one. last = first - 1: there are none. */
+/* Return the index of the first entry on disk, and of the last durable entry. In an empty log, last
+ * = first - 1. */
 uint64_t log_first(const struct log *log);
 uint64_t log_last(const struct log *log);
-/* The bytes of all segments, and of those that have entries from `index` on. */
+/* Return the size of all segment files, and the size of the files with entries from `index` on. */
 uint64_t log_bytes(const struct log *log);
 uint64_t log_bytes_from(const struct log *log, uint64_t index);
-/* Why no new segment can be prepared, for example -ENOSPC. Writes wait once the present one is
- * full. 0: all is well. */
+/* Returns the error that prevents preparing a new segment, such as -ENOSPC, or 0. While the error
+ * lasts, writes wait once the current segment is full. */
 int log_trouble(const struct log *log);
-/* Tries again to prepare a segment, if that failed. Frees spare segments if nothing was written since
- * the last call. To be called now and then. */
+/* Retries a failed preparation of a segment. Also frees spare segment files if nothing was written
+ * since the last call. Call it periodically. */
 void log_retry(struct log *log);
 
 /* Reads entries that are durable, from `index` on: at least one, then while they fit `bytes_max`,
@@ -172,20 +193,22 @@ void log_retry(struct log *log);
 int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
              struct log_entry *ret_entries, size_t *ret_n, void **ret_memory);
 
-/* Where durable entries lie, for a reader on another thread (reader.h). They stay there until
- * log_trim gives them up, or Raft replaces them. */
+/* The location of durable entries, for a reader on another thread (reader.h). It is valid until
+ * log_trim discards the entries, or Raft replaces them. */
 struct log_place {
     uint64_t segment;
-    uint64_t first, offset; /* An entry, and where it begins */
+    uint64_t first, offset; /* The index of the entry at which to start, and its file offset */
     uint64_t last, end;     /* The last entry of the segment, and where it ends */
 };
-/* Finds an entry: first <= index <= last. -ENOENT: the log does not have it. Other errors: not now. */
+/* Locates entry `index`, so that first <= index <= last in *ret_place. Returns -ENOENT if the log
+ * does not have the entry. Other errors may be temporary. */
 int log_locate(struct log *log, uint64_t index, struct log_place *ret_place);
 
-/* Term and vote. They are stored twice, so that damage to one copy loses nothing. */
+/* Load and store Raft's term and vote. There are two copies, so damage to one loses nothing. */
 int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote);
 int log_vote_store(struct log *log, uint64_t term, uint64_t vote);
-/* The last entry that damage has taken from this log; zeros: none. It is loaded and stored with term and vote. */
+/* Get and set the last entry that this log has lost through damage; zeros mean no loss.
+ * log_vote_load and log_vote_store load and store this position too. */
 struct log_position log_lost(const struct log *log);
 void log_lost_set(struct log *log, struct log_position lost);
 

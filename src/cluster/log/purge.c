@@ -1,19 +1,22 @@
-/* Removes from the files all that was written up to some moment. See log_purge.
+/* Purges the log: removes from its files all bytes that were written before the purge began. See
+ * log_purge in log.h.
  *
- * A segment that is used again keeps old bytes behind its last write. So all files that exist at that moment must
- * go, even the one that is only prepared, and none of them may become a later segment:
+ * A reused segment file keeps old bytes behind its last write. So all existing files must be
+ * deleted, even the file that is only prepared, and none of them may be reused:
  *
- *   1. The log begins new segments, empty ones if need be, until it writes into a new file.
- *   2. The owner settles the entries before that file, and gives them up.
- *   3. The log stores that they are settled, which takes another segment.
- *   4. The disk removes the old files, and stores the serial.
+ * 1. The log begins new segments, empty ones if necessary, until it writes into a new file.
+ * 2. The caller declares the entries before that file settled (durable in the state), and releases
+ *    them with log_trim.
+ * 3. The log stores the settled index in a segment header, which takes another segment.
+ * 4. disk.c deletes the old files, and stores the purge's serial number.
  *
- * After a crash the purge begins again. */
+ * After a crash the purge begins again.
+ */
 #include "cluster/log/private.h"
 
 #include <errno.h>
 
-/* The first segment in a new file. NULL: none is durable yet. */
+/* Returns the first durable segment whose file was created after the purge began, or NULL. */
 static const struct log_segment *first_new(const struct log *log)
 {
     for (size_t i = 0; i < log->n_segments; i++) {
@@ -33,7 +36,8 @@ static void removal_reap(struct log *log)
     }
 }
 
-/* Steps 1 to 3. `segment` is the first that may stay; NULL: there is none yet. */
+/* Carries out steps 1 to 3 above. `segment` is the first segment that may stay, or NULL if there is
+ * none yet. Returns the last entry that the caller must release, or 0. */
 static uint64_t old_leave(struct log *log, const struct log_segment *segment)
 {
     const uint64_t last_old = segment != NULL ? segment->first - 1 : 0;
@@ -69,7 +73,9 @@ uint64_t log_purge(struct log *log, uint64_t serial)
 
 void log_reuse_end(struct log *log)
 {
-    if (log->purge.serial <= log->purge.done) { /* A purge removes all files below that number */
+    if (log->purge.serial <= log->purge.done) {
+        /* The limit must not change during a purge, which deletes all files below it, used or not.
+         */
         log_disk_reuse_from(log->disk, log->next);
     }
 }

@@ -1,4 +1,5 @@
-/* Reading by index: from the nearest mark on, or from where the last read ended. */
+/* Reads log entries by index. A read scans the segment from the nearest mark (an entry whose file
+ * offset is kept in memory), or from where the last read ended. */
 #include "cluster/log/private.h"
 
 #include "base/number.h"
@@ -6,18 +7,19 @@
 #include <errno.h>
 #include <stdlib.h>
 
+/* A search for entries in a buffer that holds a part of a segment. */
 struct cut {
-    uint64_t offset; /* Of the piece in its segment */
+    uint64_t offset; /* The buffer's offset in the segment */
     uint64_t index;  /* The next entry wanted */
     size_t bytes_max, n_max;
     struct log_entry *entries;
     size_t n, bytes;
-    size_t at;     /* Where the search ended */
-    size_t needed; /* The group there is larger than the buffer: its size */
+    size_t at;     /* The position in the buffer at which the search ended */
+    size_t needed; /* The bytes needed from `at` on, if the next entry exceeds the buffer */
 };
 
-/* Collects the wanted entries from a piece of a segment. False: the first of them is not there. The
- * search can go on at cut->at, unless that did not move. */
+/* Collects the wanted entries from a part of a segment. Returns false if the buffer lacks the first
+ * wanted entry. The caller can then read on from the position `at`, unless that is still 0. */
 static bool entries_cut(const struct log_place *place, const void *buffer, size_t n,
                         struct cut *cut)
 {
@@ -63,7 +65,7 @@ int log_place_read(log_bytes_read read, void *context, struct log_place *place, 
             return error;
         }
         if (cut.needed > wanted) {
-            wanted = cut.needed; /* One large entry, whose size its header tells */
+            wanted = cut.needed; /* Read again with enough room for one large entry */
         } else if (cut.at == 0) {
             break;
         }

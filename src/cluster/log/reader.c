@@ -1,4 +1,5 @@
-/* See reader.h. Reads past the page cache where that is possible: the log is read once. */
+/* Reads log entries on a thread other than the log's own. See reader.h. It uses direct I/O where
+ * possible, since each entry is read only once. */
 #include "cluster/log/reader.h"
 
 #include "base/file.h"
@@ -11,9 +12,9 @@
 
 struct log_reader {
     int folder;
-    int fd; /* -1: none */
+    int fd; /* The open file of `segment`, or -1 */
     uint64_t segment;
-    unsigned char *blocks; /* Aligned */
+    unsigned char *blocks; /* The read buffer, aligned for direct I/O */
     size_t capacity;
 };
 

@@ -1,4 +1,5 @@
-/* See receipt_writer.h. The thread's lock guards the contents that wait. */
+/* A thread that writes the log's receipt, the record of the last durable entry. See
+ * receipt_writer.h. The thread's lock guards `waiting` and `waiting_bytes`. */
 #include "cluster/log/receipt_writer.h"
 
 #include "base/clock.h"
@@ -21,12 +22,14 @@ struct receipt_writer {
     unsigned char waiting[LOG_BLOCK_BYTES];
     size_t waiting_bytes;
 
-    /* Only for the thread */
-    int fd;                               /* -1: nothing is left to sync */
-    unsigned char block[LOG_BLOCK_BYTES]; /* For a part of it the kernel would read first */
+    /* Only the writer's thread uses the remaining fields. */
+    int fd; /* The open file, or -1 if nothing is left to sync */
+    /* The block is always written whole: for a partial write the kernel would read it first. */
+    unsigned char block[LOG_BLOCK_BYTES];
 };
 
-/* Gives up the lock meanwhile. */
+/* Writes the pending bytes to the file. The caller holds the lock, which is released during the
+ * I/O. */
 static void waiting_write(struct receipt_writer *writer)
 {
     memcpy(writer->block, writer->waiting, writer->waiting_bytes);
@@ -41,6 +44,7 @@ static void waiting_write(struct receipt_writer *writer)
     thread_lock(&writer->thread);
 }
 
+/* Waits for new bytes. If none arrive within SYNC_MS of a write, it syncs and closes the file. */
 static void wait_or_sync(struct receipt_writer *writer)
 {
     const struct timespec until = clock_deadline(SYNC_MS);

@@ -1,22 +1,30 @@
-/* The start: which segments and which of their groups count.
+/* Loads the log at a start: decides which segments and which of their entries are valid.
  *
- * Each segment begins with a header, which names the entry before its first. A later segment
- * replaces what earlier ones have from its first entry on. Entries are settled when the state has
- * them durably and Raft will not replace them. The start reads the log from the first entry that is
- * not settled. It must not begin later, even if the state contains more: a node applies what others
- * have committed before its own disk has it. After a crash the entries there may be other ones, which
- * were never committed. Older segments are read when a peer needs them.
+ * A "group" is the stored form of one entry. The "receipt" is a record in another file that names
+ * the last durable entry; it may lag. An entry is "settled" when the state has it durably and Raft
+ * will not replace it. The "owner" is the caller of log_open.
  *
- * Each segment must reach the next one's header. In the last segment the groups end where nothing
- * valid follows. A crash may have cut a write off there, and nobody was told of it. But a later
- * write, or a receipt, proves that the write was durable: then the log has a gap. The bytes alone cannot tell, since a
- * sector that a crash has left out holds whatever the file had before.
+ * 1. Read the header of each segment, which names the entry before the segment's first. A later
+ *    segment replaces the entries of earlier segments from its first entry on.
+ * 2. Choose the segment with the first entry that is not settled. Loading must not begin later,
+ *    even if the state contains more. A node applies committed entries before its own disk has
+ *    them, so after a crash the log may hold other, uncommitted entries at these indexes. Older
+ *    segments are read only when a peer needs them.
+ * 3. Pass the entries to the owner. Each segment must reach the entry that the next header names.
+ *    The last segment ends where no valid group follows.
+ * 4. Sync the last segment. If nothing is missing, free unused space and write a new receipt.
  *
- * The start loads the entries before the first gap, and reports the later ones to the owner. Blocks that cannot be read
- * make a gap too, but are damage only once the owner has proof (bad_blocks.h).
+ * Invalid bytes at the end may be a write that a crash has torn, which was never acknowledged. But
+ * if a later write or the receipt proves that the write was durable, the log has a gap. The bytes
+ * alone cannot tell, since an unwritten sector holds whatever the file had before.
  *
- * Writing goes on in a new segment. So nothing durable is overwritten, and a start that a crash
- * interrupts does no harm. */
+ * The entries before the first gap are loaded, and later ones are only reported to the owner.
+ * Unreadable blocks make a gap too, but count as damage only once the owner has seen the read
+ * errors persist (bad_blocks.h).
+ *
+ * Writing goes on in a new segment. So nothing durable is overwritten, and a crash during the start
+ * does no harm.
+ */
 #include "cluster/log/private.h"
 
 #include "base/number.h"
@@ -29,32 +37,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Segments with settled entries that a start may read. It holds their entries in memory. */
+/* How many segments of settled entries a start may load. Loaded entries take memory. */
 #define SETTLED_SEGMENTS_MAX 8
-/* With more in one file, the disk fails as a whole. */
+/* If one file has more unreadable blocks than this, the whole disk counts as failing. */
 #define BAD_BLOCKS_MAX 64
-/* So it does if nothing of a file can be read, unless that has shrunk below this size. */
+/* The disk also counts as failing if a file of at least this size has no readable block. Smaller
+ * files are segments that were shrunk. */
 #define FULL_FILE_BYTES_MIN (64u << 10)
 
 struct recovery {
     struct log *log;
-    struct log_bad_blocks *bad_blocks; /* Of all files; or NULL */
+    struct log_bad_blocks *bad_blocks; /* The unreadable blocks of all files, or NULL */
     char *error_text;
     size_t error_text_size;
-    struct log_segment *segment; /* The one being read */
-    struct log_segment found;    /* While it is not known whether it counts */
-    unsigned char *buffer;       /* All of it */
+    struct log_segment *segment; /* The segment that is being read */
+    struct log_segment found;    /* Stands for a file that is not in log->segments yet */
+    unsigned char *buffer;       /* The bytes that were read from `segment` */
     size_t bytes;
-    size_t bad[BAD_BLOCKS_MAX],
-        n_bad;           /* Offsets of its blocks that cannot be read. The buffer has zeros */
+    /* The offsets of the unreadable blocks of `segment`. The buffer has zeros in their place. */
+    size_t bad[BAD_BLOCKS_MAX], n_bad;
     uint64_t unreadable; /* The last file whose header cannot be read; 0: none */
-    uint64_t doubtful;   /* The last of those that may have entries */
-    uint64_t remnant;    /* The last one with a single write, but no segment header; 0: none */
-    uint64_t originless; /* The file of the receipt, if its header is lost; 0: none */
-    uint64_t missing;    /* The same, if it does not exist */
-    struct log_receipt receipt; /* segment 0: there is none, or it is passed */
-    struct log_position seen;   /* The last entry so far */
-    bool has_begun;             /* A segment header is loaded */
+    uint64_t doubtful;   /* The last file that has an unreadable header and may have entries */
+    uint64_t remnant;    /* The last file with a single write but no valid header; 0: none */
+    uint64_t originless; /* The file that the receipt names, if its header is lost; else 0 */
+    uint64_t missing;    /* The file that the receipt names, if it does not exist; else 0 */
+    struct log_receipt receipt; /* Its `segment` is 0 if it is absent, outdated or already used */
+    struct log_position seen;   /* The last entry that was found so far */
+    bool has_begun;             /* The owner has received the first segment header */
     bool is_in_gap;             /* Entries are missing after `seen` */
 };
 
@@ -77,7 +86,9 @@ static bool has_proof(const struct recovery *recovery, enum log_proof proof)
     return recovery->bad_blocks != NULL && recovery->bad_blocks->proof >= proof;
 }
 
-/* Nothing proves an entry after `at`. But a block that cannot be read may hold one, since a receipt may lag. */
+/* Records that the end of the log is unknown. No entry after offset `at` is proved, but an
+ * unreadable block may hold one, since the receipt may lag. Returns -EIO unless the blocks are
+ * known to be lost for good. */
 static int end_doubt(struct recovery *recovery, size_t at)
 {
     struct log_damage *damage = &recovery->log->damage;
@@ -89,9 +100,10 @@ static int end_doubt(struct recovery *recovery, size_t at)
     return has_proof(recovery, LOG_PROOF_DEAD) ? 0 : -EIO;
 }
 
-/* ---- Which segments there are ---- */
+/* ---- Finding the segments ---- */
 
-/* Adds a segment after those that it continues. */
+/* Appends a segment to the log's list, and discards the earlier segments that it replaces entirely.
+ */
 static int segment_place(struct log *log, uint64_t number, const struct log_origin *origin,
                          uint64_t bytes)
 {
@@ -126,7 +138,8 @@ static bool group_search(const struct recovery *recovery, uint64_t index, size_t
     return false;
 }
 
-/* Whether a write that began after `index` was durable exists after `at`. */
+/* Returns whether the buffer has, from offset `at` on, a write whose first entry is above `index`.
+ * Such a write proves that entry `index` was durable. */
 static bool later_write_exists(const struct recovery *recovery, size_t at, uint64_t index)
 {
     for (at = log_round_up(at, LOG_BLOCK_BYTES); at < recovery->bytes; at += LOG_BLOCK_BYTES) {
@@ -151,7 +164,8 @@ static bool has_bad_block(const struct recovery *recovery, size_t from, size_t t
     return false;
 }
 
-/* Reads around bad sectors. */
+/* Reads the current segment block by block after a read error. Unreadable blocks are recorded, and
+ * filled with zeros. Returns -EIO if so many fail that the whole disk seems broken. */
 static int blocks_read(struct recovery *recovery, size_t bytes)
 {
     recovery->bytes = bytes;
@@ -180,6 +194,7 @@ static int blocks_read(struct recovery *recovery, size_t bytes)
                : -EIO;
 }
 
+/* Reads up to `bytes_max` of the current segment into a new recovery->buffer. */
 static int segment_read(struct recovery *recovery, size_t bytes_max)
 {
     struct log *log = recovery->log;
@@ -200,7 +215,9 @@ static int segment_read(struct recovery *recovery, size_t bytes_max)
     return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 
-/* A file without a valid segment header was in use if it has a receipt, or two writes. It is placed where its groups begin. */
+/* Handles a file without a valid segment header. If the receipt names the file, or it has two
+ * writes, it was in use: it joins the log at the index where its groups begin. Any other file is
+ * recorded as unreadable or as a remnant, or is discarded. */
 static int originless_place(struct recovery *recovery)
 {
     struct log *log = recovery->log;
@@ -222,13 +239,15 @@ static int originless_place(struct recovery *recovery)
             recovery->doubtful = number;
         }
     } else if (has_group) {
-        recovery->remnant = number; /* It goes if no entry is missing */
+        recovery->remnant = number; /* The file is discarded later if no entry is missing */
     } else if (!log->options.only_reads) {
-        log_disk_remove(log->disk, number); /* Prepared, and never used */
+        log_disk_remove(log->disk, number); /* The file was prepared, but never used */
     }
     return 0;
 }
 
+/* Reads the header of a file, and adds the segment to the log. If the header is invalid, it reads
+ * the whole file to look for entries. */
 static int origin_read(struct recovery *recovery, uint64_t number)
 {
     const size_t sizes[] = {log_origin_bytes(LOG_ORIGIN_BYTES_MAX), SIZE_MAX};
@@ -251,6 +270,8 @@ static int origin_read(struct recovery *recovery, uint64_t number)
     return originless_place(recovery);
 }
 
+/* Builds the list of segments from the headers of all files (step 1). If the receipt names a newer
+ * file that is missing, it adds an empty segment in its place. */
 static int origins_read(struct recovery *recovery, const uint64_t *numbers, size_t n)
 {
     struct log *log = recovery->log;
@@ -278,13 +299,14 @@ static int origins_read(struct recovery *recovery, const uint64_t *numbers, size
                    : -ENOMEM;
     }
     if (recovery->receipt.segment < newest) {
-        recovery->receipt.segment = 0; /* Its entry may be replaced */
+        recovery->receipt.segment = 0; /* A newer segment may have replaced the receipt's entry */
     }
     return 0;
 }
 
-/* ---- Which entries they have ---- */
+/* ---- Loading the entries ---- */
 
+/* Reports an entry or a segment header of a damaged log to the owner. Two NULLs report a gap. */
 static int survey(struct recovery *recovery, const struct log_entry *entry,
                   const struct log_origin *origin)
 {
@@ -295,7 +317,8 @@ static int survey(struct recovery *recovery, const struct log_entry *entry,
     return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 
-/* Stored entries are missing at this offset. A cause that may pass counts before damage. */
+/* Records that stored entries are missing at offset `at`, and reports the gap to the owner. In
+ * log->damage, an error that may be temporary takes priority over -EBADMSG. */
 static int gap_note(struct recovery *recovery, size_t at, int cause)
 {
     struct log_damage *damage = &recovery->log->damage;
@@ -322,6 +345,8 @@ static int gap_note(struct recovery *recovery, size_t at, int cause)
     return recovery->log->options.survey != NULL ? survey(recovery, NULL, NULL) : cause;
 }
 
+/* Checks that a segment header or receipt continues the log. The owner gets the first header, and
+ * all headers after a gap. */
 static int origin_take(struct recovery *recovery, const struct log_origin *origin)
 {
     struct log *log = recovery->log;
@@ -339,11 +364,11 @@ static int origin_take(struct recovery *recovery, const struct log_origin *origi
     return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 
-/* Moves *at behind the group. */
+/* Passes the group's entry to the owner, and moves *at behind the group. */
 static int group_take(struct recovery *recovery, const struct log_group *group, size_t *at)
 {
     struct log *log = recovery->log;
-    /* No read may have to cross a gap. */
+    /* After a gap, record the offset of every entry, so that no read has to scan across a gap. */
     if ((log->damage.error != 0 ? log_mark_add : log_mark)(recovery->segment, group->index, *at) !=
         0) {
         return refuse(recovery, -ENOMEM, "%s", strerror(ENOMEM));
@@ -378,7 +403,8 @@ static bool group_next(const struct recovery *recovery, size_t *at, struct log_g
                           ret_group, &needed);
 }
 
-/* Whether the next entry begins at that offset, or at the next block, although it is not valid. */
+/* Returns whether the header of the next entry is recognizable at offset `at` or at the next block
+ * boundary. The entry need not be valid. */
 static bool has_remains(const struct recovery *recovery, size_t at)
 {
     const size_t block = log_round_up(at, LOG_BLOCK_BYTES);
@@ -389,7 +415,8 @@ static bool has_remains(const struct recovery *recovery, size_t at)
             log_group_begins(recovery->buffer + block, recovery->bytes - block, index));
 }
 
-/* Why a segment does not reach the header of the next one, if no group follows `at`. */
+/* Returns why the current segment ends at offset `at`, before the next segment's first entry: -EIO
+ * for unreadable blocks, -EBADMSG for damage, or -ENOENT if a file seems to be missing. */
 static int shortfall_cause(const struct recovery *recovery, size_t at)
 {
     const uint64_t number = recovery->segment[0].number, next = recovery->segment[1].number;
@@ -402,7 +429,8 @@ static int shortfall_cause(const struct recovery *recovery, size_t at)
                : -ENOENT;
 }
 
-/* Notes a gap, and takes what follows it in the segment. If nothing does, the gap stays open. */
+/* Records a gap at *at, and continues with the next valid group or with the receipt. If the segment
+ * has neither, `is_in_gap` stays set. */
 static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
 {
     struct log_group group;
@@ -412,7 +440,8 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
     const bool has_receipt =
         receipt_is_ahead(recovery) && (!has_group || recovery->receipt.origin.index < group.index);
     if (!has_group && !has_receipt) {
-        /* The last segment had one of them when it was read first. */
+        /* In the last segment, an earlier read found a group or the receipt. So their absence now
+         * counts as an I/O error. */
         return upto != UINT64_MAX ? gap_note(recovery, *at, shortfall_cause(recovery, *at))
                                   : refuse(recovery, -EIO, "%s", strerror(EIO));
     }
@@ -425,6 +454,7 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
     return has_receipt ? receipt_take(recovery, at) : group_take(recovery, &group, at);
 }
 
+/* Checks the bytes after the log's last valid entry for unreadable blocks and for a torn write. */
 static int end_check(struct recovery *recovery, size_t at)
 {
     const bool is_torn = has_remains(recovery, at);
@@ -438,7 +468,8 @@ static int end_check(struct recovery *recovery, size_t at)
     return 0;
 }
 
-/* Takes the entries of a segment, up to `upto` if others follow there. */
+/* Loads the entries of the current segment from offset `at` on, up to index `upto`. For the last
+ * segment, `upto` is UINT64_MAX. */
 static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
 {
     int error = 0;
@@ -454,7 +485,8 @@ static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
         } else if (upto != UINT64_MAX && recovery->segment[1].bytes == 0 &&
                    !has_bad_block(recovery, at, SIZE_MAX) &&
                    !later_write_exists(recovery, at, index) && !has_remains(recovery, at)) {
-            recovery->is_in_gap = true; /* The next file is to blame, and notes the gap */
+            /* The next file is empty or missing. The gap is recorded when that file is loaded. */
+            recovery->is_in_gap = true;
         } else if (upto != UINT64_MAX || receipt_is_ahead(recovery) ||
                    later_write_exists(recovery, at, index)) {
             error = gap_cross(recovery, &at, upto);
@@ -465,7 +497,8 @@ static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
     return error;
 }
 
-/* Takes the segment header, and moves *at behind it. A damaged one is not needed if the first group continues the log. */
+/* Loads the segment header, and moves *at behind it. A damaged header is tolerated if the first
+ * group continues the log. */
 static int beginning_read(struct recovery *recovery, size_t *at, uint64_t upto)
 {
     struct log_origin origin = {0};
@@ -518,8 +551,9 @@ int log_segment_read(struct log *log, size_t i)
     return error == -EBADMSG && recovery.n_bad > 0 ? -EIO : error;
 }
 
-/* The segment from which on the log must be read: the last one that begins with the first entry that
- * is not settled, or earlier. A state from a member that lags may need a few segments more. */
+/* Chooses the segment at which loading begins (step 2): the segment with the first entry that is
+ * not settled. A state that was copied from a lagging member may need a few earlier segments too.
+ * Fails if the log does not reach back to the state. */
 static int start_segment(struct recovery *recovery, size_t *ret_start)
 {
     const struct log *log = recovery->log;
@@ -564,6 +598,7 @@ static int segment_take(struct recovery *recovery, size_t i)
     return error != 0 ? error : entries_read(recovery, at, upto);
 }
 
+/* Loads the entries of all needed segments, completes log->damage, and syncs the last segment. */
 static int segments_read(struct recovery *recovery)
 {
     struct log *log = recovery->log;
@@ -584,12 +619,13 @@ static int segments_read(struct recovery *recovery)
     log->damage.settled = log->settled;
     log->damage.can_cut =
         log->damage.error == -EBADMSG && recovery->has_begun && log->last >= log->settled;
-    /* What the last write left may be in the page cache or in the disk's only. */
+    /* Sync the last segment: its last write may be only in the page cache or the disk's cache. */
     error = recovery->missing == 0 ? log_disk_sync(log->disk, recovery->segment->number) : 0;
     return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
 }
 
-/* Each start leaves a segment that may be almost empty. Once its successor is durable, the rest of it is of no use. */
+/* Truncates the segments that are less than half full, except the last. Each start leaves a segment
+ * that may be almost empty, and that takes no writes once its successor is durable. */
 static void segments_shrink(struct log *log)
 {
     for (size_t i = 0; i + 1 < log->n_segments; i++) {
@@ -601,7 +637,7 @@ static void segments_shrink(struct log *log)
     }
 }
 
-/* For a log that lacks nothing. */
+/* Frees unused disk space, and writes a new receipt. Called only if no entry is missing. */
 static void files_tidy(const struct recovery *recovery)
 {
     struct log *log = recovery->log;
@@ -610,7 +646,8 @@ static void files_tidy(const struct recovery *recovery)
         log_disk_remove(log->disk, recovery->remnant);
     }
     if (log->n_segments > 0 && log->segments[log->n_segments - 1].end > 0) {
-        log_receipt_give(log, recovery->seen.term); /* The owner may confirm all entries now */
+        /* The owner may now acknowledge all loaded entries, so record that they are durable. */
+        log_receipt_give(log, recovery->seen.term);
     }
 }
 

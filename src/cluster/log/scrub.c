@@ -1,7 +1,13 @@
-/* Reads the entries that a start would need, past the page cache. See log_scrub.
+/* The log's scrubber: verifies the entries that a start would need, with direct I/O. See log_scrub
+ * in log.h.
  *
- * The owner's thread chooses a piece, and a worker reads it. The worker exists only during a pass. Segments that the last
- * start has not read are left out: no start needs their entries, and they are checked when a peer does. */
+ * A pass reads the log in pieces. The log's thread chooses each piece, and a worker thread reads
+ * it. The worker exists only during a pass. A segment that fails is marked as faulty. If it is
+ * damaged, or its read errors persist, it is discarded once the state has its entries.
+ *
+ * Segments that the last start has not read are skipped. No start needs their entries, and they are
+ * verified when a peer asks for them.
+ */
 #include "cluster/log/private.h"
 
 #include "base/number.h"
@@ -14,10 +20,10 @@
 
 #define PIECE_BYTES   (512u << 10)
 #define PIECE_ENTRIES 1024
-/* Passes that a suspicion causes are so far apart. */
+/* The longest interval between passes while a fault is suspected or known. */
 #define SUSPICION_MS 60000
 
-/* On the worker. */
+/* Reads and verifies one piece, and the header of its segment. Runs on the worker thread. */
 static int piece_read(struct worker_job *job)
 {
     struct log_scrub *scrub = (struct log_scrub *)job;
@@ -38,7 +44,8 @@ static int piece_read(struct worker_job *job)
     return error;
 }
 
-/* From this entry on, log_locate needs no disk. */
+/* Returns the index from which on all segments are indexed in memory, so that log_locate needs no
+ * I/O. */
 static uint64_t first_marked(const struct log *log)
 {
     uint64_t first = log_first(log);
@@ -65,7 +72,8 @@ static void piece_begin(struct log *log)
     worker_begin(scrub->worker, &scrub->job);
 }
 
-/* Sets where the piece lies now. NULL: its first entry was given up or replaced meanwhile. */
+/* Locates the current piece again after its read, and returns its segment. Returns NULL if the
+ * piece's first entry was discarded or replaced meanwhile. */
 static struct log_segment *piece_segment(struct log *log, struct log_place *ret_place)
 {
     const struct log_scrub *scrub = &log->scrub;
@@ -80,6 +88,8 @@ static struct log_segment *piece_segment(struct log *log, struct log_place *ret_
     return segment;
 }
 
+/* Counts and logs the failed read of a piece. Damage and persistent read errors also schedule the
+ * segment's removal. */
 static void piece_failed(struct log *log, struct log_segment *segment, int error, uint64_t now_ms)
 {
     struct log_scrub *scrub = &log->scrub;
@@ -103,6 +113,8 @@ static void piece_failed(struct log *log, struct log_segment *segment, int error
     }
 }
 
+/* Collects the worker's result, if it is ready, and sets the position and the time of the next
+ * piece. */
 static void piece_reap(struct log *log, const struct log_scrub_options *options, uint64_t now_ms)
 {
     struct log_scrub *scrub = &log->scrub;
@@ -110,7 +122,8 @@ static void piece_reap(struct log *log, const struct log_scrub_options *options,
     if (error == -EINPROGRESS) {
         return;
     }
-    /* The reader also takes the segment header, and some more than the piece. */
+    /* Estimate the bytes read, for the rate limit. They include the segment header and some
+     * read-ahead. */
     const uint64_t bytes = number_least(
         scrub->place.end, number_most(scrub->place.offset - scrub->offset, PIECE_BYTES) +
                               3 * (uint64_t)LOG_MARK_BYTES);
@@ -142,7 +155,7 @@ static void pass_begin_if_due(struct log *log, const struct log_scrub_options *o
                                   ? number_least(options->interval_ms, SUSPICION_MS)
                                   : options->interval_ms;
     if (scrub->pass_ms == 0) {
-        scrub->pass_ms = now_ms; /* The start was the first pass */
+        scrub->pass_ms = now_ms; /* Loading the log at the start counts as the first pass */
     }
     if (pause_ms == 0 || now_ms - scrub->pass_ms < pause_ms) {
         return;

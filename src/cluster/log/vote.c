@@ -1,7 +1,10 @@
-/* Term and vote. Each change is written to two blocks, one after the other, and each write is
- * durable before the next begins. So a crash, or damage to one block, leaves the last change that was
- * reported stored in the other. A start makes them equal again, so that the
- * next crash cannot damage the only good one. */
+/* Stores Raft's term and vote in two copies.
+ *
+ * Each change is written to two blocks in turn, and the first write is durable before the second
+ * begins. So after a crash, or damage to one block, the other block still has the last change that
+ * was reported as stored. Loading makes the copies equal again, so that the next crash cannot
+ * damage the only good copy.
+ */
 #include "cluster/log/private.h"
 
 #include <endian.h>
@@ -16,7 +19,9 @@ struct record {
     uint32_t magic, version;
     uint64_t serial, term, vote;
     uint64_t check;
-    uint64_t lost[2], lost_check; /* Index and term: see log_lost. Releases up to 0.5 write zeros */
+    /* Index and term of the last entry lost through damage (see log_lost), and their checksum.
+     * Releases up to 0.5 write zeros. */
+    uint64_t lost[2], lost_check;
 };
 
 static uint64_t check(const struct record *record)
@@ -32,7 +37,8 @@ static void lost_encode(struct log_position lost, struct record *record)
         lost.index != 0 ? htole64(XXH3_64bits(record->lost, sizeof(record->lost))) : 0;
 }
 
-/* The first copy that has it is the newer one. */
+/* Sets *lost from the record, unless an earlier copy has set it. The first copy wins because it is
+ * written first. */
 static void lost_decode(const struct record *record, struct log_position *lost)
 {
     if (lost->index == 0 &&
@@ -51,7 +57,8 @@ void log_lost_set(struct log *log, struct log_position lost)
     log->lost = lost;
 }
 
-/* Writes the record to the copies that differ from it. `copies`: what they have; NULL: unknown. */
+/* Writes the record to each copy that differs from it. `copies` holds their present contents; if it
+ * is NULL, all copies are written. */
 static int write_copies(struct log *log, const struct record *record, const struct record *copies)
 {
     _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES] = {0};
@@ -71,7 +78,7 @@ int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
     struct record copies[LOG_DISK_COPIES] = {0};
     int read_error = 0;
     struct record newest = {0};
-    bool damaged = true; /* Until a copy is intact, or was never written */
+    bool damaged = true; /* Cleared if any copy is intact, or was never written */
     for (unsigned copy = 0; copy < LOG_DISK_COPIES; copy++) {
         struct record record;
         int error = log_disk_record_read(log->disk, copy, block);
@@ -83,7 +90,9 @@ int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
         copies[copy] = record;
         lost_decode(&record, &log->lost);
         if (record.magic == 0 && record.check == 0) {
-            damaged = false; /* If it is the second copy, nobody was told of the first */
+            /* This copy was never written. If it is the second copy, the write of the first was
+             * never reported as stored. */
+            damaged = false;
             continue;
         }
         if (record.magic != htole32(VOTE_MAGIC) || record.check != htole64(check(&record))) {

@@ -1,5 +1,6 @@
-/* See writer.h. A write that the system carried out in part is continued. If io_uring refuses a write
- * later on, as under a shortage of memory, the thread takes over for good. */
+/* Carries out the log's synced writes, through io_uring or on a worker thread. See writer.h. A
+ * short write is continued. If io_uring ever refuses a write, for example for lack of memory, the
+ * thread takes over permanently. */
 #include "cluster/log/writer.h"
 
 #include "base/clock.h"
@@ -16,10 +17,10 @@
 struct log_writer {
     int event_fd;
     struct io_uring ring;
-    struct worker *worker; /* Instead of the ring; or NULL */
+    struct worker *worker; /* The thread that writes if io_uring is not used; else NULL */
     struct worker_job job;
 
-    /* What is left of the write */
+    /* The remaining part of the current write. */
     int fd;
     uint64_t offset;
     const unsigned char *buffer;
@@ -28,7 +29,7 @@ struct log_writer {
     uint64_t begun_us;
 };
 
-/* ---- Through a thread ---- */
+/* ---- Writing on a thread ---- */
 
 static int write_all(struct worker_job *job)
 {
@@ -37,15 +38,16 @@ static int write_all(struct worker_job *job)
     return file_write(writer->fd, writer->buffer, writer->bytes, writer->offset) == 0 ? 0 : -errno;
 }
 
-/* 0, or -ENOMEM: there is no thread. */
+/* Starts the worker thread. Returns 0, or -ENOMEM if that fails. */
 static int worker_open(struct log_writer *writer)
 {
     writer->worker = worker_new("log write", writer->event_fd, 0);
     return writer->worker != NULL ? 0 : -ENOMEM;
 }
 
-/* ---- Through io_uring ---- */
+/* ---- Writing through io_uring ---- */
 
+/* Submits the rest of the write to io_uring. If that fails, it switches to the worker thread. */
 static int ring_submit(struct log_writer *writer)
 {
     struct io_uring_sqe *sqe = io_uring_get_sqe(&writer->ring);
@@ -62,11 +64,12 @@ static int ring_submit(struct log_writer *writer)
     if (error != 0) {
         return error;
     }
-    io_uring_queue_exit(&writer->ring); /* The kernel has nothing of the request */
+    io_uring_queue_exit(&writer->ring); /* Safe, since the kernel has not accepted the request */
     worker_begin(writer->worker, &writer->job);
     return 0;
 }
 
+/* Collects the write's completion from io_uring, and resubmits a short or interrupted write. */
 static int ring_result(struct log_writer *writer, bool wait)
 {
     for (;;) {
@@ -102,7 +105,7 @@ static int ring_result(struct log_writer *writer, bool wait)
     }
 }
 
-/* ---- Both ---- */
+/* ---- Public functions ---- */
 
 struct log_writer *log_writer_new(int event_fd)
 {

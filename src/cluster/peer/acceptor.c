@@ -1,4 +1,5 @@
-/* See acceptor.h. */
+/* Accepts connections from peers, and reads the preamble: the first bytes, which say who connects.
+ * With TLS, the "greeting" (greeting.h) also checks both certificates. See acceptor.h. */
 #include "cluster/peer/acceptor.h"
 
 #include "cluster/peer/greeting.h"
@@ -15,21 +16,22 @@
 #define INCOMING_MAX    64
 #define INCOMING_MS_MAX 5000
 #define LISTEN_BACKLOG  128
-/* Further connections wait for the loop's next turn, so that a flood does not hold the loop. */
+/* The limit on connections accepted in one loop iteration, so that a flood cannot block the loop.
+ */
 #define ACCEPTS_PER_TURN_MAX 16
-/* For one address. A handshake takes the loop about a millisecond. A peer tries ten in a second at most,
- * and several peers may share an address. */
+/* The rate limit on TLS handshakes from one address. A handshake blocks the loop for about a
+ * millisecond. A peer tries at most ten a second, and several peers may share an address. */
 #define HANDSHAKES_BURST      32
 #define HANDSHAKE_INTERVAL_US 20000
 
 /* A connection whose preamble is incomplete. */
 struct incoming {
     struct acceptor *acceptor;
-    struct incoming *next; /* An older one */
-    uv_tcp_t *stream;      /* NULL: handed over */
+    struct incoming *next; /* The next older connection */
+    uv_tcp_t *stream;      /* NULL once the `accepted` callback owns it */
     uv_timer_t timer;
     struct source source, network;
-    struct greeting greeting; /* Without a channel: the connection is plain, or has sent nothing */
+    struct greeting greeting; /* Its `channel` is NULL unless a TLS handshake has begun */
     size_t n;
     unsigned char bytes[PREAMBLE_BYTES];
 };
@@ -37,20 +39,21 @@ struct incoming {
 struct acceptor {
     uv_loop_t *loop;
     struct tls *tls;
-    struct throttle *handshakes; /* NULL: there is no TLS */
+    struct throttle *handshakes; /* The rate limiter of handshakes; NULL without TLS */
     acceptor_accepted accepted;
     void *context;
-    struct listeners sockets; /* Sockets that libuv does not have yet */
+    struct listeners sockets; /* Bound sockets that are not handed to libuv yet */
     uv_tcp_t listeners[LISTENERS_MAX];
-    bool waits[LISTENERS_MAX]; /* The listener has a connection for the next turn */
+    /* The listener has a connection to accept in the next loop iteration. */
+    bool waits[LISTENERS_MAX];
     size_t n_listeners;
     uv_idle_t next_turn;
-    unsigned n_accepts; /* In this turn */
+    unsigned n_accepts; /* Connections offered in this loop iteration */
     size_t n_open;      /* Handles that are not closed yet */
     struct incoming *incoming;
     unsigned n_incoming;
     struct notices notices;
-    char input[4096]; /* For greetings, between read and channel */
+    char input[4096]; /* The read buffer that all TLS handshakes share */
 };
 
 /* ---- The end of an incoming connection ---- */
@@ -60,7 +63,8 @@ static void incoming_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-/* Closes the stream unless it was handed over. */
+/* Unlinks the pending connection, and begins to free it. Closes its stream unless that was handed
+ * over. */
 static void incoming_finish(struct incoming *incoming)
 {
     struct incoming **link = &incoming->acceptor->incoming;
@@ -100,8 +104,8 @@ static void incoming_refuse(struct incoming *incoming, const char *reason)
     incoming_finish(incoming);
 }
 
-/* Ends a connection that may be a peer's. That peer would take silence for a node without TLS, and might
- * call again without. So it gets an alert of TLS. */
+/* Closes a connection that may come from a real peer. With TLS on, it first sends a TLS alert.
+ * Otherwise the peer would conclude that this node has no TLS, and might reconnect unencrypted. */
 static void incoming_turn_away(struct incoming *incoming)
 {
     char internal_error[] = {21, 3, 3, 0, 2, 2, 80};
@@ -136,7 +140,8 @@ static void greeting_continue(struct incoming *incoming, const void *bytes, size
     }
 }
 
-/* The first n bytes have arrived, and are those of TLS. */
+/* Begins the TLS handshake with the first `n` bytes, unless TLS is off or the rate limit is
+ * reached. */
 static void greeting_begin(struct incoming *incoming, size_t n)
 {
     struct acceptor *acceptor = incoming->acceptor;
@@ -156,6 +161,8 @@ static void greeting_begin(struct incoming *incoming, size_t n)
     }
 }
 
+/* Handles `n` more bytes of an unencrypted preamble. Hands the connection over once the preamble is
+ * complete and valid. */
 static void plain_continue(struct incoming *incoming, size_t n)
 {
     if (tls_mode(incoming->acceptor->tls, TLS_PEERS) == TLS_REQUIRED) {
@@ -209,7 +216,7 @@ static void incoming_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer
 
 /* ---- Accepting ---- */
 
-/* The oldest connection of the address that has the most. */
+/* Chooses the pending connection to drop: the oldest from the address with the most connections. */
 static struct incoming *incoming_most_dispensable(const struct acceptor *acceptor)
 {
     struct incoming *found = acceptor->incoming;
@@ -279,7 +286,8 @@ static void on_next_turn(uv_idle_t *idle)
     }
 }
 
-/* libuv offers a listener's next connection only after uv_accept has taken this one. */
+/* libuv's callback for a new connection: accepts it, or defers it to the next loop iteration.
+ * Deferring pauses the listener, since libuv offers no further connection before uv_accept. */
 static void connection_waits(uv_stream_t *server, int status)
 {
     struct acceptor *acceptor = server->data;

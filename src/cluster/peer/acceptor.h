@@ -1,13 +1,16 @@
-/* Accepts connections from peers, at every address of the node's name.
+/* Accepts connections from peers, on every address that the configured host name resolves to.
  *
- * The first byte tells whether a connection uses TLS. If so, the acceptor greets the caller (greeting.h).
- * If not, it reads exactly the preamble, because messages follow it. Then it hands the connection over. It
- * closes connections that begin otherwise, that the mode of TLS forbids, or that take too long.
+ * The first byte tells whether a connection uses TLS. If so, both sides check each other's
+ * certificates (greeting.h). If not, the acceptor reads exactly the preamble (preamble.h), because
+ * messages follow it. Then it passes the connection to a callback. It closes connections that begin
+ * with other bytes, that the TLS mode forbids, or that take too long.
  *
- * A flood from one address keeps no other out. If there are too many connections, the address with the most
- * loses its oldest. Each address may begin a limited number of handshakes in a second.
+ * A flood from one address cannot lock out other addresses. If too many connections are pending,
+ * the address with the most loses its oldest connection. TLS handshakes are rate-limited for each
+ * address.
  *
- * Raft loop only. */
+ * Raft loop only.
+ */
 #ifndef TIERKV_CLUSTER_PEER_ACCEPTOR_H
 #define TIERKV_CLUSTER_PEER_ACCEPTOR_H
 
@@ -19,12 +22,14 @@
 
 struct acceptor;
 
-/* Owns the stream, which is not being read, and the channel. With a channel, the caller has proved to be
- * the preamble's source. NULL: the connection is plain. */
+/* Called with each accepted connection. The callback takes ownership of the stream, which is not
+ * being read, and of the channel. `channel` is NULL without TLS. With TLS, the peer has proved that
+ * it is preamble->source. */
 typedef void (*acceptor_accepted)(void *context, const struct preamble *preamble, uv_tcp_t *stream,
                                   struct channel *channel);
 
-/* Binds `listen` (HOST:PORT). `tls` is borrowed, and may be NULL. NULL: error_text says why. */
+/* Creates an acceptor, and binds it to `listen` (HOST:PORT). `tls` is borrowed, and may be NULL. On
+ * failure it returns NULL, and sets `error_text`. */
 struct acceptor *acceptor_open(uv_loop_t *loop, const char *listen, struct tls *tls,
                                acceptor_accepted accepted, void *context, char *error_text,
                                size_t error_text_size);
@@ -32,11 +37,12 @@ struct acceptor *acceptor_open(uv_loop_t *loop, const char *listen, struct tls *
 int acceptor_port(const struct acceptor *acceptor);
 /* The number of preambles with a wrong checksum. */
 uint64_t acceptor_damaged(const struct acceptor *acceptor);
-/* Begins to accept connections. 0 or an error of libuv. */
+/* Begins to accept connections. Returns 0 or a libuv error. */
 int acceptor_start(struct acceptor *acceptor);
-/* Before acceptor_start: lets the kernel take connections, which wait until then. */
+/* Begins to listen without accepting: the kernel queues new connections until acceptor_start. */
 void acceptor_queue(struct acceptor *acceptor);
-/* `accepted` is not called any more. The acceptor frees itself when libuv has closed its sockets. */
+/* Closes the acceptor, which never calls `accepted` again. It frees itself once libuv has closed
+ * its sockets. */
 void acceptor_close(struct acceptor *acceptor);
 
 #endif

@@ -1,4 +1,9 @@
-/* See backlog.h. */
+/* Flow control for the connection to one peer. See backlog.h.
+ *
+ * Large messages are cut into "slices", and the peer acknowledges each slice with a "receipt".
+ * Small messages are sent whole, and their bytes are counted with the next slice. Messages with
+ * payloads wait while the unacknowledged bytes fill the send window.
+ */
 #include "cluster/peer/backlog.h"
 
 #include <assert.h>
@@ -25,7 +30,8 @@ static struct sending *pop(struct backlog *backlog)
     return sending;
 }
 
-/* Messages that do not fill a slice in the window's time are too few to queue anywhere, and need no receipt. */
+/* Resets the byte count of whole messages once it is older than the window's time span. Traffic
+ * that does not fill a slice in that time builds no queue, and needs no receipt. */
 static void whole_expire(struct backlog *backlog, uint64_t now_ms)
 {
     if (now_ms - backlog->whole_ms > window_span_ms(&backlog->window)) {
@@ -40,7 +46,9 @@ static void whole_count(struct backlog *backlog, const struct sending *sending, 
     backlog->whole_bytes += sending->bytes;
 }
 
-/* Term 0 is that of no leader: the entries are no part of the log, and their order does not matter. */
+/* Returns whether the message is a batch of forwarded requests or responses. Such a batch is an
+ * AppendEntries with term 0, which no leader has. It is not part of the log, so it may overtake
+ * other messages. */
 static bool is_batch(const struct raft_message *message)
 {
     return message->type == RAFT_APPEND_ENTRIES && message->append_entries.term == 0;
@@ -67,6 +75,8 @@ bool backlog_add(struct backlog *backlog, const struct raft_message *message,
     return true;
 }
 
+/* Cuts the next `bytes` from the message `whole`, and records the slice as unacknowledged. If
+ * `whole` is NULL, the slice is empty and only asks for a receipt. */
 static struct sending *slice_open(struct backlog *backlog, struct sending *whole, size_t bytes,
                                   uint64_t now_ms)
 {
@@ -112,6 +122,8 @@ struct sending *backlog_next(struct backlog *backlog, uint64_t now_ms)
     return slice_open(backlog, first, first->bytes < most ? first->bytes : most, now_ms);
 }
 
+/* Handles one receipt. The first only announces that the peer supports slices; each later receipt
+ * acknowledges the oldest open slice. Returns false if no slice is open. */
 static bool receipt_take(struct backlog *backlog, uint64_t now_ms)
 {
     backlog->passed_bytes = 0;

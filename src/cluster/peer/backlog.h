@@ -1,10 +1,15 @@
-/* Decides what a connection carries next, so that no heartbeat waits behind large messages.
+/* Decides what a connection sends next, so that no heartbeat waits behind large messages.
  *
- * Messages with payloads wait here, in order. They leave in slices (slices.h), as the window (window.h) allows.
- * Small ones leave whole, and an empty slice asks for a receipt from time to time. Messages without payloads
- * pass at once. So do small batches of forwarded requests or responses, up to one slice's bytes for each receipt.
+ * Messages with payloads queue here, in order. They are sent in parts, called slices (slices.h), as
+ * the send window (window.h) allows. The peer acknowledges each slice with a "receipt". Small
+ * messages are sent whole, and an empty slice asks for a receipt from time to time.
  *
- * The caller bounds the messages. No socket and no clock. Zeros are a valid start. */
+ * Messages without payloads bypass the queue. So do small batches of forwarded requests or
+ * responses, up to the size of one slice between two receipts.
+ *
+ * The caller must limit the queued messages. This module uses no socket and no clock. Initialize
+ * the struct with zeros.
+ */
 #ifndef TIERKV_CLUSTER_PEER_BACKLOG_H
 #define TIERKV_CLUSTER_PEER_BACKLOG_H
 
@@ -12,10 +17,11 @@
 #include "cluster/peer/slices.h"
 #include "cluster/peer/window.h"
 
+/* Whether the peer supports slices. */
 enum backlog_peer {
     BACKLOG_PEER_UNKNOWN, /* No receipt has come yet. Large messages wait */
     BACKLOG_PEER_SLICES,
-    BACKLOG_PEER_EARLIER, /* The owner has waited long enough for one. Nothing waits */
+    BACKLOG_PEER_EARLIER, /* No receipt came in time: an older release. Messages are sent whole */
 };
 
 struct backlog {
@@ -23,28 +29,29 @@ struct backlog {
     struct sending *first, *last;
     struct window window;
     struct {
-        size_t bytes; /* With the whole messages before it */
+        size_t bytes; /* The size of the slice, plus the whole messages sent just before it */
         uint64_t sent_ms;
-    } open[SLICES_OPEN_MAX]; /* A ring of the slices without a receipt */
+    } open[SLICES_OPEN_MAX]; /* A ring buffer of the unacknowledged slices */
     unsigned open_first, n_open;
     size_t open_bytes;
-    size_t whole_bytes; /* Of whole messages after the last slice, from whole_ms on */
+    size_t whole_bytes; /* Bytes sent as whole messages since whole_ms, after the last slice */
     uint64_t whole_ms;
-    size_t passed_bytes; /* Of batches that have overtaken since the last receipt */
-    size_t receipt_at;   /* Bytes of a receipt that have arrived */
+    size_t passed_bytes; /* Bytes that have overtaken the queue since the last receipt */
+    size_t receipt_at;   /* How many bytes of the next receipt have arrived */
 };
 
-/* Takes the sending of this message. False: it is to be written at once, and stays the caller's. */
+/* Queues `sending`, the encoded form of `message`, and takes ownership of it. Returns false if the
+ * message need not wait: the caller then keeps `sending`, and writes it at once. */
 bool backlog_add(struct backlog *backlog, const struct raft_message *message,
                  struct sending *sending, uint64_t now_ms);
-/* What is to be written now, which the caller then owns. It asks after each message and each receipt.
- * NULL: nothing, or memory is short. */
+/* Returns the next message or slice to write, which the caller then owns. Returns NULL if nothing
+ * may be sent now, or if out of memory. Call it after each new message and each receipt. */
 struct sending *backlog_next(struct backlog *backlog, uint64_t now_ms);
-/* Takes bytes that the peer has sent. False: they are not the receipts that are due. */
+/* Processes bytes from the peer. Returns false unless they are expected receipts. */
 bool backlog_receive(struct backlog *backlog, const char *bytes, size_t n, uint64_t now_ms);
-/* Gives up the messages that came at that time or earlier. */
+/* Drops the messages that were queued at or before `since_ms`. */
 void backlog_expire(struct backlog *backlog, uint64_t since_ms);
-/* Gives up all messages, and forgets the connection. */
+/* Drops all messages, and resets the backlog for a new connection. */
 void backlog_clear(struct backlog *backlog);
 
 #endif

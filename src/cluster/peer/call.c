@@ -1,4 +1,5 @@
-/* See call.h. */
+/* One attempt to open a connection to a peer: the TCP connect and, with TLS, the "greeting", in
+ * which both sides check each other's certificates. See call.h. */
 #include "cluster/peer/call.h"
 
 #include "cluster/peer/connect.h"
@@ -14,11 +15,11 @@ struct call {
     raft_id peer;
     const char *address;
     unsigned first;
-    call_done done; /* NULL: cancelled */
+    call_done done; /* NULL once the attempt is cancelled */
     void *owner;
     bool is_plain;
-    struct connect *connect; /* NULL: not connecting */
-    uv_tcp_t *stream;        /* During the greeting */
+    struct connect *connect; /* The running TCP connect, or NULL */
+    uv_tcp_t *stream;        /* The connection; set only during the TLS greeting */
     uv_timer_t timer;
     struct greeting greeting;
     bool has_answered; /* The peer has sent a byte */
@@ -67,7 +68,7 @@ static bool connect_to_peer(struct call *call)
     return call->connect != NULL;
 }
 
-/* ---- The greeting ---- */
+/* ---- The TLS greeting ---- */
 
 static void step(struct call *call, size_t n)
 {
@@ -89,6 +90,8 @@ static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
     *buffer = uv_buf_init(call->input, sizeof(call->input));
 }
 
+/* Passes received bytes to the greeting. If the peer closes the connection before its first byte
+ * and TLS is optional, it reconnects without TLS. */
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 {
     struct call *call = stream->data;
@@ -133,7 +136,7 @@ static void greet(struct call *call, uv_tcp_t *stream)
     step(call, 0);
 }
 
-/* ---- Beginning and end ---- */
+/* ---- Starting and cancelling an attempt ---- */
 
 static void on_connected(void *owner, uv_tcp_t *stream, bool late, bool refused)
 {

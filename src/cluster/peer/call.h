@@ -1,9 +1,10 @@
-/* One attempt to get a connection to a peer: connects (connect.h), and greets it if there is TLS
- * (greeting.h). Each of the two has a time limit.
+/* A "call" is one attempt to open a connection to a peer. It connects (connect.h), and with TLS it
+ * then checks the certificates (greeting.h). Each step has a timeout.
  *
- * With TLS_OPTIONAL, a peer that closes the connection without sending a byte is called again at once,
- * without TLS. No other failure leads to that, and the next attempt begins with TLS again. Failed greetings
- * are logged. Raft loop only. */
+ * With TLS_OPTIONAL, if the peer closes the connection without sending a byte, the call reconnects
+ * at once without TLS. No other failure causes this fallback, and the next call tries TLS again.
+ * Failed handshakes are logged. Raft loop only.
+ */
 #ifndef TIERKV_CLUSTER_PEER_CALL_H
 #define TIERKV_CLUSTER_PEER_CALL_H
 
@@ -16,7 +17,8 @@
 
 struct call;
 
-/* What all calls of a node share. The owner sets the members above `notices`. */
+/* The state that all calls of a node share. The user of this struct sets the fields above
+ * `notices`. */
 struct calls {
     uv_loop_t *loop;
     struct tls *tls; /* Borrowed; may be NULL */
@@ -26,18 +28,21 @@ struct calls {
     struct notices notices;
 };
 
-/* Receives the connected stream, which is not being read, and owns it and the channel. With a channel the
- * preamble has been sent; without one it has not. No stream: the attempt has failed; `try_other`: at an
- * address that the next attempt should not begin with; `refused`: the connection was refused, or has ended before the
- * peer's first byte. */
+/* Called with the result of an attempt. The callback takes ownership of the stream, which is not
+ * being read, and of the TLS channel. The preamble has been sent only if `channel` is not NULL.
+ *
+ * `stream` is NULL if the attempt has failed. `try_other` then means that the next attempt should
+ * begin with another address of the peer. `refused` means that the connection was refused, or has
+ * ended before the peer's first byte.
+ */
 typedef void (*call_done)(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other,
                           bool refused);
 
-/* `address` and `first` are those of connect_begin; the address must stay. `done` is called later, once.
- * NULL: the address is not valid, or memory is short. */
+/* Begins an attempt, and later calls `done` once. `address` and `first` are as for connect_begin;
+ * `address` must stay valid. Returns NULL if the address is invalid, or if out of memory. */
 struct call *call_begin(struct calls *calls, raft_id peer, const char *address, unsigned first,
                         call_done done, void *owner);
-/* `done` is not called any more. */
+/* Cancels and frees the attempt, without calling `done`. */
 void call_cancel(struct call *call);
 
 #endif

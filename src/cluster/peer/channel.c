@@ -1,5 +1,8 @@
-/* See channel.h. OpenSSL reads from the owner's bytes and writes into the output through a BIO of our own.
- * Its BIOs for memory would copy everything once more in each direction. */
+/* TLS between peers, on buffers instead of a socket. See channel.h.
+ *
+ * A custom BIO lets OpenSSL read directly from the caller's bytes, and write directly into the
+ * output buffer. OpenSSL's memory BIOs would add a copy in each direction.
+ */
 #include "cluster/peer/channel.h"
 
 #include "base/array.h"
@@ -14,22 +17,23 @@
 #include <sys/auxv.h>
 
 #define RECORD_BYTES          16384
-#define RECORD_OVERHEAD_BYTES 22 /* Header, type and tag */
-/* A connection may last for years, and AES-GCM allows about 2^24 records for one key. */
+#define RECORD_OVERHEAD_BYTES 22 /* A TLS record's header, content type and tag */
+/* The sending key is updated after this many TLS records. A connection may last for years, and
+ * AES-GCM allows about 2^24 records for one key. */
 #define RECORDS_PER_KEY     16384
 #define CIPHERS_WITHOUT_AES "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256"
 
 struct channel {
     struct tls *tls;
     SSL *ssl;
-    const unsigned char *input; /* Borrowed */
+    const unsigned char *input; /* Received bytes, borrowed from channel_feed */
     size_t input_bytes;
     unsigned char *output;
     size_t output_bytes, output_capacity;
-    unsigned n_records; /* Written with the present key */
+    unsigned n_records; /* Records written since the last key update */
     char failure[CHANNEL_FAILURE_BYTES];
     size_t record_bytes;
-    unsigned char record[RECORD_BYTES]; /* Gathers short writes */
+    unsigned char record[RECORD_BYTES]; /* Collects small writes into one TLS record */
 };
 
 /* ---- The BIO ---- */
@@ -103,8 +107,9 @@ static bool has_aes_instructions(void)
 #endif
 }
 
-/* A node of release 0.1 answers nothing before it has the bytes of a whole preamble. The name of a
- * protocol makes the first message that long, so that such a node closes the connection at once. */
+/* Pads the ClientHello to at least the size of a plain connection's preamble, with a long dummy
+ * ALPN name. A node of release 0.1 waits for that many bytes; with the padding it closes the
+ * connection at once. */
 static bool hello_pad(SSL *ssl)
 {
     unsigned char protocols[1 + UINT8_MAX];
@@ -121,7 +126,8 @@ static bool ssl_configure(SSL *ssl, enum tls_use use)
     } else {
         SSL_set_accept_state(ssl);
     }
-    /* The contexts prefer AES-128-GCM, unless the caller does not. */
+    /* The TLS contexts prefer AES-128-GCM, unless the connecting peer prefers ChaCha20. Prefer
+     * ChaCha20 on a processor without AES instructions. */
     return SSL_set_min_proto_version(ssl, TLS1_3_VERSION) == 1 &&
            (has_aes_instructions() || SSL_set_ciphersuites(ssl, CIPHERS_WITHOUT_AES) == 1) &&
            (use != TLS_CALL_PEERS || hello_pad(ssl));
@@ -163,7 +169,8 @@ void channel_free(struct channel *channel)
 
 /* ---- Failures ---- */
 
-/* Words for the alerts by which a peer refuses a certificate. NULL: another alert, or none. */
+/* Returns the text for a TLS alert by which the peer refuses our certificate, or NULL for any other
+ * error. */
 static const char *alert_cause(unsigned long error)
 {
     switch (ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) - SSL_AD_REASON_OFFSET : -1) {
@@ -185,7 +192,8 @@ static const char *alert_cause(unsigned long error)
     }
 }
 
-/* After a call of OpenSSL that has not succeeded. 0: it needs more bytes. Else -1. */
+/* Examines the result of an unsuccessful OpenSSL call. Returns 0 if OpenSSL only needs more input.
+ * Otherwise it sets channel->failure, and returns -1. */
 static int error_translate(struct channel *channel, int result)
 {
     if (SSL_get_error(channel->ssl, result) == SSL_ERROR_WANT_READ) {
@@ -220,7 +228,7 @@ const char *channel_failure(const struct channel *channel)
 
 void channel_feed(struct channel *channel, const void *bytes, size_t n)
 {
-    ERR_clear_error(); /* SSL_get_error would take an earlier error of this thread for ours */
+    ERR_clear_error(); /* Or SSL_get_error would report a stale error of this thread */
     channel->input = bytes;
     channel->input_bytes = n;
 }
@@ -249,7 +257,8 @@ ssize_t channel_read(struct channel *channel, void *ret_bytes, size_t n)
 
 int channel_reserve(struct channel *channel, size_t n)
 {
-    /* One record is not full, and two more have room for a change of the key. */
+    /* Add the overhead of three more records: one for a partial record, and two for a key update.
+     */
     return output_grow(channel, n + (n / RECORD_BYTES + 3) * RECORD_OVERHEAD_BYTES) ? 0 : -1;
 }
 

@@ -1,4 +1,5 @@
-/* See connect.h. The object frees itself after libuv's last callback. */
+/* Resolves a peer's host name, and tries its addresses in turn. See connect.h. An attempt frees
+ * itself after libuv's last callback. */
 #include "cluster/peer/connect.h"
 
 #include "base/clock.h"
@@ -7,24 +8,24 @@
 
 #include <stdlib.h>
 
-/* For the name, and again for the connection. */
+/* The timeout for resolving the name, and then again for connecting. */
 #define CONNECT_MS_MAX 2000
 
 struct connect {
     uv_loop_t *loop;
-    connect_done done; /* NULL: cancelled */
+    connect_done done; /* NULL once the attempt is cancelled */
     void *owner;
     uv_tcp_t *stream; /* NULL: the attempt has ended */
     uv_timer_t timer;
     struct address address;
     uint64_t asked_ns;
     uv_connect_t request;
-    bool refused; /* By one of the addresses */
+    bool refused; /* One of the addresses has refused or reset the connection */
     unsigned first;
     struct addrinfo *addresses;       /* NULL: not resolved yet */
     const struct addrinfo *first_try; /* The first address that was tried */
     const struct addrinfo *last_try;  /* The last address that was tried */
-    unsigned uses;                    /* Callbacks that are still to come */
+    unsigned uses;                    /* Reference count: the pending libuv callbacks */
 };
 
 static void release(struct connect *connect)
@@ -72,15 +73,15 @@ static const struct addrinfo *address_after(const struct connect *connect,
 
 static void on_connected(uv_connect_t *request, int status);
 
-/* 0: on_connected will be called. */
+/* Begins to connect to one address. If it returns 0, on_connected will be called. */
 static int address_try(struct connect *connect, const struct addrinfo *address)
 {
     connect->last_try = address;
     return uv_tcp_connect(&connect->request, connect->stream, address->ai_addr, on_connected);
 }
 
-/* Tries the other addresses after one has refused. libuv needs a new stream for each. 0: an attempt
- * is under way. */
+/* If `status` is an error, tries the remaining addresses. libuv needs a new stream for each.
+ * Returns 0 if a connect is running, or else the last error. */
 static int other_addresses_try(struct connect *connect, int status)
 {
     const struct addrinfo *next = address_after(connect, connect->last_try);
@@ -154,7 +155,7 @@ struct connect *connect_begin(uv_loop_t *loop, const char *address, unsigned fir
     connect->first = first;
     uv_timer_init(loop, &connect->timer);
     connect->timer.data = connect->request.data = connect;
-    connect->uses = 1; /* The timer */
+    connect->uses = 1; /* The timer holds the first reference */
     connect->address = parsed;
     connect->asked_ns = clock_now_ns();
     connect->done = done;

@@ -1,4 +1,5 @@
-/* See greeting.h. */
+/* Mutual authentication at the start of a TLS connection between peers. greeting.h lists the steps.
+ */
 #include "cluster/peer/greeting.h"
 
 #include "cluster/peer/identity.h"
@@ -9,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What one side says of the other's certificate. These numbers are on the wire. */
+/* One side's verdict on the other side's certificate. These numbers are sent over the network. */
 enum answer { ANSWER_WELCOME = 1, ANSWER_NO_NODE = 2, ANSWER_OTHER_NODE = 3 };
 
 int greeting_call(struct greeting *greeting, struct tls *tls, const struct preamble *preamble)
@@ -42,8 +43,9 @@ static enum greeting_result refuse_as_channel(struct greeting *greeting)
 
 /* ---- The other side's certificate ---- */
 
-/* The decision uses no users and roles. A node that lags has old ones, and no role may let one node speak
- * for another. */
+/* Returns whether a certificate with these names belongs to the node `raft_id`. The stored users
+ * and roles are ignored: they may be outdated on a lagging node, and no role may let one node act
+ * as another. */
 static bool may_be_node(const struct tls_names *names, uint64_t raft_id)
 {
     _Static_assert(TLS_NAME_BYTES <= GRANTS_NAME_BYTES_MAX + 1, "an identity has room for a name");
@@ -59,7 +61,8 @@ static bool may_be_node(const struct tls_names *names, uint64_t raft_id)
     return false;
 }
 
-/* Answers whether the other side is the node with that id. `more` follows a welcome. */
+/* Checks that the peer's certificate is that of the node `raft_id`, and writes the verdict to the
+ * channel. The bytes of `more` are sent only after ANSWER_WELCOME. */
 static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, const void *more,
                                   size_t more_bytes)
 {
@@ -94,15 +97,18 @@ static enum greeting_result handshake_end(struct greeting *greeting)
         preamble_encode(&greeting->preamble, bytes);
         return judge(greeting, greeting->preamble.destination, bytes, sizeof(bytes));
     }
-    /* Nothing is read from a stranger. No node has the id 0. */
+    /* Refuse a peer without a node certificate before reading any of its data. Checking it against
+     * id 0, which no node has, sends the refusal. */
     struct tls_names *names = channel_names(greeting->channel);
     const bool is_node = names != NULL && names->is_node;
     free(names);
     return is_node ? GREETING_DONE : judge(greeting, 0, NULL, 0);
 }
 
-/* ---- What the other side says ---- */
+/* ---- The other side's verdict ---- */
 
+/* Reads the peer's verdict on our certificate. The accepting side also reads the preamble that
+ * follows it. */
 static enum greeting_result answer_receive(struct greeting *greeting)
 {
     const size_t wanted = greeting->calls ? 1 : sizeof(greeting->bytes);

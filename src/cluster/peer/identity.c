@@ -1,4 +1,4 @@
-/* See identity.h. */
+/* Reads and writes the file with the node's name and ids. identity.h describes the format. */
 #include "cluster/peer/identity.h"
 
 #include "base/file.h"
@@ -13,7 +13,8 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-/* Format 1 has the same fields; release 0.1 knows no other. */
+/* The file's format version. Format 1, the only one that release 0.1 accepts, has the same fields.
+ */
 #define FORMAT     2
 #define TEXT_BYTES 512
 
@@ -35,7 +36,7 @@ uint64_t identity_raft_id(const char *name)
     return id == 0 ? 1 : id;
 }
 
-/* Covers the fields that all programs write. */
+/* Computes the field "check": the checksum of the fields that all releases write. */
 static uint64_t check_of(const struct identity *identity)
 {
     char text[TEXT_BYTES];
@@ -44,7 +45,7 @@ static uint64_t check_of(const struct identity *identity)
     return XXH3_64bits(text, (size_t)length);
 }
 
-/* Covers every field. */
+/* Computes the field "check_all", a checksum that also covers "recovery". */
 static uint64_t check_all_of(const struct identity *identity)
 {
     char text[TEXT_BYTES];
@@ -78,7 +79,7 @@ static bool hex_field(const json_t *object, const char *name, uint64_t *ret_valu
     return errno == 0 && *end == '\0';
 }
 
-/* Reads the fields that earlier programs do not write. False: the file is damaged. */
+/* Parses the fields that older releases do not write. Returns false if the file is damaged. */
 static bool later_fields_parse(const json_t *object, struct identity *identity)
 {
     const char *recovery = json_string_value(json_object_get(object, "recovery"));
@@ -119,7 +120,7 @@ static int identity_parse(const char *path, const json_t *object, struct identit
     }
     snprintf(identity.name, sizeof(identity.name), "%s", name);
     uint64_t check;
-    /* The first files had no check. */
+    /* The checksum is optional, because the oldest files have none. */
     if ((json_object_get(object, "check") != NULL &&
          (!hex_field(object, "check", &check) || check != check_of(&identity))) ||
         !later_fields_parse(object, &identity)) {

@@ -19,16 +19,16 @@
 
 #define IDENTITY_NAME_DEFAULT "node1"
 
-/* How far the last recovery from a lost majority has come: members/recovery.c. */
+/* The progress of the last recovery from a lost majority. See members/recovery.c. */
 enum identity_recovery {
-    IDENTITY_RECOVERY_UNKNOWN, /* An earlier program wrote the file */
+    IDENTITY_RECOVERY_UNKNOWN, /* An older release wrote the file */
     IDENTITY_RECOVERY_ARMED,   /* The next requested recovery will be done */
     IDENTITY_RECOVERY_BEGUN,
     IDENTITY_RECOVERY_DONE,
 };
 
 struct identity {
-    unsigned format; /* Of the file */
+    unsigned format; /* The format version of the file */
     char name[65];
     uint64_t raft_id;
     uint64_t incarnation;
@@ -41,18 +41,19 @@ bool identity_name_valid(const char *name);
 /* The Raft id for a name: never 0, and below 2^62. Any thread. */
 uint64_t identity_raft_id(const char *name);
 
-/* Reads the file, or creates it for `name`. An empty name accepts the one in the file, and means
- * node1 for a new file. 0, or -1: error_text says why. Another name or an unknown format is an
- * error. */
+/* Reads the file, or creates it for `name`. An empty `name` accepts any stored name, and means
+ * node1 for a new file. A different stored name or an unknown format is an error. Returns 0, or -1
+ * with a message in `error_text`. */
 int identity_open(const char *path, const char *name, struct identity *ret_identity,
                   char *error_text, size_t error_text_size);
-/* Gives the file the present format, so that earlier programs refuse it. Call this before the data
- * beside it changes in a way that they do not know. 0, or -1 with errno. */
+/* Rewrites the file in the current format, so that older releases refuse it. Call this before the
+ * data directory changes in a way that they do not understand. Returns 0, or -1 with errno. */
 int identity_upgrade(const char *path, struct identity *identity);
-/* Sets both, also in the file, durably. 0, or -1 with errno; *identity is changed in either case. */
+/* Sets the cluster id and the recovery state, and stores the file durably. Returns 0, or -1 with
+ * errno; *identity is changed in either case. */
 int identity_change(const char *path, struct identity *identity, uint64_t cluster_id,
                     enum identity_recovery recovery);
-/* Replaces the file durably. 0, or -1 with errno. */
+/* Replaces the file durably. Returns 0, or -1 with errno. */
 int identity_store(const char *path, const struct identity *identity);
 
 #endif

@@ -1,19 +1,22 @@
-/* See messages.h. The heads, in units of 8 bytes unless marked otherwise:
+/* Encodes and decodes Raft's messages. A message has a fixed prefix, a head that depends on its
+ * type, and payloads: see messages.h. The heads have these fields, each of 8 bytes unless marked
+ * otherwise:
  *
- *   RequestVote            term, candidate, last index, last term, flags
- *   its result             term, whether granted, u8 flags, u8 zero, u16 features, u16 capacity,
- *                          u16 zero
- *   AppendEntries          term, previous index, previous term, commit index, number of entries; for
- *                          each entry: term, u8 type, 3 zeros, u32 size; at the end zero
- *   its result             term, rejected index, last index, u16 features, u16 capacity, u32 zero
- *   InstallSnapshot        term, last index, last term, index of the configuration, size of the
- *                          configuration, configuration, size of the data, zero
- *   TimeoutNow             term, last index, last term
+ *   RequestVote          term, candidate, last index, last term, flags
+ *   RequestVoteResult    term, whether granted, u8 flags, u8 zero, u16 features, u16 capacity,
+ *                        u16 zero
+ *   AppendEntries        term, previous index, previous term, commit index, number of entries;
+ *                        for each entry: term, u8 type, 3 zeros, u32 size; at the end zero
+ *   AppendEntriesResult  term, rejected index, last index, u16 features, u16 capacity, u32 zero
+ *   InstallSnapshot      term, last index, last term, index of the configuration, size of the
+ *                        configuration, configuration, size of the data, zero
+ *   TimeoutNow           term, last index, last term
  *
  * A configuration is: u8 format 1, u64 number of servers; for each server: u64 id, its address with
  * a NUL, u8 role; then zeros up to a multiple of 8 bytes.
  *
- * Earlier versions of the two results and of RequestVote end before the flags or the features. */
+ * Earlier versions of the two results and of RequestVote end before the flags or the features.
+ */
 #include "cluster/peer/messages.h"
 
 #include "base/bytes.h"
@@ -29,10 +32,10 @@
 #define APPEND_RESULT_BYTES_0 24
 #define APPEND_RESULT_BYTES   32
 #define APPEND_ENTRIES_AT     40 /* Where the first entry begins */
-#define APPEND_BYTES          48 /* Without entries */
+#define APPEND_BYTES          48 /* The head's size without entries */
 #define ENTRY_BYTES           16
 #define INSTALL_CONF_AT       40
-#define INSTALL_BYTES         56 /* Without the configuration */
+#define INSTALL_BYTES         56 /* The head's size without the configuration */
 #define TIMEOUT_NOW_BYTES     24
 
 #define VOTE_DISRUPTS_LEADER 1u
@@ -40,11 +43,12 @@
 #define RESULT_OF_PRE_VOTE   1u
 
 #define CONF_FORMAT       1
-#define CONF_BYTES        9  /* Without servers */
-#define CONF_SERVER_BYTES 10 /* With an empty address */
-/* More than enough for the members of a cluster, each with an address of 255 bytes. */
+#define CONF_BYTES        9  /* A configuration's size without servers */
+#define CONF_SERVER_BYTES 10 /* A server's size if its address is empty */
+/* The size limit of a configuration. It is ample even if each member's address has 255 bytes. */
 #define CONF_BYTES_MAX (16u << 10)
-/* A snapshot is only a manifest of a few bytes. */
+/* The size limit of a snapshot's data. The message only describes the state, in a few bytes; the
+ * state itself travels over another connection. */
 #define SNAPSHOT_BYTES_MAX (64u << 10)
 
 /* ---- Encoding ---- */
@@ -234,7 +238,8 @@ static bool head_bytes_valid(unsigned char type, uint64_t bytes)
     }
 }
 
-/* Senders that do not know a version say 0. The size then tells it. */
+/* Decodes the head of a RequestVote. Some senders write 0 as the version, which then follows from
+ * the size. */
 static void vote_read(const unsigned char *at, size_t bytes, unsigned char version,
                       struct raft_request_vote *vote)
 {
@@ -277,7 +282,8 @@ static void append_result_read(const unsigned char *at, size_t bytes, unsigned c
     }
 }
 
-/* The room for the payload, which has at least one byte. NULL: out of memory. */
+/* Allocates the payload's buffer, and directs the next received bytes into it. `bytes` is at least
+ * 1. Returns NULL if out of memory. */
 static void *payload_begin(struct message_decoder *decoder, size_t bytes)
 {
     decoder->room = raft_malloc(bytes);
@@ -285,6 +291,8 @@ static void *payload_begin(struct message_decoder *decoder, size_t bytes)
     return decoder->room;
 }
 
+/* Decodes and validates the head of an AppendEntries. Allocates the entries, and one buffer for all
+ * their payloads. */
 static int append_read(struct message_decoder *decoder, const unsigned char *at, size_t bytes,
                        unsigned char version)
 {
@@ -379,8 +387,8 @@ static int install_read(struct message_decoder *decoder, const unsigned char *at
     return error;
 }
 
-/* Reads the complete head. The payload has its room then, if there is one. After a failure the
- * message owns nothing. */
+/* Decodes the head once it is complete, and allocates the buffer for the payload, if any. After a
+ * failure the message owns no memory. */
 static int head_read(struct message_decoder *decoder)
 {
     const unsigned char *at = decoder->head;
@@ -421,7 +429,7 @@ static int head_read(struct message_decoder *decoder)
     return error;
 }
 
-/* Reads the complete prefix. The head has its room then. */
+/* Validates the prefix once it is complete, and allocates the buffer for the head. */
 static int prefix_read(struct message_decoder *decoder)
 {
     decoder->is_sealed = decoder->is_sealed || seal_is_present(decoder->prefix);

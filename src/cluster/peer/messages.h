@@ -1,5 +1,5 @@
-/* Raft's messages as bytes. The format is that of libraft's own backend, because nodes of an earlier
- * release use it.
+/* The wire format of Raft's messages. It is the format of libraft's own backend, because nodes of
+ * an earlier release use that.
  *
  * A message has three parts; integers are little-endian:
  *
@@ -9,8 +9,9 @@
  *
  * Checksums take the place of some zeros: see seal.h.
  *
- * The decoder checks everything, because the bytes come from the network. It limits the memory for a
- * message. Pure, apart from memory. */
+ * The decoder checks everything, because the bytes come from the network. It limits the memory for
+ * a message. This module does no I/O.
+ */
 #ifndef TIERKV_CLUSTER_PEER_MESSAGES_H
 #define TIERKV_CLUSTER_PEER_MESSAGES_H
 
@@ -19,12 +20,15 @@
 #include <stddef.h>
 
 #define MESSAGE_PREFIX_BYTES 16
-/* A sender adds entries up to 1 MiB, and the last entry may be as large as one client's request: a
- * body of 64 MiB, its keys, and the overhead of each key. */
+/* The size limit of all payloads of a message. A sender adds entries up to 1 MiB, and the last
+ * entry may be as large as one client's request: a body of 64 MiB, its keys, and the overhead of
+ * each key. */
 #define MESSAGE_PAYLOAD_BYTES_MAX (80u << 20)
-/* A payload has at least 8 bytes, so 1 MiB has fewer entries. */
+/* The limit on entries in a message. Each payload has at least 8 bytes, so a message of 1 MiB stays
+ * below it. */
 #define MESSAGE_ENTRIES_MAX 262144u
-/* A type that is not one of libraft: see slices.h. No RAFT_ code has this number. */
+/* The message type of a slice, a part of a large message (slices.h). It is also used as a return
+ * value, so it differs from all of libraft's types and error codes. */
 #define MESSAGE_SLICE 0xf0
 
 /* ---- Encoding ---- */
@@ -32,29 +36,34 @@
 /* The size of prefix and head. */
 size_t message_head_bytes(const struct raft_message *message);
 void message_head_write(const struct raft_message *message, unsigned char *ret_bytes);
-/* The payloads that follow the head. `index` is less than their number. */
+/* Return the number of the message's payloads, and the payload at `index`, which must be below that
+ * number. */
 size_t message_payloads(const struct raft_message *message);
 struct raft_buffer message_payload(const struct raft_message *message, size_t index);
 
 /* ---- Decoding ---- */
 
-/* A message that is arriving. Zeros are a valid start. */
+/* The state of decoding a stream of messages. Initialize it with zeros. */
 struct message_decoder {
     unsigned char prefix[MESSAGE_PREFIX_BYTES];
-    unsigned char *head;         /* NULL: the prefix or the payload is arriving */
-    struct raft_message message; /* Complete except for the payload; type 0: not known yet */
+    unsigned char *head;         /* The head's buffer while the head arrives; else NULL */
+    struct raft_message message; /* Set once the head is decoded; its type is 0 before that */
     unsigned char *room;         /* Where the next bytes belong */
     size_t room_bytes;
-    bool is_sealed; /* Checksums are required: the owner knows that, or one has come */
+    bool is_sealed; /* Checksums are required. Set by the caller, or by the first checksum */
     uint64_t payloads_seal;
 };
 
-/* *ret_bytes is at least 1. */
+/* Returns the buffer into which the next received bytes go. *ret_bytes is its size, at least 1. */
 unsigned char *message_decoder_room(struct message_decoder *decoder, size_t *ret_bytes);
-/* To be called when the first n bytes of that room are filled; n is at least 1. *ret_complete:
- * whether a message is complete. *ret_message is then that message, without a sender, and the caller
- * owns it. 0, RAFT_CORRUPT for a wrong checksum, RAFT_MALFORMED or RAFT_NOMEM. After an error, only
- * message_decoder_close may follow. MESSAGE_SLICE is no error: `prefix` is that of a slice, and another prefix is next. */
+/* Decodes the `n` bytes, at least 1, that the caller has put into the buffer of
+ * message_decoder_room. If they complete a message, it sets *ret_complete and *ret_message. The
+ * caller owns the message, and must fill in its sender.
+ *
+ * Returns 0, RAFT_CORRUPT for a wrong checksum, RAFT_MALFORMED or RAFT_NOMEM. After an error only
+ * message_decoder_close may be called. The result MESSAGE_SLICE is not an error: decoder->prefix
+ * then holds a slice's prefix, and the decoder expects another prefix next.
+ */
 int message_decoder_filled(struct message_decoder *decoder, size_t n, bool *ret_complete,
                            struct raft_message *ret_message);
 void message_decoder_close(struct message_decoder *decoder);

@@ -1,4 +1,4 @@
-/* See notices.h. */
+/* Rate-limited log lines about problems with peer connections. See notices.h. */
 #include "cluster/peer/notices.h"
 
 #include "runtime/log.h"
@@ -8,6 +8,8 @@
 
 #define QUIET_MS 10000
 
+/* Returns whether the line with this hash may be logged now. If so, it suppresses the line for
+ * QUIET_MS. */
 static bool is_due(struct notices *notices, uint64_t now_ms, uint64_t hash)
 {
     size_t place = NOTICES_MAX;

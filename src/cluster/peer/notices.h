@@ -1,7 +1,8 @@
-/* Log lines about connections that are refused, damage bytes or go without TLS, at a bounded rate.
+/* Rate-limited log lines about peer connections that fail, deliver damaged bytes, or lack TLS.
  *
- * The same line comes at most once in 10 seconds, and so do at most NOTICES_MAX different ones. The others
- * are dropped. Raft loop only. */
+ * Within 10 seconds each line is logged at most once, and at most NOTICES_MAX different lines are
+ * logged. Further lines are dropped. Raft loop only.
+ */
 #ifndef TIERKV_CLUSTER_PEER_NOTICES_H
 #define TIERKV_CLUSTER_PEER_NOTICES_H
 
@@ -10,18 +11,18 @@
 #define NOTICES_MAX 16
 
 enum notice {
-    NOTICE_REFUSED,    /* A connection from that address */
-    NOTICE_NOT_CALLED, /* A connection to it */
-    NOTICE_PLAIN,      /* The peer is called without TLS */
-    NOTICE_DAMAGED,    /* Bytes from that address */
+    NOTICE_REFUSED,    /* This node has refused an incoming connection */
+    NOTICE_NOT_CALLED, /* An outgoing connection has failed */
+    NOTICE_PLAIN,      /* An outgoing connection does not use TLS */
+    NOTICE_DAMAGED,    /* Damaged bytes have arrived from the peer */
 };
 
-/* Zeros are a valid start. */
+/* The recently logged lines. Initialize it with zeros. */
 struct notices {
     struct {
         uint64_t hash, until_ms;
     } recent[NOTICES_MAX];
-    uint64_t n_damaged; /* Also those without a line */
+    uint64_t n_damaged; /* Counts each NOTICE_DAMAGED, even if its line was dropped */
 };
 
 void notices_log(struct notices *notices, uint64_t now_ms, enum notice notice, const char *address,

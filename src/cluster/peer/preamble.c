@@ -1,4 +1,5 @@
-/* See preamble.h. */
+/* Encodes and decodes the preamble, the first bytes of a connection between peers. preamble.h has
+ * the layout. */
 #include "cluster/peer/preamble.h"
 
 #include "base/bytes.h"
@@ -17,7 +18,7 @@
 #define RESUME_MAGIC    UINT64_C(0x5553455250564b54) /* "TKVPRESU" */
 #define CONFIRMED_BYTES 24
 #define CONFIRMED_AT    (PREAMBLE_BYTES - CONFIRMED_BYTES)
-/* A longer address leaves no room. */
+/* The longest address that leaves room for the optional fields at the preamble's end. */
 #define CONFIRMED_ADDRESS_MAX (PREAMBLE_ADDRESS_BYTES - CONFIRMED_BYTES - 1)
 
 static uint64_t seal_of(const unsigned char bytes[PREAMBLE_BYTES])

@@ -1,6 +1,7 @@
-/* The beginning of a connection between peers: who calls whom, in which cluster, and for what.
+/* The preamble is the first data on a connection between peers. It says which node (the source)
+ * connects to which (the destination), in which cluster, and for what.
  *
- * 304 bytes, integers little-endian:
+ * It has 304 bytes; integers are little-endian:
  *
  *   u32         magic "TKVP"
  *   u16         version
@@ -8,20 +9,21 @@
  *   u64         cluster id
  *   u64         source
  *   u64         destination
- *   u64         incarnation of the destination's data directory, as the source knows it
+ *   u64         incarnation (random id) of the destination's data directory, if known
  *   u16         length of the address
  *   2 bytes     "CK"; zeros from releases up to 0.3, which do not read them
  *   u32         XXH3 of the preamble with zeros in this place; zeros from those releases
  *   256 bytes   address of the source, then zeros
  *
- * If the address leaves room, the last 24 of these 256 bytes say what the destination has
- * confirmed. Earlier programs write zeros there and do not read them:
+ * If the address leaves room, the last 24 of these 256 bytes say how much of the log the
+ * destination has acknowledged. Older releases write zeros there and do not read them:
  *
  *   u64         magic "TKVPCONF"
  *   u64         term
  *   u64         index
  *
- * A request for the state has "TKVPRESU", a ticket and an offset there. Releases up to 0.5 ignore them.
+ * A request for a state transfer has "TKVPRESU", a ticket and an offset there instead. Releases up
+ * to 0.5 ignore them.
  */
 #ifndef TIERKV_CLUSTER_PEER_PREAMBLE_H
 #define TIERKV_CLUSTER_PEER_PREAMBLE_H
@@ -42,22 +44,24 @@ struct preamble {
     uint64_t cluster_id; /* 0: the source belongs to none yet */
     uint64_t source;
     uint64_t destination;
-    uint64_t incarnation; /* Of the destination; 0: unknown */
+    uint64_t incarnation; /* The random id of the destination's data directory; 0: unknown */
     /* The source leads in this term, and the destination has confirmed the log up to this index. 0:
      * unknown. */
     uint64_t confirmed_term;
     uint64_t confirmed_index;
-    uint64_t ticket, offset; /* Where a state transfer is to resume. 0: it begins */
+    /* The id of a state transfer to resume, and where; 0: a new transfer. */
+    uint64_t ticket, offset;
     bool can_resume;
-    bool
-        is_sealed; /* It has a checksum, and so has each message. The source reads receipts (slices.h) */
+    /* The preamble and all messages have checksums, and the source reads acknowledgements
+     * (slices.h). */
+    bool is_sealed;
     char address[PREAMBLE_ADDRESS_BYTES];
 };
 
-/* Pure. preamble_decode returns false if the bytes are not a valid preamble. */
+/* Encode and decode a preamble. preamble_decode returns false if the bytes are not valid. */
 void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PREAMBLE_BYTES]);
 bool preamble_decode(const unsigned char bytes[PREAMBLE_BYTES], struct preamble *ret_preamble);
-/* Whether the bytes were a preamble, but its checksum is wrong. */
+/* Returns whether the bytes look like a preamble, but have a wrong checksum. */
 bool preamble_is_damaged(const unsigned char bytes[PREAMBLE_BYTES]);
 
 #endif

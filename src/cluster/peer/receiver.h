@@ -1,7 +1,9 @@
 /* Receives messages over the connections that peers have opened.
  *
- * Bytes that are damaged, or no message, end their connection. Slices get receipts (slices.h). Each
- * connection holds at most two messages that are incomplete, so a slow peer delays nobody. Raft loop only. */
+ * Damaged or malformed bytes close their connection. Each part of a large message is acknowledged
+ * (slices.h). Each connection buffers its own incomplete messages, at most two, so a slow peer
+ * delays no other peer. Raft loop only.
+ */
 #ifndef TIERKV_CLUSTER_PEER_RECEIVER_H
 #define TIERKV_CLUSTER_PEER_RECEIVER_H
 
@@ -15,15 +17,16 @@
 struct receiver;
 
 struct receivers {
-    /* Owns what the message points to, except the sender's address: message_free. */
+    /* Called for each message. The callback owns the message's memory, except the sender's address,
+     * and frees it with message_free. */
     void (*received)(void *context, struct raft_message *message);
-    /* The peer, the network or damaged bytes have ended a connection. */
+    /* Called when the peer, the network or damaged bytes have ended a connection. */
     void (*disconnected)(void *context, raft_id peer);
     void *context;
     struct receiver *first;
     unsigned n;
     struct notices notices;
-    char buffer[64 << 10]; /* For bytes between read and decoder */
+    char buffer[64 << 10]; /* The read buffer that all connections share */
 };
 
 /* Reads from a connection with this preamble. Takes ownership of the stream, and of the channel,
@@ -32,7 +35,7 @@ void receivers_add(struct receivers *receivers, const struct preamble *preamble,
                    struct channel *channel);
 /* When the peer opened its newest connection. UINT64_MAX: it has none. */
 uint64_t receivers_connected_ms(const struct receivers *receivers, raft_id peer);
-/* Closes all connections. Nothing is called any more. */
+/* Closes all connections. No callback is called afterwards. */
 void receivers_close(struct receivers *receivers);
 
 #endif

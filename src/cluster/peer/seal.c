@@ -1,4 +1,4 @@
-/* See seal.h. */
+/* Computes and verifies the checksums of Raft's messages. seal.h says where they are stored. */
 #include "cluster/peer/seal.h"
 
 #include "base/bytes.h"
@@ -6,7 +6,8 @@
 
 #include <xxhash.h>
 
-/* Any one bit of a factor changes the upper 16 bits of the product. */
+/* The multiplier for hashing. Flipping any one bit of the other factor changes the upper 16 bits of
+ * the product. */
 #define MIXER UINT64_C(0x9e3779b97f4a7c15)
 
 static uint64_t size_of(const unsigned char *prefix)

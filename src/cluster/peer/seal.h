@@ -1,12 +1,14 @@
-/* The checksums of a message (messages.h). They stand where libraft's format has zeros, which no earlier
- * release reads. So every message has them, and nothing is negotiated.
+/* The checksums of a message (messages.h). They are stored where libraft's format has zeros, which
+ * no earlier release reads. So every message has them, and nothing is negotiated.
  *
- *   place                             covers
- *   prefix, bytes 1 and 3             type, version and size. Never 0
- *   prefix, bytes 4 to 7              the head, by XXH3, and these three
- *   the last 8 bytes of the head      the payloads, if the type has any: XXH3 of each
+ *   place                           covers
+ *   prefix, bytes 1 and 3           type, version and size. Never 0
+ *   prefix, bytes 4 to 7            the head, by XXH3, and also type, version and size
+ *   the last 8 bytes of the head    the payloads, if the type has any: XXH3 of each
  *
- * The decoder checks each part before it trusts the size of the next one. Pure. */
+ * The decoder checks each part before it trusts the size of the next part. The functions keep no
+ * state.
+ */
 #ifndef TIERKV_CLUSTER_PEER_SEAL_H
 #define TIERKV_CLUSTER_PEER_SEAL_H
 
@@ -16,14 +18,15 @@
 
 /* Adds the checksums to what message_head_write has written. */
 void seal_message(const struct raft_message *message, unsigned char *bytes);
-/* For a prefix without a head. */
+/* Adds only the prefix's own checksum. Used where no head follows the prefix. */
 void seal_prefix(unsigned char *prefix);
 
-/* False: the message comes from an earlier release, unless others on its connection had checksums. */
+/* Returns whether the prefix has a checksum. A message without one comes from an older release, or
+ * is damaged if earlier messages on its connection had checksums. */
 bool seal_is_present(const unsigned char *prefix);
 bool seal_prefix_holds(const unsigned char *prefix);
 bool seal_head_holds(const unsigned char *prefix, const unsigned char *head);
-/* What the end of the head has to say about the payloads. */
+/* Computes the checksum of the payloads, which belongs into the last 8 bytes of the head. */
 uint64_t seal_of_payloads(const struct raft_message *message);
 
 #endif

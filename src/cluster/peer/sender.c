@@ -1,4 +1,14 @@
-/* See sender.h. */
+/* Sends messages to peers, over one connection to each. See sender.h.
+ *
+ * 1. A message is encoded, and offered to the backlog (backlog.h). The backlog holds large messages
+ *    back, and cuts them into slices. The peer acknowledges each slice with a "receipt".
+ * 2. Whatever the backlog lets pass joins the sender's write queue.
+ * 3. Without TLS, several queued messages share one write. With TLS, each message is encrypted and
+ *    written in "pieces" of at most PIECE_BYTES_MAX.
+ *
+ * When a connection ends, all its queued messages are dropped. A failed connection attempt is
+ * retried as long as messages wait.
+ */
 #include "cluster/peer/sender.h"
 
 #include "cluster/peer/backlog.h"
@@ -8,24 +18,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The time between the beginnings of two attempts. */
+/* The minimum time between the starts of two connection attempts. */
 #define PAUSE_MS 100
 /* How long a message waits for a connection. */
 #define WAIT_MS_MAX 1000
-/* How long large messages wait for the first receipt, beside three times what connecting took. Then the peer
- * counts as an earlier release, until one comes. */
+/* How long large messages wait for the first receipt, in addition to three times the duration of
+ * connecting. After that the peer counts as an older release without slices, until a receipt
+ * arrives. */
 #define RECEIPT_MS_MAX 250
-/* The same if it has sent receipts before. */
+/* Replaces RECEIPT_MS_MAX for a peer that has sent receipts on an earlier connection. */
 #define RECEIPT_AGAIN_MS_MAX 2000
-/* How many addresses of a peer's name attempts begin with in turn. */
+/* Connection attempts rotate their starting address through at most this many addresses of a peer.
+ */
 #define ADDRESSES_MAX 16
-/* With TLS, a longer message takes several writes. A piece also waits while libuv has this much. */
+/* With TLS, the most plaintext in one write. Encryption also pauses while libuv holds this many
+ * bytes. */
 #define PIECE_BYTES_MAX (1u << 20)
 
-/* Of messages that share a write. */
+/* The most buffers in one write that combines several messages. */
 #define SHARED_BUFFERS_MAX 16
 
-/* One write of encrypted bytes. It remains until libuv has done with it. */
+/* One write of encrypted bytes. It is freed in libuv's write callback. */
 struct piece {
     uv_write_t write;
     uv_buf_t bytes;
@@ -38,25 +51,26 @@ struct sender {
     uv_loop_t *loop;
     raft_id peer;
     char *address;
-    bool names_no_incarnation; /* The last preamble did not */
-    struct call *call;         /* The attempt that is under way */
+    bool names_no_incarnation; /* The last preamble lacked the id of the peer's data directory */
+    struct call *call;         /* The running connection attempt, or NULL */
     uv_tcp_t *stream;          /* NULL: not connected */
     struct channel *channel;   /* NULL: not connected by TLS */
     char input[512];
-    uv_timer_t pause; /* Before an attempt, or until the first receipt */
+    uv_timer_t pause; /* Delays the next attempt, or limits the wait for the first receipt */
     uint64_t connected_ms;
-    bool had_receipts; /* When that was last known */
+    bool had_receipts; /* The peer sent receipts on the last connection where that was decided */
     struct backlog backlog;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
-    unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
-    /* What has left the backlog, in order. Without a connection all wait; with a plain one, libuv has those before
-     * `unwritten`. Each then ends a write, or shares that of a later one. After it was given up, it remains until
-     * libuv has done with it. */
+    unsigned n_passed;     /* How often a failed attempt has moved on to the peer's next address */
+    /* The write queue: messages and slices that have passed the backlog, in order. Without a
+     * connection they all wait. Without TLS, libuv has the items before `unwritten`; the last item
+     * of each combined write carries libuv's request. If such an item is dropped, it is freed only
+     * in libuv's callback. */
     struct sending *first;
     struct sending **end;
     struct sending *unwritten;
-    struct sending *unencrypted; /* With TLS: the first one that libuv does not have whole */
-    size_t pieces_bytes;         /* Of the connection's pieces that libuv has */
+    struct sending *unencrypted; /* With TLS: the first item that is not fully encrypted yet */
+    size_t pieces_bytes;         /* Encrypted bytes whose writes have not completed yet */
 };
 
 /* ---- The queue ---- */
@@ -106,8 +120,9 @@ static void disconnect(struct sender *sender)
 
 static void attempt(struct sender *sender);
 
-/* The peer or the network has ended the connection. A new one tells whether the peer still runs. A peer that does not
- * admit this node sends no receipt, and is not called again without a message. */
+/* Handles a connection that the peer or the network has ended. If the peer had sent a receipt, it
+ * reconnects, to learn whether the peer still runs. A peer that rejects this node sends no receipt,
+ * and is contacted again only for a new message. */
 static void connection_lost(struct sender *sender)
 {
     const struct senders *senders = sender->senders;
@@ -143,8 +158,8 @@ static void on_written(uv_write_t *write, int status)
     free(sending);
 }
 
-/* Writes what the socket takes now, and removes that from the buffers. True: it took all. This saves the two
- * system calls with which libuv ends a write. */
+/* Writes as much as the socket takes now, and advances the buffers. Returns true if everything was
+ * written. This saves the two system calls with which libuv completes an asynchronous write. */
 static bool buffers_try(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
 {
     assert(buffers[n - 1].len > 0);
@@ -159,7 +174,8 @@ static bool buffers_try(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
     return buffers[n - 1].len == 0;
 }
 
-/* A failure ends the connection through on_read, as in pieces_write. */
+/* Writes the queued items to a connection without TLS, combining several in one write. On failure
+ * it shuts the socket down, and on_read then closes the connection. */
 static void plain_write(struct sender *sender)
 {
     uv_stream_t *stream = (uv_stream_t *)sender->stream;
@@ -189,7 +205,7 @@ static void plain_write(struct sender *sender)
     }
 }
 
-/* Encrypts the next part of the message. NULL: out of memory. */
+/* Encrypts the next part of the message. Returns NULL if out of memory. */
 static struct piece *piece_new(struct channel *channel, struct sending *sending)
 {
     size_t left = 0;
@@ -224,8 +240,8 @@ static void piece_free(struct piece *piece)
 
 static void on_piece_written(uv_write_t *write, int status);
 
-/* Encrypts and writes as long as the socket takes all. After a failure the connection cannot go on. Its end
- * then comes through on_read. */
+/* Encrypts and writes queued items as long as the socket takes everything. On failure it shuts the
+ * socket down, and on_read then closes the connection. */
 static void pieces_write(struct sender *sender)
 {
     uv_stream_t *stream = (uv_stream_t *)sender->stream;
@@ -270,7 +286,7 @@ static void on_piece_written(uv_write_t *write, int status)
     pieces_write(sender);
 }
 
-/* Writes what the backlog lets go. */
+/* Moves all items that the backlog releases to the write queue, and writes them. */
 static void flush(struct sender *sender)
 {
     const uint64_t now = uv_now(sender->loop);
@@ -291,7 +307,8 @@ static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
     *buffer = uv_buf_init(sender->input, sizeof(sender->input));
 }
 
-/* False: the bytes in `input` are no receipts. */
+/* Passes `n` received bytes from sender->input to the backlog, decrypted if necessary. Returns
+ * false if they are not valid receipts. */
 static bool receipts_read(struct sender *sender, size_t n)
 {
     const uint64_t now = uv_now(sender->loop);
@@ -316,7 +333,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
         flush(sender);
         return;
     }
-    /* Other first bytes come from a program that is no peer, or turn the connection away. */
+    /* Log damage only if the bytes should have been a receipt. First bytes of another size are a
+     * rejection, or come from a program that is not a peer. */
     if (n == SLICE_RECEIPT_BYTES || (n > 0 && sender->backlog.peer == BACKLOG_PEER_SLICES)) {
         notices_log(&sender->senders->calls.notices, uv_now(sender->loop), NOTICE_DAMAGED,
                     sender->address, "they are no receipt");
@@ -374,6 +392,8 @@ static int connection_begin(struct sender *sender)
     return 0;
 }
 
+/* Handles the result of a connection attempt. After a failure it drops the messages that have
+ * waited too long, and retries if any are left. */
 static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other,
                          bool refused)
 {
@@ -407,9 +427,9 @@ static void on_pause_over(uv_timer_t *timer)
     attempt(timer->data);
 }
 
-/* Connects now, or when the pause is over. Does nothing if there is a connection or an attempt:
- * libuv stops all timers that are due before it calls the first one. So a message may be sent after
- * the pause has ended, and before on_pause_over. */
+/* Begins a connection attempt now, or when the pause is over. Does nothing if a connection or an
+ * attempt exists. That can happen even in on_pause_over: libuv stops all due timers before it calls
+ * the first, so another timer's callback may already have sent a message. */
 static void attempt(struct sender *sender)
 {
     if (sender->stream != NULL || sender->call != NULL) {
@@ -431,7 +451,7 @@ static void attempt(struct sender *sender)
 
 /* ---- Senders ---- */
 
-/* NULL: out of memory. */
+/* Creates the sender for a peer, and adds it to the list. Returns NULL if out of memory. */
 static struct sender *sender_new(struct senders *senders, raft_id peer, const char *address)
 {
     struct sender *sender = calloc(1, sizeof(*sender));
@@ -457,7 +477,7 @@ static void on_pause_closed(uv_handle_t *handle)
     free(sender);
 }
 
-/* Gives up all messages, and takes the sender from the list that *link belongs to. */
+/* Unlinks the sender at *link, drops its messages, and closes it. */
 static void sender_close(struct sender **link)
 {
     struct sender *sender = *link;
@@ -486,8 +506,9 @@ void senders_introduced(struct senders *senders, const struct preamble *preamble
     }
 }
 
-/* Any directory admits a preamble that names no incarnation, even an empty one in the place of a voter's. So such a
- * connection is good only while a new one would name none either. */
+/* Returns whether the connection must be replaced, because the peer's incarnation (the random id of
+ * its data directory) has become known. Any data directory accepts a preamble without an
+ * incarnation, even an empty one that has replaced a voter's. */
 static bool is_outdated(struct sender *sender)
 {
     if (!sender->names_no_incarnation) {
@@ -498,7 +519,8 @@ static bool is_outdated(struct sender *sender)
     return preamble.incarnation != 0;
 }
 
-/* A peer at another address gets another sender. */
+/* Returns the peer's sender, and creates it if necessary. A sender that has another address, or is
+ * outdated, is replaced. Returns NULL if out of memory. */
 static struct sender *sender_for(struct senders *senders, raft_id peer, const char *address)
 {
     struct sender **link = sender_find(senders, peer);

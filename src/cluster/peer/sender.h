@@ -1,14 +1,18 @@
 /* Sends messages to peers, over one connection to each.
  *
- * A connection opens when there is a message to send, and once after the end of one that has worked. Messages are written in the order that the
- * backlog decides (backlog.h), with their payloads in place. After the greeting a peer sends only receipts. Anything
- * else means the connection's end. All messages that wait for it are then given up at once. A message that finds no connection waits for
- * a second, because the peer may just be starting.
+ * A connection is opened when there is a message to send. It is also reopened once when a working
+ * connection ends. Messages are written in the order that backlog.h decides, without copying their
+ * payloads.
  *
- * With TLS a message is encrypted only when the socket has taken everything before it. So a peer that does
- * not read costs at most 1 MiB beside its messages.
+ * After the handshake the peer sends only acknowledgements, and any other bytes close the
+ * connection. When a connection ends, all its queued messages are dropped at once. Without a
+ * connection a message waits for a second, because the peer may just be starting.
  *
- * The caller bounds the number of messages and their bytes. Raft loop only. */
+ * With TLS a message is encrypted only when the socket has taken everything before it. So a peer
+ * that does not read costs at most 1 MiB in addition to its messages.
+ *
+ * The caller limits the number and the size of queued messages. Raft loop only.
+ */
 #ifndef TIERKV_CLUSTER_PEER_SENDER_H
 #define TIERKV_CLUSTER_PEER_SENDER_H
 
@@ -20,26 +24,30 @@
 
 struct sender;
 
-/* The owner fills in `calls` and the two functions, which get calls.context and may send. */
+/* The outgoing connections of a node. The caller fills in `calls` and the two callbacks. The
+ * callbacks get calls.context, and may send messages. */
 struct senders {
     struct calls calls;
     void (*disconnected)(void *context, raft_id peer);
-    /* A connection was refused, or has ended before the peer's first byte. */
+    /* Called when a connection was refused, or has ended before the peer's first byte. */
     void (*refused)(void *context, raft_id peer);
-    struct sender *first; /* One for each peer that was ever sent a message */
+    struct sender *first; /* A list with a sender for each peer that was ever sent a message */
     bool is_corked;
 };
 
-/* See wire_send, wire_cork and wire_close. */
+/* Queue a message, hold back or resume writes, and close all connections. wire_send, wire_cork and
+ * wire_close in wire.h have the contracts. */
 int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
                  void *owner);
 void senders_cork(struct senders *senders, bool is_corked);
 void senders_close(struct senders *senders);
-/* Connects without a pause, if the peer was ever sent a message and there is neither a connection nor an attempt. */
+/* Connects to the peer at once, without the usual pause. Does nothing if the peer was never sent a
+ * message, or if a connection or an attempt exists. */
 void senders_reconnect(struct senders *senders, raft_id peer);
 /* When the connection to the peer was opened. UINT64_MAX: there is none. */
 uint64_t senders_connected_ms(struct senders *senders, raft_id peer);
-/* calls.introduce reports each preamble that it has made. */
+/* Records whether a preamble identifies the peer's data directory. The callback calls.introduce
+ * must call this for each preamble that it fills in. */
 void senders_introduced(struct senders *senders, const struct preamble *preamble);
 
 #endif

@@ -1,4 +1,5 @@
-/* See sending.h. */
+/* Builds the buffer lists of outgoing messages, and cuts large messages into slices. See sending.h.
+ */
 #include "cluster/peer/sending.h"
 
 #include "cluster/peer/seal.h"
@@ -21,7 +22,7 @@ struct sending *sending_new(size_t n_buffers, size_t head_bytes, unsigned char *
     return sending;
 }
 
-/* Payloads that follow each other in memory become one buffer. */
+/* Appends a payload to the buffer list. Payloads that are adjacent in memory share one buffer. */
 static void payload_add(struct sending *sending, struct raft_buffer payload)
 {
     if (payload.len == 0) {

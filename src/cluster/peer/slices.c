@@ -1,4 +1,5 @@
-/* See slices.h. */
+/* Decodes a connection on which whole messages alternate with slices, the parts of large messages.
+ * See slices.h. */
 #include "cluster/peer/slices.h"
 
 #include "base/bytes.h"

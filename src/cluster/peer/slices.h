@@ -1,18 +1,21 @@
 /* Slices: the parts of a large message, between which other messages may travel.
  *
- * A slice is a prefix (messages.h) of the type MESSAGE_SLICE with its checksum, and then as many bytes as the
- * prefix says, perhaps none. The bytes of all slices together are messages again, with checksums of their own.
+ * A slice is a prefix (messages.h) of the type MESSAGE_SLICE with its checksum, and then as many
+ * bytes as the prefix says, perhaps none. Concatenated, the bytes of all slices form ordinary
+ * messages, with checksums of their own.
  *
- * The receiver answers each slice with a receipt, on the same connection. It sends one more at the beginning,
- * if the preamble has a checksum. That one tells the caller that it may send slices. So earlier releases
- * get neither slices nor receipts. Pure, apart from memory. */
+ * The receiver acknowledges each slice with a "receipt", on the same connection. If the
+ * connection's preamble has a checksum, it also sends an initial receipt, which tells the sender
+ * that slices are supported. So older releases get neither slices nor receipts. This module does no
+ * I/O.
+ */
 #ifndef TIERKV_CLUSTER_PEER_SLICES_H
 #define TIERKV_CLUSTER_PEER_SLICES_H
 
 #include "cluster/peer/messages.h"
 
 #define SLICE_BYTES_MAX (1u << 20)
-/* A caller has no more slices without a receipt. */
+/* The most unacknowledged slices that a sender may have. */
 #define SLICES_OPEN_MAX 64
 
 #define SLICE_RECEIPT       "TKVR"
@@ -20,14 +23,15 @@
 
 void slice_prefix_write(size_t bytes, unsigned char ret_prefix[MESSAGE_PREFIX_BYTES]);
 
-/* Decodes the bytes of a connection. Zeros are a valid start. */
+/* The decoding state of one connection. Initialize it with zeros. */
 struct slices_decoder {
     struct message_decoder whole, sliced;
-    size_t left_bytes; /* Of the slice that is arriving */
-    size_t n_ended;    /* Slices that have arrived. The owner takes them away */
+    size_t left_bytes; /* The missing bytes of the current slice; 0 between slices */
+    size_t n_ended;    /* Complete slices that need a receipt. The caller resets the count */
 };
 
-/* As those of message_decoder. */
+/* Get the buffer for the next bytes, decode them, and free the decoder's memory. The contracts are
+ * those of the message_decoder functions in messages.h. */
 unsigned char *slices_decoder_room(struct slices_decoder *decoder, size_t *ret_bytes);
 int slices_decoder_filled(struct slices_decoder *decoder, size_t n, bool *ret_complete,
                           struct raft_message *ret_message);

@@ -1,4 +1,4 @@
-/* See stream.h. */
+/* Creates, configures and closes the libuv TCP streams between peers. See stream.h. */
 #include "cluster/peer/stream.h"
 
 #include <netinet/in.h>
@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
-/* A peer that confirms nothing for this long counts as gone. Otherwise a connection would stay open
- * after a network failure. Messages into it would be lost, even many minutes after the network
- * works again. */
+/* The kernel closes a connection whose data stays unacknowledged for this long. Otherwise it would
+ * stay open after a network failure, and lose messages even many minutes after the network works
+ * again. */
 #define UNANSWERED_MS_MAX 10000u
-/* Finds idle connections whose peer vanished without closing them. */
+/* TCP keepalive finds idle connections whose peer vanished without closing them. */
 #define KEEPALIVE_SECONDS 30u
 
 uv_tcp_t *stream_new(uv_loop_t *loop)

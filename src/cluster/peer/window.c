@@ -1,8 +1,10 @@
-/* See window.h. */
+/* Computes the send window, the limit on unacknowledged bytes to a peer, from recent
+ * acknowledgements. See window.h. */
 #include "cluster/peer/window.h"
 
 #define QUEUE_MS 80
-/* The most that the window makes up for of queues that others cause, or of a busy peer. */
+/* How far the estimated round trip may exceed the shortest one. The window compensates for at most
+ * this much delay from other traffic, or from a busy peer. */
 #define FOREIGN_MS_MAX 200
 
 uint64_t window_span_ms(const struct window *window)
@@ -28,7 +30,8 @@ void window_arrived(struct window *window, size_t bytes, uint64_t took_ms, uint6
     if (!window->is_measured || took_ms < window->least_ms) {
         window->least_ms = took_ms;
     }
-    /* With so few bytes under way, a delay is not this sender's doing. */
+    /* Accept a longer round trip only while this sender has little traffic, since the delay then
+     * does not come from its own queue. */
     if (recent < WINDOW_BYTES_MIN / 2 || took_ms < window->usual_ms) {
         const uint64_t most_ms = window->least_ms + FOREIGN_MS_MAX;
         window->usual_ms = took_ms < most_ms ? took_ms : most_ms;

@@ -1,4 +1,5 @@
-/* See wire.h. */
+/* The network between nodes: joins the acceptor, the outgoing connections (sender.h) and the
+ * incoming connections (receiver.h). See wire.h. */
 #include "cluster/peer/wire.h"
 
 #include "cluster/peer/acceptor.h"
@@ -19,10 +20,11 @@ struct wire {
     struct acceptor *acceptor;
     struct senders senders;
     struct receivers receivers;
-    struct channel *state_channel; /* During serve_state, until it is taken */
+    struct channel *state_channel; /* Held for wire_channel_take during serve_state */
 };
 
-/* Hands over a copy of the descriptor. libuv keeps its own until it closes the stream. */
+/* Passes a connection for a state transfer to the callback. The callback gets a duplicate of the
+ * descriptor, since libuv closes the original with the stream. */
 static void serve_state(struct wire *wire, const struct preamble *preamble, uv_tcp_t *stream,
                         struct channel *channel)
 {
@@ -81,7 +83,9 @@ static void on_disconnected(void *context, raft_id peer)
     }
 }
 
-/* A dying process closes its sockets one by one. So a refusal may have come before this end, and was not reported. */
+/* Handles the end of an incoming connection, and reconnects to the peer to test whether it still
+ * runs. A dying process closes its sockets one by one, so on_refused may have ignored an earlier
+ * refusal while this connection was open. */
 static void on_receiver_disconnected(void *context, raft_id peer)
 {
     struct wire *wire = context;

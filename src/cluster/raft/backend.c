@@ -1,5 +1,8 @@
-/* See backend.h. When the log's descriptor becomes readable, log_reap reports the writes that are
- * done. */
+/* Implements libraft's storage interface, struct raft_io, on the log in src/cluster/log. See
+ * backend.h.
+ *
+ * Appends are asynchronous: when the log's eventfd becomes readable, log_reap completes them.
+ */
 #include "cluster/raft/backend_private.h"
 
 #include "cluster/raft/driver/driver.h"
@@ -11,7 +14,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* Throughput does not grow beyond the maximum. */
+/* The limits for the size of a segment file. Larger segments would not raise the throughput. */
 #define SEGMENT_BYTES_MIN (256u << 10)
 #define SEGMENT_BYTES_MAX (8u << 20)
 #define RETRY_MS          1000
@@ -21,7 +24,7 @@ static struct backend *backend_of(struct raft_io *io)
     return (struct backend *)io;
 }
 
-/* Keeps the cause for the driver's message. */
+/* Translates a negative errno number into a RAFT_ code, and puts its message into io->errmsg. */
 static int io_status(struct raft_io *io, int error)
 {
     if (error == 0) {
@@ -75,7 +78,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
             text + strnlen(text, strlen(backend->directory) + 1));
         return RAFT_CORRUPT;
     }
-    backend->snapshot = loaded->base; /* With its configuration */
+    backend->snapshot = loaded->base; /* This moves the ownership of the configuration */
     loaded->base = (struct segment_base){0};
     if (backend->snapshot.index > 0) {
         int rv = snapshot_copy(backend, snapshot);
@@ -156,7 +159,8 @@ static int io_append(struct raft_io *io, struct raft_io_append *request,
     return 0;
 }
 
-/* The next append replaces the entries. */
+/* Forgets the entries from `index` on. The files change only when the next append replaces these
+ * entries. */
 static int io_truncate(struct raft_io *io, raft_index index)
 {
     struct backend *backend = backend_of(io);
@@ -165,6 +169,8 @@ static int io_truncate(struct raft_io *io, raft_index index)
     return 0;
 }
 
+/* Keeps the snapshot's metadata in memory, and lets the log discard old entries. It writes no file,
+ * since the engine already holds the state. */
 static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *put,
                            const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done)
 {
@@ -199,7 +205,7 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *get,
     return rv;
 }
 
-/* ---- Reading entries again ---- */
+/* ---- Reading stored entries ---- */
 
 int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
                  struct raft_entry *entries, unsigned *ret_n, void **ret_base)
@@ -229,7 +235,7 @@ int backend_read(struct backend *backend, raft_index index, size_t bytes_max, un
 
 bool backend_is_new(const struct backend *backend)
 {
-    /* A crash while the node founds its cluster leaves the first term. */
+    /* Term 1 still counts as new: a crash while founding a cluster may leave it on disk. */
     return backend->last == 0 && backend->vote == 0 && backend->term <= 1 && !backend->is_cut_alone;
 }
 
@@ -248,6 +254,7 @@ void backend_settle(struct backend *backend)
     }
 }
 
+/* Appends a configuration entry, waits until it is durable, and adds it to the loaded entries. */
 static int configuration_append(struct backend *backend,
                                 const struct raft_configuration *configuration)
 {
@@ -330,7 +337,8 @@ static void describe(void *context, uint64_t index, struct log_origin *ret_origi
     segment_bases_describe(&backend->bases, index, backend_cluster_id(backend), ret_origin);
 }
 
-/* Opens the log, and reads entries, term and vote. 0 or a negative errno number. */
+/* Opens the log, loads entries, term and vote, and decides what to do about missing entries.
+ * Returns 0 or a negative errno number. */
 static int files_load(struct backend *backend, struct log_options options, char *error_text,
                       size_t error_text_size)
 {
@@ -353,7 +361,7 @@ static int files_load(struct backend *backend, struct log_options options, char 
     uint64_t term = 0, vote = 0;
     error = log_vote_load(backend->log, &term, &vote);
     if (error == 0 && term == 0 && log_damage(backend->log)->last.index > 0) {
-        error = -ENOENT; /* The term is stored before the first entry */
+        error = -ENOENT; /* The term is stored before any entry, so it was lost */
     }
     if (error != 0) {
         snprintf(error_text, error_text_size, "%s/vote: %s", backend->directory,
@@ -474,7 +482,7 @@ int backend_look(struct log_bad_blocks *bad_blocks, const char *directory, raft_
     int error = files_load(&backend, options, backend.io.errmsg, sizeof(backend.io.errmsg));
     if (applied == BACKEND_ANY_STATE && backend.term != 0 &&
         backend.remainder.base.configuration.n > 0) {
-        error = 0; /* Some state covers the gaps */
+        error = 0; /* Ignore the gaps, since a recent enough state would cover them */
     } else if (error == 0 && backend.is_cut_alone) {
         error = log_damage(backend.log)->error;
     }

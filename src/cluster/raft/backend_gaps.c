@@ -1,4 +1,14 @@
-/* What a start does if its log misses entries that were stored. backend.h has the table. */
+/* Handles a log in which stored entries are missing at a start. backend.h lists the cases.
+ *
+ * 1. gaps_decide works in memory. If the state contains the missing entries, the log begins after
+ *    them. Otherwise the log ends before them, or the start fails.
+ * 2. gaps_store records a loss on disk, so that this node votes for no candidate that lacks the
+ *    lost entries.
+ * 3. gaps_applied_end_check handles a damaged last write that only the state proves to have been
+ *    complete.
+ *
+ * The "receipt" is the log's separate record of its last durable entry. It may lag behind the log.
+ */
 #include "cluster/raft/backend_private.h"
 
 #include "cluster/log/files.h"
@@ -22,7 +32,9 @@ int gaps_configuration_newest(const struct backend *backend,
     return backend_configuration(backend, ret_configuration);
 }
 
-/* The only voter votes for itself at each start, and asks nobody else. */
+/* Counts the voters of the newest configuration, and finds out whether this node is the only voter.
+ * The stored vote stands in for this node's id, since a sole voter votes for itself at each start.
+ */
 static int voters_count(const struct backend *backend, unsigned *ret_n, bool *ret_is_only)
 {
     struct raft_configuration newest;
@@ -41,14 +53,20 @@ static int voters_count(const struct backend *backend, unsigned *ret_n, bool *re
     return 0;
 }
 
-/* The log's entry at an index that the state has may be one that a leader was about to replace. That cannot be if the
- * entry is settled, if the log ends in the present term, or if nobody else can lead. */
+/* Returns whether the state contains all missing entries, so that the log can begin after its last
+ * gap.
+ *
+ * The entry at which it would begin must not be an uncommitted entry that a leader was about to
+ * replace. That is ruled out if the log has recorded the entry as settled (final), if the log ends
+ * in the current term, or if no other node can lead.
+ */
 static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
 {
     const struct segment_base *base = &backend->remainder.base;
     const struct log_damage *damage = log_damage(backend->log);
-    /* A receipt may lag, so a missing last file may have had entries that a peer counts on. The only voter applies
-     * nothing that it has not stored. */
+    /* Refuse if more entries may be missing than are known. A sole voter applies only stored
+     * entries, so a state beyond the log's known end proves that. With other voters, a missing last
+     * file may have had acknowledged entries beyond the receipt. */
     if (is_only_voter
             ? backend->applied != BACKEND_ANY_STATE && backend->applied > damage->last.index
             : damage->error == -ENOENT && base->index == damage->last.index &&
@@ -61,6 +79,7 @@ static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
              (is_only_voter || damage->last.term == backend->term)));
 }
 
+/* Makes the log begin after its last gap, and loads the entries from there on. */
 static int remainder_load(struct backend *backend)
 {
     struct segment_base *base = &backend->remainder.base;
@@ -83,8 +102,13 @@ static int remainder_load(struct backend *backend)
     return error;
 }
 
-/* A server gets its row in the state before it enters the configuration. So if the state and the loaded entries name only
- * this node, the applied entries between them have added nobody. Sets that configuration, which the caller closes. */
+/* Infers the configuration at `base` for a cluster of one node, and returns false for any other
+ * cluster. The caller closes base->configuration.
+ *
+ * A server enters the state's member table before it enters the configuration. So if both the state
+ * and the loaded entries name only this node, the applied entries between them have added no
+ * server.
+ */
 static bool configuration_infer(const struct backend *backend, struct segment_base *base)
 {
     struct raft_configuration loaded;
@@ -104,8 +128,13 @@ static bool configuration_infer(const struct backend *backend, struct segment_ba
     return true;
 }
 
-/* Without a receipt, a damaged last write looks unfinished. If the state has it, a sole member begins its log behind it.
- * Another one may have confirmed it: see gaps_store. Its state guards its vote. */
+/* Handles a damaged last write whose entries the state contains. Without a receipt, the log has
+ * mistaken it for a write torn by a crash.
+ *
+ * A sole member restarts its log after these entries. Any other member may have acknowledged them,
+ * so it raises its term, as in gaps_store. It need not record the loss, since it votes only for
+ * logs that reach its state's index.
+ */
 int gaps_applied_end_check(struct backend *backend)
 {
     struct segment_base base = {.index = backend->applied,
@@ -144,7 +173,8 @@ int gaps_decide(struct backend *backend)
         return error;
     }
     backend->is_cut_alone = is_only_voter && damage->is_end_unknown;
-    /* No unreadable entry is beyond the present term. Of two voters, the other one has all that is committed. */
+    /* The log's end is unknown, so assume that any index up to the current term may be lost. Two
+     * voters need no such limit, since the other voter has all committed entries. */
     if (damage->is_end_unknown && !is_only_voter && n_voters != 2) {
         backend->lost = (struct log_position){UINT64_MAX, backend->term};
     }
@@ -158,14 +188,16 @@ int gaps_decide(struct backend *backend)
         return remainder_load(backend);
     }
     backend->is_cut_alone = is_only_voter;
-    /* backend_configure needs no entry: it can begin the log at the state. */
+    /* A sole voter can open the log even without a loaded entry, since backend_configure can
+     * restart the log at the state's index. */
     const bool can_give_up = is_only_voter && backend->remainder.newest_index != 0 &&
                              damage->settled <= backend->applied &&
                              (damage->error == -EBADMSG || damage->error == -ENOENT);
     return (damage->can_cut || can_give_up) && !gaps_leave_nothing(backend) ? 0 : damage->error;
 }
 
-/* A leader never sends entries again that this node has confirmed to it. The new term makes it forget that. */
+/* Durably records the last lost entry, and raises the term. A leader never resends entries that
+ * this node has acknowledged; the new term makes it forget the acknowledgements. */
 int gaps_store(struct backend *backend)
 {
     const struct log_damage *damage = log_damage(backend->log);

@@ -1,4 +1,5 @@
-/* Holds the entries that a start has read, until the driver takes them. */
+/* Holds the entries that were read from the log at the start, until the Raft driver takes them with
+ * io.load. */
 #include "cluster/raft/backend_private.h"
 
 #include "cluster/raft/driver/driver.h"
@@ -35,7 +36,8 @@ int loaded_origin_take(void *context, const struct log_origin *origin)
     return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
 }
 
-/* Copies the payload behind the one before, or into a new batch. */
+/* Copies a payload into the allocation (batch) of the previous entry, or into a new batch if it
+ * does not fit. */
 static int payload_copy(struct backend_loaded *loaded, const void *payload, size_t bytes,
                         struct raft_entry *entry)
 {

@@ -10,7 +10,7 @@
 #include "cluster/raft/backend.h"
 #include "state/machine/state.h"
 
-/* Entries that are read at the start share memory of this size. */
+/* The size of the allocations that the payloads of loaded entries share. */
 #define BATCH_BYTES      (1u << 20)
 #define READ_ENTRIES_MAX 1024
 
@@ -19,27 +19,32 @@ static inline uint64_t backend_cluster_id(const struct backend *backend)
     return backend->state != NULL ? state_cluster_id(backend->state) : backend->cluster_id;
 }
 
-/* backend_loaded.c */
+/* ---- Defined in backend_loaded.c ---- */
 void loaded_free(struct backend_loaded *loaded);
-/* For log_options. The context is the backend. */
+/* The callbacks by which log_open delivers the first segment header and the entries. `context` is
+ * the backend. */
 int loaded_origin_take(void *context, const struct log_origin *origin);
 int loaded_entry_take(void *context, uint64_t index, const struct log_entry *entry);
-/* The term of an entry that the start has read. 0: there is none. */
+/* Returns the term of a loaded entry, or 0 if there is no such entry. */
 raft_term loaded_term(const struct backend *backend, raft_index index);
-/* How many of the loaded entries there are up to the newest configuration. 0: that is the base's. */
+/* Counts the loaded entries up to and including the last configuration entry. Returns 0 if there is
+ * none; the configuration of loaded->base is then the newest. */
 size_t loaded_to_configuration(const struct backend_loaded *loaded);
-/* Forgets the loaded entries. Later ones follow `base`. */
+/* Drops the loaded entries, so that the next entry follows `base`. */
 int loaded_begin(struct backend *backend, const struct segment_base *base);
 
-/* backend_gaps.c */
-/* The newest configuration, also behind a gap. The caller closes it. */
+/* ---- Defined in backend_gaps.c ---- */
+/* Copies the log's newest configuration, even if it lies after missing entries. The caller closes
+ * the copy. */
 int gaps_configuration_newest(const struct backend *backend,
                               struct raft_configuration *ret_configuration, raft_index *ret_index);
-/* Neither the state nor the log has an entry to go on from. */
+/* Returns whether damage has left a sole voter without any entry, in both the state and the log. */
 bool gaps_leave_nothing(const struct backend *backend);
-/* Follows the table in backend.h, in memory. 0 or a negative errno number. */
+/* Decides what to do about missing entries, by the cases in backend.h. It changes no file. Returns
+ * 0 or a negative errno number. */
 int gaps_decide(struct backend *backend);
-/* These two make the decision durable. 0, or a RAFT_ code. */
+/* gaps_store makes the decision of gaps_decide durable. gaps_applied_end_check then handles a
+ * damaged last write that the state contains. Both return 0 or a RAFT_ code. */
 int gaps_store(struct backend *backend);
 int gaps_applied_end_check(struct backend *backend);
 

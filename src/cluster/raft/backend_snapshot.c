@@ -1,4 +1,5 @@
-/* The contents of a snapshot only name a state: the engine holds it. See backend.h. */
+/* Encodes and checks the data of a Raft snapshot. The data only names a cluster and a log index,
+ * because the storage engine holds the state itself. */
 #include "cluster/raft/backend_private.h"
 
 #include <endian.h>

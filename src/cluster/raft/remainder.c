@@ -1,4 +1,5 @@
-/* See remainder.h. */
+/* Finds the position after the last gap of a damaged log at which the log can begin again. See
+ * remainder.h. */
 #include "cluster/raft/remainder.h"
 
 #include "cluster/raft/driver/driver.h"
@@ -12,7 +13,9 @@ void remainder_close(struct remainder *remainder)
     *remainder = (struct remainder){0};
 }
 
-/* The configuration of `found` holds from its index on. Takes it over. */
+/* Records the configuration of `found` as the newest, and takes ownership of it. If it is the first
+ * configuration since the last gap, `found` also becomes the position at which the log can begin.
+ */
 static int configuration_take(struct remainder *remainder, const struct segment_base *found)
 {
     raft_configuration_close(&remainder->newest);
@@ -31,7 +34,9 @@ static int configuration_take(struct remainder *remainder, const struct segment_
 
 static int entry_add(struct remainder *remainder, raft_index index, const struct log_entry *entry)
 {
-    if (remainder->base.index == 0) { /* Between two entries of one term, all have that term */
+    if (remainder->base.index == 0) {
+        /* If the term is the same on both sides of the gap, the missing entries have it too. The
+         * log can then begin with this entry, instead of after it. */
         remainder->base.index = entry->term == remainder->term_before ? index - 1 : index;
         remainder->base.term = entry->term;
     }

@@ -1,21 +1,25 @@
-/* What a start finds behind the last gap of a damaged log. The log can begin there if the term and the configuration of
- * some place are known. The gap may have changed both, so only later entries and segment headers count. Pure. */
+/* The "remainder" is the part of a damaged log after its last gap. The log can begin there, at a
+ * position whose term and configuration are known. The missing entries may have changed both, so
+ * only entries and segment headers after the gap count. This module does no I/O. */
 #ifndef TIERKV_CLUSTER_RAFT_REMAINDER_H
 #define TIERKV_CLUSTER_RAFT_REMAINDER_H
 
 #include "cluster/raft/segment_bases.h"
 
-/* Zeros: nothing is known. */
+/* Initialize it with zeros. */
 struct remainder {
-    struct segment_base base; /* The first such place, if its configuration has servers */
-    raft_term term_before;    /* Of the last entry before the gap */
-    /* The newest configuration behind any gap. Index 0: there is none */
+    /* The first position after which the log can begin. Valid only if its configuration has
+     * servers. */
+    struct segment_base base;
+    raft_term term_before; /* The term of the last entry before the gap */
+    /* The newest configuration after any gap. newest_index is 0 if there is none. */
     struct raft_configuration newest;
     raft_index newest_index;
 };
 
 void remainder_close(struct remainder *remainder);
-/* Takes what log_options.survey reports. 0, -ENOMEM or -EBADMSG. */
+/* Records an entry, segment header or gap that log_open has reported. Returns 0, -ENOMEM or
+ * -EBADMSG. */
 int remainder_add(struct remainder *remainder, const struct log_finding *finding);
 
 #endif

@@ -1,6 +1,10 @@
-/* See segment_bases.h. The contents of an origin are, in little-endian numbers: u64 cluster id, u64 index
- * of the configuration, then the configuration as libraft encodes it. They are empty before the
- * first entry of all. */
+/* Tracks the term and the configuration at each log index, and encodes them for segment headers.
+ * See segment_bases.h.
+ *
+ * The contents of a segment header are, in little-endian numbers: u64 cluster id, u64 index of the
+ * configuration, then the configuration as libraft encodes it. They are empty if the segment begins
+ * with entry 1.
+ */
 #include "cluster/raft/segment_bases.h"
 
 #include "base/array.h"
@@ -69,8 +73,8 @@ void segment_bases_truncate(struct segment_bases *bases, raft_index index)
     marks_drop(bases, kept, bases->n);
 }
 
-/* The last mark up to that index; with `configured` the last one with a configuration. NULL: there
- * is none. */
+/* Returns the last change of term or configuration at or before `index`, or NULL. With
+ * `configured`, only changes of the configuration count. */
 static const struct segment_bases_mark *mark_at(const struct segment_bases *bases, raft_index index,
                                                 bool configured)
 {

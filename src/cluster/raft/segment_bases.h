@@ -1,5 +1,6 @@
 /* Remembers which term and which configuration were in force at each index of the log. They are the
- * base of a segment that begins there, which the log stores as its origin. Raft loop. */
+ * "base" of a segment that begins after that index, and are stored in the segment's header. Raft
+ * loop only. */
 #ifndef TIERKV_CLUSTER_RAFT_SEGMENT_BASES_H
 #define TIERKV_CLUSTER_RAFT_SEGMENT_BASES_H
 
@@ -10,21 +11,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* From this index on the term or the configuration is another one. */
+/* An index at which the term or the configuration changes. */
 struct segment_bases_mark {
     raft_index index;
     raft_term term;
-    void *configuration; /* Encoded; NULL: the one before stays */
+    void *configuration; /* The encoded configuration; NULL if only the term changes */
     size_t bytes;
 };
 
 struct segment_bases {
     struct segment_bases_mark *marks;
     size_t n, capacity;
-    unsigned char *contents; /* Of the last origin that was described */
+    unsigned char *contents; /* The buffer that segment_bases_describe fills */
 };
 
-/* What a segment says about the log before it. */
+/* A decoded segment header: the position and the configuration just before the segment's first
+ * entry. */
 struct segment_base {
     raft_index index;
     raft_term term;
@@ -33,23 +35,27 @@ struct segment_base {
     uint64_t cluster_id;
 };
 
-/* 0 or RAFT_NOMEM. */
+/* Initializes `bases`. Returns 0 or RAFT_NOMEM. */
 int segment_bases_open(struct segment_bases *bases);
 void segment_bases_close(struct segment_bases *bases);
-/* An entry is appended. 0 or RAFT_NOMEM. */
+/* Records an appended entry. Returns 0 or RAFT_NOMEM. */
 int segment_bases_add(struct segment_bases *bases, raft_index index, raft_term term,
                       enum raft_entry_type type, const struct raft_buffer *payload);
-/* The entries from `index` on are gone. */
+/* Forgets the entries from `index` on. */
 void segment_bases_truncate(struct segment_bases *bases, raft_index index);
-/* The log can no longer be truncated before `index`: older marks are not needed. */
+/* Drops the marks that only entries before `index` need. Call it once these entries can no longer
+ * be replaced. */
 void segment_bases_settle(struct segment_bases *bases, raft_index index);
-/* Begins with what lies before the log. The configuration is copied. 0 or RAFT_NOMEM. */
+/* Resets `bases` for a log that begins after `base`, whose configuration is copied. Returns 0 or
+ * RAFT_NOMEM. */
 int segment_bases_begin(struct segment_bases *bases, const struct segment_base *base);
 
-/* Sets term and contents of a segment's origin. The contents stay valid until the next call. */
+/* Sets the term and the contents for the header of a segment that begins after `index`. The
+ * contents stay valid until the next call. */
 void segment_bases_describe(struct segment_bases *bases, raft_index index, uint64_t cluster_id,
                             struct log_origin *ret_origin);
-/* Reads the contents. The caller closes the configuration. 0, RAFT_NOMEM or RAFT_MALFORMED. */
+/* Decodes a segment header's contents. The caller closes the configuration. Returns 0, RAFT_NOMEM
+ * or RAFT_MALFORMED. */
 int segment_bases_decode(const struct log_origin *origin, struct segment_base *ret_base);
 
 #endif

@@ -1,18 +1,21 @@
-/* Committed entries: the core learns of configurations, and the application receives all entries.
+/* Processes committed entries: reports configurations to libraft, and passes all entries to the
+ * `apply` callback.
  *
- * There are two positions, because after a restart the state may be ahead of the log. Entries that
- * the state already contains are not applied again, but their configurations are still reported. */
+ * There are two positions, `committed_seen` and `applied`, because after a restart the state may be
+ * ahead of the log. Entries that the state already contains are not applied again, but their
+ * configurations are still reported.
+ */
 #include "cluster/raft/driver/driver.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Work per call, so that heartbeats do not wait for a long backlog. */
+/* The limits for one call of driver_resume, so that heartbeats do not wait for a long backlog. */
 #define ENTRIES_PER_CALL 64
 #define BYTES_PER_CALL   (4u << 20)
 
-/* Tells the core that the configuration of entry `index` is committed. */
+/* Tells libraft that the configuration of entry `index` is committed. */
 static void report_configuration(struct driver *driver, raft_index index,
                                  const struct raft_buffer *payload)
 {
@@ -33,14 +36,15 @@ static void report_configuration(struct driver *driver, raft_index index,
     struct raft *raft = &driver->raft;
     if (raft->configuration_uncommitted_index > index &&
         raft->configuration_committed_index < index) {
-        /* A newer change is pending. The core would ignore this one, and then go back too far if
-         * the newer one is truncated. */
+        /* A newer change is pending, so set libraft's committed configuration directly. libraft
+         * would ignore the event, and fall back to an outdated configuration if the newer change is
+         * truncated. */
         raft_configuration_close(&raft->configuration_committed);
         raft->configuration_committed = copy;
         raft->configuration_committed_index = index;
         return;
     }
-    /* The core owns the copy in any case. */
+    /* libraft takes ownership of the copy, even if the step fails. */
     struct raft_event event = {.type = RAFT_CONFIGURATION,
                                .configuration = {.index = index, .conf = copy}};
     rv = driver_step(driver, &event);
@@ -60,14 +64,15 @@ static size_t apply_bytes(const struct driver *driver, const struct log_slot *sl
     return driver->callbacks->apply_bytes(driver->context, &slot->payload);
 }
 
-/* False: nothing can be applied now. Otherwise adds the size of the applied entry to *bytes. */
+/* Processes the next committed entry, and adds its size to *bytes. Returns false if the entry
+ * cannot be applied yet. */
 static bool commit_one(struct driver *driver, size_t *bytes)
 {
     raft_index index = driver->committed_seen + 1;
     if (index > driver->applied && !driver->callbacks->apply_ready(driver->context)) {
         return false;
     }
-    /* A copy: a nested step may move the slots. */
+    /* Copy the slot, because a nested driver_step may reallocate the cache. */
     struct log_slot slot = *log_cache_at(&driver->log, index);
     driver->committed_seen = index;
     *bytes += apply_bytes(driver, &slot);

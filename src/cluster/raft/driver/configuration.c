@@ -1,4 +1,5 @@
-/* Changes of Raft's configuration: one server at a time, each in an entry of its own. */
+/* Changes Raft's configuration, one server at a time and each in an entry of its own. Also
+ * transfers leadership. */
 #include "cluster/raft/driver/driver.h"
 
 #include "runtime/log.h"
@@ -33,8 +34,8 @@ const struct raft_server *driver_server_find(const struct driver *driver, raft_i
     return NULL;
 }
 
-/* Takes ownership of the configuration. Submits it alone: if the core refuses one entry of a batch,
- * it loses track of the log. */
+/* Appends the configuration to the log, and closes it. The entry is submitted alone, because
+ * libraft loses track of the log if it refuses one entry of a batch. */
 static int configuration_submit(struct driver *driver, struct raft_configuration *configuration)
 {
     struct raft_buffer payload;
@@ -142,7 +143,7 @@ int driver_server_readdress(struct driver *driver, raft_id id, const char *addre
     }
     const struct raft_configuration *present = &driver->raft.configuration;
     struct raft_configuration changed;
-    /* Keeps the order: the core finds a server's progress by position. */
+    /* Keep the servers' order, because libraft finds a server's progress by its position. */
     raft_configuration_init(&changed);
     for (unsigned i = 0; i < present->n; i++) {
         const struct raft_server *server = &present->servers[i];
@@ -180,13 +181,18 @@ int driver_transfer(struct driver *driver, raft_id id)
     return 0;
 }
 
-/* Asks the core only when the log is at rest. Otherwise it sends TimeoutNow at the first
- * confirmation, even of an old entry. A voter that is still storing later entries ignores that
- * message, and all wait until the core gives up. An unhealthy leader may never commit its last entries, so
- * that in the end it is enough that the successor has them.
+/* Starts a pending transfer of leadership, or abandons it after its timeout.
  *
- * TimeoutNow may arrive long after that. So an empty entry follows a transfer that has failed. A
- * successor with that entry ignores the message, and one without it gets no majority. */
+ * libraft is asked only when the successor has all entries, and they are committed. Otherwise
+ * libraft sends TimeoutNow at the first acknowledgement, even of an old entry. A voter that is
+ * still storing later entries ignores that message, and writes wait until libraft gives up. An
+ * unhealthy leader may never commit its last entries, so at the timeout it only requires that the
+ * successor has them.
+ *
+ * TimeoutNow may still arrive long after a transfer has failed, so an empty entry follows the
+ * failure. A successor with that entry ignores the message, and a successor without it gets no
+ * majority.
+ */
 void driver_transfer_check(struct driver *driver)
 {
     raft_id id = driver->successor;
@@ -223,8 +229,8 @@ int driver_server_promote(struct driver *driver, raft_id id)
     if (raft_match_index(&driver->raft, id, &match) != 0) {
         return RAFT_BADID;
     }
-    /* The core ends a catching up only when the server confirms another entry. An observer that has
-     * all of them would wait for the next write. */
+    /* Promote an up-to-date server at once. libraft ends a catch-up only when the server
+     * acknowledges another entry, so it would wait for the next write. */
     if (match == raft_last_index(&driver->raft)) {
         return driver_server_assign(driver, id, RAFT_VOTER);
     }

@@ -1,4 +1,10 @@
-/* See dissent.h. */
+/* Detects and ignores a leader whose log contradicts the entries that this node has applied. See
+ * dissent.h.
+ *
+ * Each index and term in a leader's message is compared with the entries that are known to be
+ * committed here. After a contradiction, that leader's messages are dropped for the rest of its
+ * term. If it commits entries anyway, this node is outvoted and must stop.
+ */
 #include "cluster/raft/driver/dissent.h"
 
 #include "base/number.h"
@@ -7,7 +13,8 @@
 
 #include <assert.h>
 
-/* For an entry before the log in memory, this is only an upper bound. */
+/* Returns the term of entry `index`. For an entry before the log in memory, the result is only an
+ * upper bound. */
 static raft_term term_at(const struct driver *driver, raft_index index)
 {
     assert(index <= driver->log.last);
@@ -15,8 +22,12 @@ static raft_term term_at(const struct driver *driver, raft_index index)
                                               : driver->snapshot_term;
 }
 
-/* A node stores a term before it takes an entry of that term. But it may apply an entry before it has stored it, so
- * a crash can leave a replaced entry in that place. A log that ends in the newest term has no such entry. */
+/* Derives from the log what is known about the terms of the applied entries.
+ *
+ * A node stores a term before it accepts an entry of that term, which gives `term_max`. But it may
+ * apply an entry before storing it, so after a crash the log may hold an older, replaced entry at
+ * that index. That cannot be if the log ends in the newest term; only then is `exact_index` set.
+ */
 void driver_dissent_open(struct driver *driver, bool state_may_be_later)
 {
     struct driver_dissent *dissent = &driver->dissent;
@@ -39,7 +50,8 @@ static raft_index certain_index(const struct driver *driver)
     return number_least(number_most(committed, driver->dissent.exact_index), driver->log.last);
 }
 
-/* Whether a log with this entry cannot have all that is committed here. Terms never fall along a log. */
+/* Returns whether a log that contains this entry must lack some entry that is committed here. The
+ * test relies on terms never decreasing along a log. */
 static bool contradicts(const struct driver *driver, raft_index index, raft_term term)
 {
     const raft_index certain = certain_index(driver);
@@ -56,7 +68,8 @@ static bool contradicts(const struct driver *driver, raft_index index, raft_term
     return term > driver->snapshot_term;
 }
 
-/* The newest leader says that its log has this entry. */
+/* Checks one entry that the newest leader has in its log, and refuses the leader on a
+ * contradiction. */
 static void entry_hear(struct driver *driver, raft_id leader, raft_index index, raft_term term)
 {
     struct driver_dissent *dissent = &driver->dissent;
@@ -88,12 +101,14 @@ static void entries_hear(struct driver *driver, raft_id leader,
     }
 }
 
+/* Checks the entries that an AppendEntries or InstallSnapshot names. Returns whether its sender is
+ * refused in this term. */
 static bool leader_is_refused(struct driver *driver, const struct raft_message *message,
                               raft_term term)
 {
     struct driver_dissent *dissent = &driver->dissent;
     if (term == 0 || term < driver->raft.current_term) {
-        return false; /* The core tells it the newer term */
+        return false; /* Let libraft answer the outdated leader with the newer term */
     }
     if (term != dissent->heard.term) {
         dissent->heard.term = term;
@@ -109,7 +124,9 @@ static bool leader_is_refused(struct driver *driver, const struct raft_message *
     if (dissent->term != term) {
         return false;
     }
-    /* A copied state may be ahead of a deposed leader, whose last entries were never committed. */
+    /* This node is outvoted only once the leader has committed both an entry of its own term and
+     * the disputed entry. A state copied from another node may be ahead of a deposed leader, whose
+     * last entries were never committed. */
     dissent->is_outvoted =
         dissent->heard.commit_index >= number_most(dissent->heard.own_index, dissent->index);
     return true;
@@ -126,7 +143,7 @@ bool driver_dissents(struct driver *driver, const struct raft_message *message)
         return leader_is_refused(driver, message, message->append_entries.term);
     case RAFT_INSTALL_SNAPSHOT:
         return leader_is_refused(driver, message, message->install_snapshot.term);
-    case RAFT_REQUEST_VOTE: /* With an entry of a later term, it may have another log now */
+    case RAFT_REQUEST_VOTE: /* No vote for the refused leader, unless its log has a later term */
         return message->server_id == dissent->leader &&
                message->request_vote.last_log_term <= dissent->term;
     default:

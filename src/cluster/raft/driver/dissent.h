@@ -1,11 +1,13 @@
 /* Refuses a leader whose log contradicts the entries that this node has applied.
  *
- * Raft rules that out, unless disks were put back to an earlier time. The core would not notice it after a restart,
- * because its commit index then lies below the state.
+ * Raft rules that out, unless disks were restored to an earlier time. libraft would not notice it
+ * after a restart, because its commit index is then lower than the state's index.
  *
- * Either side may be the odd one. So the node first only ignores that leader, and does not vote for it again. Its
- * log stays as it is. A leader that most voters ignore steps down. One that commits an entry of its own term has a
- * majority for its log, and this node is outvoted. Raft loop. */
+ * Either side may be wrong. So at first the node only ignores that leader, does not vote for it
+ * again, and keeps its own log. A leader that most voters ignore steps down. A leader that commits
+ * an entry of its own term has a majority for its log, and this node is then "outvoted". Raft loop
+ * only.
+ */
 #ifndef TIERKV_CLUSTER_RAFT_DRIVER_DISSENT_H
 #define TIERKV_CLUSTER_RAFT_DRIVER_DISSENT_H
 
@@ -14,30 +16,32 @@
 
 struct driver;
 
-/* Only dissent.c writes it. Zeros: the driver has no state to defend. */
+/* Only dissent.c changes this struct. It is all zeros if the node has no state to compare with. */
 struct driver_dissent {
     bool is_open;
-    /* The state stores no term. These follow from the log at the start. */
-    raft_term term_max;     /* Of the state's entries */
-    raft_index exact_index; /* Up to here the log has the entries that the state has */
+    /* The state stores no terms, so the next two fields are derived from the log at the start. */
+    raft_term term_max;     /* An upper bound for the terms of the state's entries */
+    raft_index exact_index; /* Up to this index, log and state surely have the same entries */
 
     struct {
         raft_term term;
-        raft_index own_index; /* The first entry of that term that it has named */
+        raft_index own_index; /* The lowest index of its own term that the leader has sent */
         raft_index commit_index;
-    } heard; /* The newest leader */
+    } heard; /* What the newest leader has sent */
 
-    /* The last leader that was refused, and the entry in question. Zeros: none. The owner may read them. */
+    /* The last refused leader, its term, and the disputed entry; zeros if there is none. Other
+     * modules may read these fields. */
     raft_id leader;
     raft_term term;
     raft_index index;
-    bool is_outvoted; /* For good. The owner must stop the node */
+    bool is_outvoted; /* Never cleared. The driver's caller must stop the node */
 };
 
-/* After driver_start, before any message. `state_may_be_later`: the state was copied from a node that did not tell
- * its term, so it may have entries of terms that this node has never heard of. */
+/* Turns the check on. Call it after driver_start, before any message. `state_may_be_later` means
+ * that the state was copied from a node that did not send its term. The state may then have entries
+ * of terms that this node has never seen. */
 void driver_dissent_open(struct driver *driver, bool state_may_be_later);
-/* Whether the core must not see this message. */
+/* Checks a received message. Returns true if it must be dropped before libraft sees it. */
 bool driver_dissents(struct driver *driver, const struct raft_message *message);
 /* Whether this node refuses the newest leader that it knows of. */
 bool driver_refuses_leader(const struct driver *driver);

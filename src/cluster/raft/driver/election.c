@@ -1,8 +1,11 @@
-/* Elections on a node whose log lacks entries that may be committed: damage has taken them, or only its state has them.
+/* Restricts the vote of a node whose log lacks entries that may be committed. Either damage has
+ * destroyed them, or only the node's state has them.
  *
- * The core compares a candidate's log with the present one. This file also compares it with the log that the node
- * should have, as in Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018. The node's own log
- * passes that test once a leader has continued it, and then nothing differs from Raft. */
+ * libraft compares a candidate's log with this node's present log. This file also compares it with
+ * the log that the node should have, as in Alagappan et al., "Protocol-Aware Recovery for
+ * Consensus-Based Storage", 2018. The node's own log passes that test once a leader has refilled
+ * it, and then nothing differs from Raft.
+ */
 #include "cluster/raft/driver/driver.h"
 
 bool driver_may_elect(const struct driver *driver, struct driver_position last)

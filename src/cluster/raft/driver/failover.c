@@ -1,28 +1,35 @@
 /* Replaces a lost leader sooner than libraft's random timeouts do.
  *
- * A follower loses its leader when the leader's port is closed, when the leader asks for votes again, or after one
- * election timeout of silence. It then forgets the leader, and so grants votes. The other voters stand one step after
- * each other, in the order of their ids: that is their rank. A step is long enough for a pre-vote.
+ * A follower considers its leader lost when the leader's port is closed, when the leader asks for
+ * votes again, or after one election timeout of silence. It then forgets the leader, and so grants
+ * votes.
  *
- *   event                                        this node's next turn
- *   it loses the leader                          after `rank` steps
- *   it stands, or grants a pre-vote              after a round, which has a step for each voter
- *   it begins a term, or votes                   none: the election lasts as long as the disks need
- *   it is refused a vote, as in a split vote     after `rank` + 1 steps
- *   it is refused by one that still has a leader after a round
- *   it refuses a vote, or is deposed             after a round
+ * The remaining voters take turns to stand for election. A voter's "rank" is its position in the
+ * order of ids. Turns are one "step" apart, a time long enough for a pre-vote. A "round" has one
+ * step for each voter.
  *
- * Each turn begins with a pre-vote, so a leader that a majority hears stays. Turns end an election timeout after the
- * loss. The core's own timer runs beside them, and takes over. Only timing changes: the core decides each vote.
+ *   this node ...                                    its next turn
+ *   loses the leader                                 after `rank` steps
+ *   stands, or grants a pre-vote                     after a round
+ *   begins a term, or votes                          none: the election waits for the disks
+ *   is refused a vote, as in a split vote            after `rank` + 1 steps
+ *   is refused by a voter that still has a leader    after a round
+ *   refuses a vote, or is deposed                    after a round
  *
- * The lost leader may live, and its lease may still hold: see driver_former_lease_ms. */
+ * Each turn begins with a pre-vote, so a leader stays if a majority still hears it. Turns end one
+ * election timeout after the loss. libraft's own timer runs meanwhile, and then takes over. Only
+ * the timing changes: libraft decides each vote.
+ *
+ * The lost leader may be alive, and its lease may still hold: see driver_former_lease_ms.
+ */
 #include "cluster/raft/driver/driver.h"
 
 #include "runtime/log.h"
 
-/* A step, beside two round trips. */
+/* A step lasts this long, plus two round trips. */
 #define STEP_MS_MIN 15
-/* Each term without a leader doubles the step, at most this often. The disks may be slower than a step. */
+/* Each term without a leader doubles the step, at most this many times, since storing a vote may
+ * take longer than a step. */
 #define DOUBLINGS_MAX 4
 
 static bool is_enabled(const struct driver *driver)
@@ -47,7 +54,7 @@ static raft_id followed(const struct driver *driver)
 
 void driver_set_round_trip(struct driver *driver, uint64_t ms)
 {
-    /* It rises slowly, because one late answer says nothing about the distance. */
+    /* The estimate rises only slowly, because one late response says little about the link. */
     uint64_t *round_trip_ms = &driver->failover.round_trip_ms;
     const uint64_t most_ms = *round_trip_ms + *round_trip_ms / 2 + 1;
     *round_trip_ms = *round_trip_ms != 0 && ms >= most_ms ? most_ms : ms + (ms == 0);
@@ -61,7 +68,7 @@ static uint64_t step_ms(const struct driver *driver)
            << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
 }
 
-/* The number of voters with a lower id than this, without the lost leader. */
+/* Counts the voters with an id below `id`, except the lost leader. */
 static unsigned voters_below(const struct driver *driver, raft_id id)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
@@ -90,7 +97,8 @@ static void turn_set(struct driver *driver, unsigned steps)
     failover->turn_ms = at_ms < failover->until_ms ? at_ms : 0;
 }
 
-/* The core lets no node stand that is still storing entries. Its turn waits for that. */
+/* Returns whether this node may become a candidate now. libraft does not allow that while entries
+ * are still being stored, so the node's turn then waits. */
 static bool can_stand(const struct driver *driver)
 {
     return driver->health == DRIVER_HEALTHY && driver->raft.last_stored >= driver->log.last &&
@@ -98,7 +106,8 @@ static bool can_stand(const struct driver *driver)
            driver_may_elect_itself(driver);
 }
 
-/* Makes the core's timer run out. The core would repeat an election without a pre-vote. */
+/* Starts an election by making libraft's timer expire. A candidate is put back into the pre-vote
+ * phase, which libraft would skip when it repeats an election. */
 static void stand(struct driver *driver, uint64_t now)
 {
     struct raft *raft = &driver->raft;
@@ -115,7 +124,8 @@ static void stand(struct driver *driver, uint64_t now)
 
 /* ---- Losing the leader ---- */
 
-/* Followers do not lose their leader at the same moment. So a pre-vote may have come too early, and is answered again. */
+/* Replays a recent pre-vote request that was refused because this node still had a leader.
+ * Followers do not all notice the leader's loss at the same moment. */
 static void early_request_answer(struct driver *driver, uint64_t now)
 {
     struct driver_failover *failover = &driver->failover;
@@ -141,7 +151,7 @@ static void leader_lose(struct driver *driver, const char *cause)
     struct raft *raft = &driver->raft;
     struct driver_failover *failover = &driver->failover;
     const uint64_t now = driver->callbacks->now_ms(driver->context);
-    if (now >= failover->until_ms) { /* A bad link loses the leader again and again */
+    if (now >= failover->until_ms) { /* Log only once, since a bad link repeats the loss */
         log_info("leader lost", LOG_HEX("raft_id", followed(driver)), LOG_TEXT("cause", cause));
     }
     failover->leader = followed(driver);
@@ -161,8 +171,8 @@ static void leader_lose_now(struct driver *driver, const char *cause)
     }
 }
 
-/* Does what the core does after an election timeout. The peer may live and still take over, as it may then: see
- * driver_transfer_check. */
+/* Abandons a transfer of leadership to `id`, as libraft would after an election timeout. As in that
+ * case, the peer may be alive and still take over: see driver_transfer_check. */
 static void transfer_give_up(struct driver *driver, raft_id id)
 {
     struct raft *raft = &driver->raft;
@@ -225,7 +235,8 @@ void driver_failover_timeout(struct driver *driver, uint64_t now)
 
 /* ---- Messages ---- */
 
-/* Followers send each other nothing else, and an election should not wait for handshakes. Every node ignores a
+/* Keeps connections to the other followers open, so that an election waits for no handshake.
+ * Followers send each other nothing else, so this sends a message that every node ignores: a
  * refused vote of term 0. */
 static void voters_connect(struct driver *driver, uint64_t now)
 {
@@ -246,7 +257,8 @@ static void leader_heard(struct driver *driver, const struct raft_append_entries
 {
     const uint64_t now = driver->callbacks->now_ms(driver->context);
     driver->failover.turn_ms = 0;
-    /* A node that lags may have a configuration with former members. */
+    /* Connect only when up to date, since a lagging node's configuration may list former members.
+     */
     if (now >= driver->failover.connect_ms && append->leader_commit != 0 &&
         append->leader_commit <= driver->log.last && is_enabled(driver) && is_voter(driver) &&
         driver->callbacks->may_stand(driver->context)) {
@@ -254,7 +266,8 @@ static void leader_heard(struct driver *driver, const struct raft_append_entries
     }
 }
 
-/* The core has refused the request, because this node has a leader. */
+/* Saves a pre-vote request that libraft has refused because this node has a leader. If the leader
+ * itself has sent it, the leader has stepped down. */
 static void early_request_keep(struct driver *driver, const struct raft_request_vote *request)
 {
     driver->failover.early = *request;
@@ -264,7 +277,8 @@ static void early_request_keep(struct driver *driver, const struct raft_request_
     }
 }
 
-/* If the message shows that the term may have no leader: the steps until this node's turn. Otherwise 0. */
+/* Returns the number of steps until this node's next turn, if the message shows that the election
+ * may have failed. Otherwise returns 0. */
 static unsigned steps_after_setback(const struct driver *driver, const struct raft_message *message)
 {
     const struct raft *raft = &driver->raft;

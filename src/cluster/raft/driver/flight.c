@@ -1,18 +1,25 @@
-/* The entries that are under way to a follower, so that each is sent once.
+/* Tracks the entries in flight to a follower, so that each is sent once. A "flight" is a run of
+ * consecutive entries that were sent without a known loss.
  *
- * The core repeats all unconfirmed entries with each heartbeat, unless the follower has answered since the last
- * one. But a connection loses nothing unless it breaks, and it keeps the order. So this file takes the entries
- * that were sent already out of the core's messages. A heartbeat names the last entry that has left, and
- * overtakes those that wait for the connection (peer/backlog.h). If entries were lost, the follower rejects it.
- * The flight then ends, and the next one begins where the core says.
+ * libraft resends all unacknowledged entries with each heartbeat, unless the follower has answered
+ * since the last heartbeat. But a connection keeps the order, and loses nothing unless it breaks.
+ * So:
  *
- * Rejections of the former flight may still come. So a probe follows its last message, and rejections count
- * again only after the answer to that. It has an impossible previous index, as in read_index.c.
+ * 1. Entries that were already sent are removed from libraft's messages.
+ * 2. A heartbeat names the last entry written to the socket, and overtakes the queued entries
+ *    (peer/backlog.h).
+ * 3. If entries were lost, the follower rejects the heartbeat. The flight ends, and the next flight
+ *    begins where libraft says.
+ * 4. Rejections for the old flight may still arrive. So a probe follows its last message, and
+ *    rejections count again only after the probe's response. The probe is an AppendEntries with an
+ *    impossible previous index, as in read_index.c.
  *
- * Safety does not depend on any of this: each message tells the truth about the leader's log. */
+ * Safety does not depend on any of this: each message describes the leader's log correctly.
+ */
 #include "cluster/raft/driver/driver.h"
 
-/* Above the rounds of reads, and above the probe of replica/members/join.c. */
+/* A probe's previous index is PROBE_BASE plus the flight's number. That is above the indexes that
+ * read_index.c and replica/members/join.c use for their probes. */
 #define PROBE_BASE (UINT64_C(7) << 60)
 
 static void flight_begin(struct driver_flight *flight, const struct raft_append_entries *append)
@@ -47,7 +54,8 @@ static void probe_send(struct driver *driver, struct driver_flight *flight,
     driver_send_plain(driver, &probe);
 }
 
-/* Whether the message can go on where the flight ends. It begins later if the peer's queue was full. */
+/* Returns whether a message whose entries follow `previous` can continue the current flight. The
+ * message may begin beyond the flight's end, if the peer's queue was full. */
 static bool continues(struct driver *driver, const struct driver_peer *peer, raft_index previous)
 {
     const struct driver_flight *flight = &peer->flight;
@@ -87,7 +95,8 @@ bool driver_flight_overtake(const struct driver_peer *peer, struct raft_append_e
         append->prev_log_index = flight->left.index;
         append->prev_log_term = flight->left.term;
     }
-    /* The follower's core would go back to the previous entry. */
+    /* Cap the commit index at prev_log_index. With a higher value, the follower's libraft would
+     * move its commit index back to that entry. */
     if (flight->is_alive && append->leader_commit > append->prev_log_index) {
         append->leader_commit = append->prev_log_index;
     }

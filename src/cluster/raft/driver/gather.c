@@ -1,18 +1,21 @@
-/* Gathers messages that no commit waits for. Every message costs both nodes a call of the kernel, and
- * the follower a synced write.
+/* Delays and batches the leader's messages that no commit waits for. Every message costs both nodes
+ * a system call, and the follower a synced write.
  *
- * An entry goes at once only to a majority: to the followers that have passed its writes on, since they
- * get a response anyway, or else to those that formed the majority of the last commit. For the others it is
- * held for GATHER_MS at most, and later entries join it. So a follower that fails or stalls delays commits
- * once, by that time. Once in RACE_MS every follower gets an entry at once, and a quicker one takes the place
- * of a slower one. A voter without a state always waits, and no other voter does beside it. It cannot lead, so the
- * leader's last entries should not lie with it alone.
+ * An entry is sent at once only to a majority. That is the followers that forwarded its writes,
+ * since they get a response anyway, or else the majority of the last commit. For the other
+ * followers the entry is held for at most GATHER_MS, and later entries join it. So a follower that
+ * fails or stalls delays commits once, by that time. Every RACE_MS all followers get an entry at
+ * once, so that a faster follower can replace a slower one.
  *
- * Followers learn of a commit with their next entries, and apply those that are committed while they store
- * them. If none go out within ANNOUNCE_MS, a message of its own tells them. Their watchers would otherwise
- * wait for a heartbeat.
+ * If a voter has no usable state, its entries are held, and those of the other voters are not. Such
+ * a voter cannot lead, so it should not be the only follower with the newest entries.
  *
- * Safety does not depend on any of this: Raft allows every message to be late. Nothing here fails. */
+ * Followers learn of a commit with their next entries, and apply the committed entries while they
+ * store the new ones. If no entries are sent within ANNOUNCE_MS, a separate commit notice tells
+ * them. Their watchers would otherwise wait for a heartbeat.
+ *
+ * Safety does not depend on any of this: Raft allows every message to be late. Nothing here fails.
+ */
 #include "cluster/raft/driver/driver.h"
 
 #define GATHER_MS   4
@@ -24,7 +27,8 @@ static uint64_t now_of(const struct driver *driver)
     return driver->callbacks->now_ms(driver->context);
 }
 
-/* NULL: it is this node or no member, or this node does not lead. */
+/* Returns the follower with this id. Returns NULL if this node does not lead, or if `id` is not
+ * another member. */
 static struct driver_peer *follower_of(struct driver *driver, raft_id id)
 {
     return driver_is_leader(driver) && id != driver->raft.id &&
@@ -35,7 +39,8 @@ static struct driver_peer *follower_of(struct driver *driver, raft_id id)
 
 /* ---- Entries ---- */
 
-/* The core takes a peer for lost that is silent for a heartbeat. */
+/* Returns when the held entries must be sent, or UINT64_MAX if there are none. The delay stays far
+ * below the heartbeat interval, after which libraft considers a silent peer lost. */
 static uint64_t release_ms(const struct driver *driver, const struct driver_gathered *gathered)
 {
     uint64_t most = driver->raft.heartbeat_timeout / 8;
@@ -73,7 +78,7 @@ void driver_prefer(struct driver *driver, raft_id id)
     }
 }
 
-/* Whether the commit of the last entry is to wait for this peer. */
+/* Returns whether this peer belongs to the majority that gets the newest entry at once. */
 static bool is_awaited(struct driver *driver, const struct driver_peer *peer)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
@@ -112,7 +117,7 @@ void driver_gather(struct driver *driver, const struct raft_message *message)
     const uint64_t now = now_of(driver);
     const bool races = now / RACE_MS != gathered->last_ms / RACE_MS;
     gathered->last_ms = now;
-    /* It is repeated, or the peer is catching up. */
+    /* Older entries are never held: they are being resent, or the peer is catching up. */
     const bool is_old = append->prev_log_index + 1 < driver->log.last;
     if (held->n_entries == 0) {
         *held = *append;
@@ -170,8 +175,9 @@ bool driver_gather_spares(struct driver *driver, raft_id id)
            now_of(driver) < peer->gathered.last_ms + RACE_MS;
 }
 
-/* Tells the peer that the entry is committed: together with the entry, or in a message behind it. That must not
- * name a later commit than its previous entry: the receiver's core would go back to that entry. */
+/* Tells the peer that entry `index` is committed, together with the held entries or in an empty
+ * AppendEntries. That message's commit index must not exceed its prev_log_index, or the receiver's
+ * libraft would move its commit index back to that entry. */
 static void commit_announce(struct driver *driver, struct driver_peer *peer, raft_index index)
 {
     struct driver_gathered *gathered = &peer->gathered;
@@ -218,7 +224,8 @@ void driver_hurry(struct driver *driver, raft_id id, raft_index index)
     }
 }
 
-/* Once for each entry: a peer may reject for a long time. */
+/* Schedules the commit notice again after a rejection. It does so only once for each entry, since a
+ * peer may keep rejecting for a long time. */
 void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index)
 {
     struct driver_peer *peer = follower_of(driver, id);
@@ -230,7 +237,7 @@ void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index)
     }
 }
 
-/* ---- Time ---- */
+/* ---- Timers ---- */
 
 static uint64_t announce_due_ms(const struct driver *driver, const struct driver_gathered *gathered)
 {

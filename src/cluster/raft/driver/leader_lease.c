@@ -1,4 +1,5 @@
-/* See leader_lease.h. */
+/* Computes the leader lease: the time until which other threads may assume that this node leads.
+ * See leader_lease.h. */
 #include "cluster/raft/driver/leader_lease.h"
 
 #include "cluster/raft/driver/driver.h"
@@ -7,10 +8,12 @@
 
 /* The coarse clock may be late by one tick of the kernel. */
 #define CLOCK_LATE_MS 10
-/* Voters answer each heartbeat, which may itself be late by one interval. */
+/* The heartbeat intervals that a leader must allow for a majority's response. Voters answer each
+ * heartbeat, which may itself be late by one interval. */
 #define HEARTBEATS 3
 
-/* Called for each request. This clock costs a few nanoseconds. */
+/* Reads the coarse monotonic clock. Each request calls this, and that clock costs only a few
+ * nanoseconds. */
 uint64_t leader_lease_clock_ms(void)
 {
     struct timespec now;
@@ -26,8 +29,9 @@ static uint64_t at_least(const struct driver *driver, uint64_t ms)
     return ms > least ? ms : least;
 }
 
-/* A voter counts its timeout from the leader's message, and the answer arrives later. So the lease is shorter by an eighth, if
- * the heartbeats allow it. */
+/* Returns the duration of the lease: seven eighths of the election timeout, or more if heartbeats
+ * are rare. The margin is needed because a voter's timeout begins with the leader's message, but
+ * the lease with the later response. */
 static uint64_t span_ms(const struct driver *driver)
 {
     const uint64_t timeout_ms = driver->raft.election_timeout;
@@ -65,7 +69,7 @@ void leader_lease_settle(struct leader_lease *lease, struct driver *driver)
     }
     lease->asked = lease->doubts;
     if (driver_read(driver, answered, lease) != 0) {
-        lease->asked = 0; /* The next turn tries again */
+        lease->asked = 0; /* The next call retries */
     }
 }
 

@@ -1,4 +1,5 @@
-/* See cache.h. */
+/* A ring buffer of the newest Raft log entries, with reference-counted payloads. See log_cache.h.
+ */
 #include "cluster/raft/driver/log_cache.h"
 
 #include <assert.h>

@@ -1,9 +1,10 @@
-/* The part of the Raft log that is in memory: what is not applied yet, and what followers usually ask
- * for. Older entries are read from disk.
+/* The part of the Raft log that is in memory: the entries that are not applied yet, and the recent
+ * entries that followers usually need. Older entries are read from disk.
  *
- * Payloads are shared: one allocation (a batch) may hold many entries, and is
- * freed with its last reference. Each added entry gets a new serial number. It tells apart two
- * entries that had the same index at different times. Raft loop only. */
+ * Payloads are shared: one allocation (a batch) may hold many entries, and is freed with its last
+ * reference. Each added entry gets a new serial number, which tells apart two entries that had the
+ * same index at different times. Raft loop only.
+ */
 #ifndef TIERKV_CLUSTER_RAFT_DRIVER_LOG_CACHE_H
 #define TIERKV_CLUSTER_RAFT_DRIVER_LOG_CACHE_H
 
@@ -20,7 +21,7 @@ struct log_batch {
 struct log_slot {
     raft_term term;
     struct raft_buffer payload;
-    /* NULL, or the payload without compression. The driver's owner sets it; the slot frees it */
+    /* The uncompressed payload, or NULL. The driver's caller sets it, and the cache frees it. */
     void *plain;
     struct log_batch *batch;
     uint64_t serial;
@@ -36,7 +37,8 @@ struct log_cache {
     uint64_t serial; /* Serial number of the newest entry */
 };
 
-/* Returns a batch with one reference. NULL: out of memory; `base` stays with the caller. */
+/* Returns a batch that owns `base`, with one reference. Returns NULL if out of memory; the caller
+ * then still owns `base`. */
 struct log_batch *log_batch_new(void *base);
 void log_batch_release(struct log_batch *batch);
 
@@ -44,7 +46,8 @@ void log_cache_open(struct log_cache *cache, raft_index first);
 void log_cache_close(struct log_cache *cache);
 
 bool log_cache_has(const struct log_cache *cache, raft_index index);
-/* The index must be in the cache. Valid until the next push or removal. */
+/* Returns the slot of entry `index`, which must be in the cache. The pointer is valid until the
+ * cache changes. */
 struct log_slot *log_cache_at(const struct log_cache *cache, raft_index index);
 
 /* Makes room, so that the next `n` pushes succeed. 0 or RAFT_NOMEM. */

@@ -1,4 +1,5 @@
-/* See pace.h. */
+/* The rate limit for sending the log to lagging nodes: a token bucket whose rate adapts to the
+ * commit latency, which is measured in windows of WINDOW_MS. See pace.h. */
 #include "cluster/raft/driver/pace.h"
 
 #define WINDOW_MS     100
@@ -8,16 +9,16 @@
 #define GROWTH_FACTOR 1.5
 #define FASTER        1.25
 #define SLOWER        0.5
-/* Commits are slow beyond this factor of the usual time, plus the uncertainty of a clock in
- * milliseconds. */
+/* Commits count as slow above SLOW_FACTOR times the usual latency plus SLOW_MS. The latter allows
+ * for the clock's resolution. */
 #define SLOW_FACTOR 2
 #define SLOW_MS     2
-/* The weight of the last window in the usual time, and in the growth of the log. */
+/* The weights of the newest window in the moving averages of commit latency and log growth. */
 #define USUAL_WEIGHT  0.02
 #define GROWTH_WEIGHT 0.2
-/* After this time without a call of pace_available, nobody is being caught up. */
+/* After this time without a call of pace_available, no node counts as catching up. */
 #define IDLE_MS 1000
-/* The most that may be sent at once after a pause. */
+/* The capacity of the token bucket, in seconds at the current rate. */
 #define BURST_SECONDS 0.1
 
 static double smoothed(double before, double now, double weight)

@@ -1,7 +1,10 @@
-/* Tells the leader how full its followers are. What that means is the owner's matter.
+/* Carries back-pressure from the followers to the leader. The pressure is a number that says how
+ * much a follower wants writes to slow down. The driver's caller computes it, and acts on it.
  *
- * The pressure is the upper byte of the `features` in the result of an AppendEntries. libraft uses only the lowest
- * bit. A node that sends none has no pressure. Safety does not depend on any of this, and nothing here fails. */
+ * The pressure is the upper byte of `features` in the result of an AppendEntries. libraft uses only
+ * the lowest bit. A node that does not set the byte has pressure 0. Safety does not depend on any
+ * of this, and nothing here fails.
+ */
 #include "cluster/raft/driver/driver.h"
 
 #define PRESSURE_SHIFT 8

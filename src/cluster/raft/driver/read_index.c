@@ -1,21 +1,26 @@
 /* Linearizable reads without a log entry: ReadIndex (Ongaro's thesis, section 6.4) by a probe.
  *
  * Results of ordinary AppendEntries carry no request id. So they prove nothing about a read that
- * arrived after they were sent. Instead the leader sends an empty AppendEntries with an impossible
- * previous index, 2^62 + nonce. The follower checks the term, rejects the message, and repeats the
- * index. This proves that the voter knew no newer term at some time after the round began. The
- * driver keeps such a result from the core, unless its term is newer.
+ * arrived after they were sent. Instead the leader begins a "round": it sends the voters an empty
+ * AppendEntries with an impossible previous index, 2^62 plus the round's number (the nonce). A
+ * follower checks the term, rejects the message, and repeats the index. This proves that the voter
+ * knew no newer term at some time after the round began. The driver hides such a result from
+ * libraft, unless its term is newer.
  *
- * All reads that wait when a round begins share it. A read that arrives later needs the next one,
- * which begins when the last has ended, or beside it if the voters are far. A read is served under two
- * conditions. A majority of the voters has confirmed its round or a later one, and the entries up to the
- * commit index of its arrival are applied. A new leader serves no read before an entry of its own term
- * is committed: only then does it know which entries are.
+ * All reads that wait when a round begins share it. A later read needs the next round. That begins
+ * when the last round has ended, or overlaps it if the voters answer slowly. A read is served when:
  *
- * A voter that passes a read on names its term, which proves as much as its answer to a probe. Among
- * three voters that is the majority, and the read needs no round.
+ * - a majority of the voters has confirmed its round or a later round, and
+ * - the entries that were committed at its arrival are applied.
  *
- * While entries flow, a round first asks only the majority of the last commit. */
+ * A new leader serves no read before an entry of its own term is committed: only then does it know
+ * the commit index.
+ *
+ * A voter that forwards a read (the "witness") sends its term, which proves as much as its answer
+ * to a probe. Among three voters, witness and leader are a majority, so the read needs no round.
+ *
+ * While entries are being written, a round first asks only the majority of the last commit.
+ */
 #include "cluster/raft/driver/driver.h"
 
 #include <assert.h>
@@ -23,10 +28,11 @@
 
 /* A round without an answer for this long counts as lost. */
 #define ROUND_MS_MAX 50
-/* The same for one that has left voters out. */
+/* The shorter timeout for a round that has not asked all voters. */
 #define PARTIAL_ROUND_MS_MAX 4
-/* Rounds overlap at this distance, or at this part of the time that the oldest read has waited. So few are
- * under way, however far or silent the voters are. */
+/* An overlapping round begins OVERLAP_MS_MIN after the last round, plus the oldest read's waiting
+ * time divided by OVERLAP_DIVISOR. So few rounds run at once, however slow or silent the voters
+ * are. */
 #define OVERLAP_MS_MIN  2
 #define OVERLAP_DIVISOR 8
 
@@ -185,7 +191,7 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
         return false;
     }
     if (result->term > driver->raft.current_term) {
-        return false; /* The core has to step down */
+        return false; /* libraft must see the newer term, and step down */
     }
     uint64_t nonce = result->rejected - DRIVER_NONCE_BASE;
     struct driver_peer *peer = driver_peer(driver, message->server_id);
@@ -195,7 +201,7 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
         driver_reads_serve(driver);
         driver_timer_arm(driver);
     }
-    return true; /* The core would take it for a conflict between the logs */
+    return true; /* Hide the rejection: libraft would mistake it for a log conflict */
 }
 
 /* Whether the witness and this node are a majority of the voters, in the same term. */
@@ -215,7 +221,8 @@ static bool witness_confirms(const struct driver *driver, struct driver_witness 
            confirmations > voters / 2;
 }
 
-/* It ends when a majority has confirmed this leader, and `commit` is applied. */
+/* Begins a read, which completes when a majority has confirmed this leader and entry `commit` is
+ * applied. */
 static int read_begin(struct driver *driver, struct driver_witness witness, raft_index commit,
                       driver_read_done done, void *owner)
 {

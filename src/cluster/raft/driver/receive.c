@@ -1,8 +1,9 @@
-/* Filters messages from peers before the core sees them. It removes what the core would
- * misunderstand or does not need. It drops entries for which there is no room; the leader repeats
- * them.
+/* Filters messages from peers before libraft sees them. It removes messages and entries that
+ * libraft would misunderstand or does not need. It also drops entries for which there is no room;
+ * the leader resends them.
  *
- * Raft loop. Only the step that follows can fail: driver_fail. */
+ * Runs on the Raft loop. Filtering cannot fail, but an error from libraft is fatal (driver_fail).
+ */
 #include "cluster/raft/driver/driver.h"
 
 #include "cluster/peer/messages.h"
@@ -11,9 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A rejection that arrives late, for example after a new connection: the peer has confirmed more
- * since. The core would go back before the confirmed entries, and never send the peer an entry
- * again. */
+/* Returns whether a rejection is outdated, because the peer has acknowledged more since. That can
+ * happen after a reconnect. libraft would go back before the acknowledged entries, and never send
+ * the peer an entry again. */
 static bool is_stale_rejection(const struct driver *driver, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
@@ -35,7 +36,8 @@ static void note_address(struct driver_peer *peer, const char *configured, const
     snprintf(peer->moved_from, sizeof(peer->moved_from), "%s", configured);
 }
 
-/* Only for servers of the configuration: others must not take up places among the peers. */
+/* Records when the sender was last heard, and its health and address. Senders outside the
+ * configuration are ignored, so that they cannot fill the table of peers. */
 static void note_heard(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_server *server = driver_server_find(driver, message->server_id);
@@ -62,7 +64,7 @@ static void note_heard(struct driver *driver, const struct raft_message *message
 }
 
 /* Removes entries that the snapshot covers. They are committed, so every leader has them, but the
- * leader may not know that this node has them too. The core would reject a message that begins
+ * leader may not know that this node has them too. libraft would reject a message that begins
  * before its log. */
 static void skip_known_entries(struct driver *driver, struct raft_message *message)
 {
@@ -86,8 +88,8 @@ static void skip_known_entries(struct driver *driver, struct raft_message *messa
     append->prev_log_term = driver->snapshot_term;
 }
 
-/* *ret_upto: the last entry in which this log agrees with the leader's, as far as the message
- * tells. False: the core will reject the message. */
+/* Compares an AppendEntries with this node's log, and sets *ret_upto to the last index at which
+ * they match. Returns false if libraft will reject the message. */
 static bool agrees(const struct driver *driver, const struct raft_append_entries *append,
                    raft_index *ret_upto)
 {
@@ -153,8 +155,8 @@ static void leave_out_what_has_no_room(struct driver *driver, struct raft_messag
     append->n_entries = n;
 }
 
-/* Whether this node already has the offered state, for example after a transfer that has just
- * ended. The core then only answers that it has it. */
+/* Returns whether this node already has the offered state, for example after a transfer that has
+ * just ended. libraft then only acknowledges the offer. */
 static bool has_snapshot(const struct driver *driver, const struct raft_message *message)
 {
     const struct raft_install_snapshot *install = &message->install_snapshot;
@@ -163,7 +165,7 @@ static bool has_snapshot(const struct driver *driver, const struct raft_message 
             log_cache_at(&driver->log, install->last_index)->term == install->last_term);
 }
 
-/* Notes when a peer no longer needs a state transfer, because the log can continue its own. */
+/* Clears a peer's `too_far_behind` once this log has all entries that the peer still needs. */
 static void note_caught_up(struct driver *driver, raft_id id)
 {
     struct driver_peer *peer = driver_peer(driver, id);
@@ -186,10 +188,10 @@ static struct raft_server *own_server(struct driver *driver)
     return NULL;
 }
 
-/* Lets the core see this node as a voter while it considers a vote. A vote counts by the
+/* Passes a vote request to libraft, and meanwhile marks this node as a voter. A vote counts by the
  * candidate's configuration, not by the voter's (Ongaro, "Consensus: Bridging Theory and Practice",
  * 2014, 4.1). An entry that this node does not have yet may have made it a voter, and a majority
- * may need its vote. The core refuses unless its own configuration lists the node as a voter. */
+ * may need its vote. libraft refuses unless its own configuration lists the node as a voter. */
 static int step_as_voter(struct driver *driver, struct raft_event *event)
 {
     struct raft_server *own = own_server(driver);
@@ -211,15 +213,17 @@ static int step_as_voter(struct driver *driver, struct raft_event *event)
     return rv;
 }
 
-/* Only a candidate needs votes. To recognise the answer to a pre-vote, whose term nobody has
- * reached, the core reads its memory as a candidate. In another role that memory holds other data,
- * and the core may take the term for a real one. */
+/* Returns whether the message is a vote result although this node is no candidate. libraft must not
+ * see it. To recognise a pre-vote's result, whose term no node has reached, libraft reads its
+ * candidate state. In another role that memory holds other data, so libraft may mistake the term
+ * for a real one. */
 static bool is_vote_of_no_use(const struct driver *driver, const struct raft_message *message)
 {
     return message->type == RAFT_REQUEST_VOTE_RESULT && driver->raft.state != RAFT_CANDIDATE;
 }
 
-/* Shows the core an empty log for a candidate that must not get this node's vote. */
+/* If the candidate must not get this node's vote, makes its log look empty, so that libraft
+ * refuses. */
 static void candidate_check(const struct driver *driver, struct raft_request_vote *request)
 {
     if (!driver_may_elect(
@@ -251,7 +255,8 @@ void driver_receive(struct driver *driver, struct raft_message *message)
         }
     }
     if (message->type == RAFT_INSTALL_SNAPSHOT && !has_snapshot(driver, message)) {
-        /* The message is a manifest without the state, so the core cannot install it. */
+        /* The message only announces a state and does not contain it, so libraft cannot install it.
+         */
         driver->callbacks->snapshot_offered(driver->context, message->install_snapshot.last_index);
         message_free(message);
         return;
@@ -273,8 +278,8 @@ void driver_receive(struct driver *driver, struct raft_message *message)
         note_caught_up(driver, message->server_id);
         driver_answered(driver, message->server_id, &message->append_entries_result);
     }
-    /* The log owns the payload now, or the core has freed it. The array always belongs to this
-     * function. */
+    /* Free only the array of entries. The log owns their payloads now, or libraft has freed them.
+     */
     if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries > 0) {
         raft_free(message->append_entries.entries);
     }

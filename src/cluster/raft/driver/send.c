@@ -1,7 +1,10 @@
-/* Messages to peers. The driver fills AppendEntries from the log in memory, or from disk for older
- * entries, and splits them. For each peer it bounds the memory of messages that wait for the
- * socket. Lost messages need no care: the core repeats what matters, and flight.c sees that it does
- * so only for lost entries. */
+/* Sends messages to peers. The driver fills AppendEntries from the log in memory, or from disk for
+ * older entries, and splits large messages. Lagging peers get entries at a limited rate, or the
+ * offer of a snapshot if the entries are gone.
+ *
+ * The queue of each peer is limited, and messages beyond the limit are dropped. That is harmless:
+ * libraft resends what matters, and flight.c restricts this to the entries that were lost.
+ */
 #include "cluster/raft/driver/driver.h"
 
 #include "base/array.h"
@@ -13,36 +16,40 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The follower stores a message only when it has all of it. */
+/* A message takes no more entries from this size on, because the follower stores nothing until the
+ * whole message has arrived. */
 #define MESSAGE_BYTES_MAX (1u << 20)
-/* A payload has at least 8 bytes. The backend has the same limit for an append to the log. */
+/* Each payload has at least 8 bytes, so a message cannot exceed the receiver's limit on entries. */
 _Static_assert(MESSAGE_BYTES_MAX / 8 < MESSAGE_ENTRIES_MAX, "peers take a message's entries");
 /* A peer with more bytes waiting receives only heartbeats until it reads them. */
 #define QUEUED_BYTES_MAX (16u << 20)
-/* The same for a server without a vote. There may be many of them, and no commit waits for one. */
+/* The lower limit on queued bytes for a server without a vote. There may be many such servers, and
+ * no commit waits for them. */
 #define QUEUED_BYTES_MAX_OBSERVER (2u << 20)
 /* The limit for the number of messages that wait, however small they are. */
 #define QUEUED_MAX 1024
-/* Entries and posts stop before that, so that heartbeats still pass. */
+/* Lower limits for messages with entries, and for those of driver_post, which leave room for
+ * heartbeats. */
 #define QUEUED_ENTRIES_MAX 768
 #define QUEUED_POSTS_MAX   960
-/* Such a post passes however many bytes wait: it may be the response to a read. */
+/* driver_post ignores the limit on queued bytes for a message up to this size, which may be the
+ * response to a read. */
 #define POST_SMALL_BYTES 4096
-/* More is not sent on a guess of where a peer's log ends. */
+/* The most bytes of entries that are sent while libraft only guesses where a peer's log ends. */
 #define GUESS_BYTES_MAX      (64u << 10)
 #define ENTRY_OVERHEAD_BYTES 64
 /* A server without a vote that lacks more than this receives entries at a limited rate. */
 #define LAG_BYTES_MAX (1u << 20)
-/* The most entries for such a server at a time. */
+/* The most entries that a rate-limited server is sent at a time. */
 #define PACED_ENTRIES_MAX 65536u
 
 struct send_request {
     struct driver *driver;
     raft_id peer;
     size_t bytes;
-    uint64_t flight; /* Its number; 0: the message has no entries of the log */
+    uint64_t flight; /* The flight's number (flight.c); 0 for a message without log entries */
     struct driver_position last;
-    /* Only for the offer of a snapshot, which owns these: */
+    /* The next five fields are used only to offer a snapshot. The request owns their memory. */
     struct raft_configuration configuration;
     void *manifest;
     char *address;
@@ -52,7 +59,8 @@ struct send_request {
     struct log_batch *batches[];
 };
 
-/* NULL: out of memory, or the peer has too many messages waiting. */
+/* Allocates a request, and counts it in the peer's queue. Returns NULL if out of memory, or if the
+ * queue is full. */
 static struct send_request *send_request_new(struct driver *driver, raft_id id, size_t n_batches)
 {
     struct driver_peer *peer = driver_peer(driver, id);
@@ -74,7 +82,7 @@ static struct send_request *send_request_new(struct driver *driver, raft_id id, 
 static void send_request_free(void *owner)
 {
     struct send_request *send = owner;
-    /* The peer keeps its place while messages are queued. */
+    /* The look-up cannot fail: a peer keeps its slot while messages to it are queued. */
     struct driver_peer *peer = driver_peer(send->driver, send->peer);
     assert(peer != NULL && peer->queued > 0 && peer->queued_bytes >= send->bytes);
     peer->queued--;
@@ -92,8 +100,8 @@ static void send_request_free(void *owner)
     free(send);
 }
 
-/* Gives a message to the wire. A peer that has moved names its new address in its messages. It
- * is sent there until the configuration changes, since that change may need the peer's vote. */
+/* Passes a message to the `send` callback. If the peer has reported a new address, the message goes
+ * there even before the configuration changes, since that change may need the peer's vote. */
 static int hand_over(struct send_request *send, const struct raft_message *message)
 {
     struct driver *driver = send->driver;
@@ -147,9 +155,9 @@ static bool reaches(const struct driver *driver, raft_index index)
     return index <= driver->log.last && index >= driver_log_first(driver);
 }
 
-/* Fills one message with entries from memory, from `index` on. A change of the configuration begins
- * a message of its own: after another entry, the receiver's core would record a wrong index for
- * it. */
+/* Fills one message with entries from memory, from `index` on, and returns their number. A change
+ * of the configuration always begins a new message: after another entry, the receiver's libraft
+ * would record a wrong index for it. */
 static unsigned fill_from_memory(struct driver *driver, struct send_request *send, raft_index index,
                                  unsigned n_max, size_t bytes_max)
 {
@@ -174,8 +182,8 @@ static unsigned fill_from_memory(struct driver *driver, struct send_request *sen
     return n;
 }
 
-/* Reads entries from disk. Where that fails, none count as available until the next truncation: peers
- * that lack them get the state instead. */
+/* Reads entries from disk. After a failure, all entries on disk count as unavailable until the next
+ * snapshot. Peers that lack them get a state transfer instead. */
 static int stored_read(struct driver *driver, raft_index index, size_t bytes_max, unsigned n_max,
                        struct raft_entry *entries, unsigned *ret_n, void **ret_base)
 {
@@ -189,7 +197,8 @@ static int stored_read(struct driver *driver, raft_index index, size_t bytes_max
     return rv;
 }
 
-/* The same from disk. 0: the entries cannot be read, or memory is short. */
+/* Fills one message with entries from disk, from `index` on, and returns their number. Returns 0 if
+ * they cannot be read, or if out of memory. */
 static unsigned fill_from_disk(struct driver *driver, struct send_request *send, raft_index index,
                                unsigned n_max, size_t bytes_max)
 {
@@ -232,7 +241,7 @@ static unsigned fill(struct driver *driver, struct send_request *send, raft_inde
     return n;
 }
 
-/* Whether the entries after `match` exceed that size. */
+/* Returns whether the entries after `match` exceed `bytes_max`, or are not all in memory. */
 static bool lags(struct driver *driver, raft_index match, size_t bytes_max)
 {
     if (match + 1 < driver->log.first) {
@@ -245,7 +254,8 @@ static bool lags(struct driver *driver, raft_index match, size_t bytes_max)
     return bytes > bytes_max;
 }
 
-/* False: the entry is no longer available. */
+/* Looks up the term of an entry, in memory or on disk. Returns false if the entry is no longer
+ * available. */
 static bool term_of(struct driver *driver, raft_index index, raft_term *ret_term)
 {
     if (log_cache_has(&driver->log, index)) {
@@ -263,9 +273,10 @@ static bool term_of(struct driver *driver, raft_index index, raft_term *ret_term
     return true;
 }
 
-/* Whether the server receives entries at a limited rate, and after which entry. This holds for a
- * server without a vote that lags behind, and for any server that needs entries from disk. It also
- * holds if the core does not know that the log can continue the server's. */
+/* Returns whether the server gets entries at a limited rate, and sets *ret_match to the entry after
+ * which to continue. The limit applies to a lagging server without a vote, and to any server that
+ * needs entries from disk. It also applies if libraft wants to send a snapshot although the log has
+ * the needed entries. */
 static bool is_paced(struct driver *driver, const struct driver_peer *peer, raft_index *ret_match)
 {
     const struct raft_server *server = driver_server_find(driver, peer->id);
@@ -280,10 +291,10 @@ static bool is_paced(struct driver *driver, const struct driver_peer *peer, raft
            lags(driver, *ret_match, LAG_BYTES_MAX);
 }
 
-/* Decides what a server at a limited rate (pace.h) is sent now, whatever the core wants to send. It
- * receives the entries after the last one that it confirmed. More follow when those have arrived,
- * or are lost. False: nothing now. Otherwise *append says which entries, and *ret_bytes_max how
- * many bytes. */
+/* Decides what a rate-limited server (pace.h) is sent now, whatever libraft wants to send. The
+ * server gets the entries after `match`, once the previous entries are acknowledged or lost.
+ * Returns false if nothing is to be sent now. Otherwise it sets the range of entries in *append,
+ * and their size limit in *ret_bytes_max. */
 static bool pace(struct driver *driver, struct driver_peer *peer, raft_index match,
                  struct raft_append_entries *append, size_t *ret_bytes_max)
 {
@@ -318,7 +329,7 @@ void driver_note_commit(struct driver *driver, uint64_t took_ms, size_t bytes)
     pace_committed(&driver->pace, driver->callbacks->now_ms(driver->context), took_ms, bytes);
 }
 
-/* ---- Offering a snapshot: only the manifest, so that the peer can ask for the state ---- */
+/* ---- Offering a snapshot: only its metadata, so that the peer asks for the state ---- */
 
 static void offer_loaded(struct raft_io_snapshot_get *get, struct raft_snapshot *snapshot,
                          int status)
@@ -369,7 +380,8 @@ static void offer_snapshot(struct driver *driver, struct driver_peer *peer)
     }
     send->message = (struct raft_message){.type = RAFT_INSTALL_SNAPSHOT, .server_id = peer->id};
     send->message.install_snapshot.term = driver->raft.current_term;
-    send->address = strdup(server->address); /* A new configuration may free the core's text */
+    /* Copy the address, since a change of the configuration may free libraft's string. */
+    send->address = strdup(server->address);
     if (send->address == NULL ||
         driver->io->snapshot_get(driver->io, &send->get, offer_loaded) != 0) {
         send_request_free(send);
@@ -402,7 +414,8 @@ static void heartbeat_send(struct driver *driver, struct driver_peer *peer,
     driver_send_plain(driver, &message);
 }
 
-/* Sends one message with the first of the entries, and takes them out of *rest. Returns their size. 0: none was sent. */
+/* Sends the first entries of *rest in one message, and removes them from *rest. Returns their size,
+ * or 0 if nothing was sent. */
 static size_t part_send(struct driver *driver, struct driver_peer *peer, struct raft_message *rest,
                         size_t bytes_max)
 {
@@ -418,7 +431,7 @@ static size_t part_send(struct driver *driver, struct driver_peer *peer, struct 
     const unsigned n = fill(driver, send, append->prev_log_index + 1, n_max, bytes_max);
     if (n == 0) {
         send_request_free(send);
-        offer_snapshot(driver, peer); /* The core believes that the entries are available */
+        offer_snapshot(driver, peer); /* libraft wrongly believes that the entries are available */
         return 0;
     }
     const size_t bytes = send->bytes;
@@ -428,10 +441,10 @@ static size_t part_send(struct driver *driver, struct driver_peer *peer, struct 
     send->last = last;
     peer->queued_bytes += bytes;
     driver_flight_sent(&peer->flight, last);
-    append->entries = driver->message_entries; /* Read only during the call */
+    append->entries = driver->message_entries; /* The array is read only during the send call */
     append->n_entries = n;
     if (hand_over(send, rest) != 0) {
-        send_request_free(send); /* As if it were lost */
+        send_request_free(send); /* Treat the message as lost in the network */
     }
     driver_gather_sent(peer, append);
     append->n_entries = n_max - n;
@@ -440,9 +453,13 @@ static size_t part_send(struct driver *driver, struct driver_peer *peer, struct 
     return bytes;
 }
 
-/* Sends the entries that are not under way, as far as they fit into `bytes_max` and the peer's queue. The others follow
- * with a later message of the core. Without entries it sends a heartbeat, and also beside entries that have to
- * wait: the core takes them for one. *ret_upto: the last entry sent; *ret_bytes: their size. */
+/* Sends the message's entries that are not in flight yet, as far as they fit into `bytes_max` and
+ * the peer's queue. The rest follows with a later message from libraft. Sets *ret_upto to the last
+ * entry sent, and *ret_bytes to the size sent.
+ *
+ * It sends a heartbeat if no entries were sent. It also sends a due heartbeat while entries wait in
+ * the queue, because libraft counts those entries as a heartbeat.
+ */
 static void send_entries(struct driver *driver, struct driver_peer *peer,
                          const struct raft_message *message, size_t bytes_max, raft_index *ret_upto,
                          size_t *ret_bytes)
@@ -466,7 +483,9 @@ static void send_entries(struct driver *driver, struct driver_peer *peer,
     *ret_bytes = bytes;
 }
 
-/* After a rejection the core tries one place after the other, each time with all later entries. */
+/* Returns whether libraft only guesses where the peer's log matches, and would send many bytes on
+ * that guess. After a rejection it tries one index after the other, each time with all later
+ * entries. */
 static bool is_costly_guess(struct driver *driver, const struct driver_peer *peer,
                             raft_index previous)
 {
@@ -504,10 +523,14 @@ void driver_send_entries(struct driver *driver, const struct raft_message *messa
     peer->paced_ms = driver->callbacks->now_ms(driver->context);
 }
 
-/* Offers a snapshot only if the peer has just said where its log ends, and no entry here continues
- * it. The core does not ask first, and the peer may have received the state a moment ago. The core
- * also ignores the answers if its own snapshot has changed since. Its heartbeats make the peer
- * answer. */
+/* Handles the response of a peer to which libraft wants to send a snapshot. The snapshot is offered
+ * only if the response shows that this log lacks entries that the peer needs. Otherwise the peer
+ * gets entries.
+ *
+ * libraft does not ask first, although the peer may have received the state a moment ago. It also
+ * ignores the responses if its own snapshot has changed since. Its heartbeats make the peer
+ * respond.
+ */
 void driver_answered(struct driver *driver, raft_id id,
                      const struct raft_append_entries_result *result)
 {
@@ -524,8 +547,9 @@ void driver_answered(struct driver *driver, raft_id id,
     if (!peer->snapshot_due) {
         return;
     }
-    /* A peer with other entries names one place less at each try. It also rejects the messages behind that try, and
-     * then names the end of its log again. */
+    /* Keep the lowest usable index that the peer reports. A peer with conflicting entries reports
+     * one index less at each try. But it also rejects the messages after that try, and then reports
+     * the end of its log again. */
     if (result->last_log_index < peer->told_last || !reaches(driver, peer->told_last)) {
         peer->told_last = result->last_log_index;
     }
@@ -544,9 +568,9 @@ void driver_answered(struct driver *driver, raft_id id,
     driver_send_entries(driver, &message);
 }
 
-/* Corrects the answer to a pre-vote. The core answers in the requested term, even if it refuses
- * because its own term is newer. A candidate that learns the newer term nowhere else would ask for
- * ever. */
+/* Sends a vote result, and corrects the term of a refused pre-vote. libraft answers in the
+ * requested term, even if it refuses because its own term is newer. A candidate that learns the
+ * newer term nowhere else would ask for ever. */
 static void send_vote_result(struct driver *driver, const struct raft_message *message)
 {
     struct raft_message told = *message;
@@ -557,11 +581,13 @@ static void send_vote_result(struct driver *driver, const struct raft_message *m
     driver_send_plain(driver, &told);
 }
 
-/* Leaves out a success that the leader was told a moment ago. A message that announces a commit would cause one. */
+/* Sends an AppendEntries result, unless the same success was sent a moment ago. Each message that
+ * only announces a commit would cause such a duplicate. */
 static void send_append_result(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
-    /* The core reports stored entries to the id 0 if the driver has made it forget the leader. */
+    /* Drop a result for server 0, which libraft sends if the driver has made it forget the leader.
+     */
     struct driver_peer *peer =
         message->server_id != 0 ? driver_peer(driver, message->server_id) : NULL;
     const uint64_t now = driver->callbacks->now_ms(driver->context);

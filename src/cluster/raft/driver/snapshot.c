@@ -1,5 +1,6 @@
-/* Snapshots as Raft knows them: here only a manifest of a few bytes, which allows the log to be
- * truncated. The engine holds the state durably before a manifest names its index. */
+/* Takes Raft snapshots, which allow the log to be truncated. A snapshot here is only a "manifest":
+ * a few bytes that name a log index. The storage engine holds the state of that index durably
+ * before the snapshot is taken. */
 #include "cluster/raft/driver/driver.h"
 
 #include "runtime/log.h"
@@ -38,6 +39,8 @@ static unsigned trailing_on_disk(raft_index index, unsigned trailing, raft_index
     return index - first < UINT32_MAX ? (unsigned)(index + 1 - first) : UINT32_MAX;
 }
 
+/* Completes a snapshot that the backend has accepted: trims the log in memory, and tells libraft.
+ */
 static void snapshot_done(struct raft_io_snapshot_put *put, int status)
 {
     struct snapshot_request *request = put->data;
@@ -57,9 +60,10 @@ static void snapshot_done(struct raft_io_snapshot_put *put, int status)
     event.snapshot.metadata = (struct raft_snapshot_metadata){
         .index = request->snapshot.index,
         .term = request->snapshot.term,
-        .configuration = request->snapshot.configuration, /* The core owns it from now on */
+        .configuration = request->snapshot.configuration, /* libraft takes ownership */
         .configuration_index = request->snapshot.configuration_index};
-    /* The core remembers all that peers can still be sent. So it knows when one needs the state. */
+    /* Trim only the cache to `trailing`. libraft keeps track of all entries that can still be sent,
+     * even from disk, so that it knows when a peer needs a state transfer. */
     if (request->snapshot.index > request->trailing) {
         log_cache_trim(&driver->log, request->snapshot.index - request->trailing);
     }
@@ -105,7 +109,7 @@ int driver_snapshot(struct driver *driver, raft_index index, unsigned trailing, 
     if (rv != 0) {
         goto fail;
     }
-    driver->snapshotting = true; /* It may be done before the call returns */
+    driver->snapshotting = true; /* Set first: snapshot_put may call snapshot_done at once */
     rv = driver->io->snapshot_put(driver->io, trailing_on_disk(index, trailing, wanted),
                                   &request->put, &request->snapshot, snapshot_done);
     if (rv != 0) {

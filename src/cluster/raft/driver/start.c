@@ -1,5 +1,5 @@
-/* Start and stop of the driver. The start loads the log, checks that it fits the state, and starts
- * the core. */
+/* Starts and stops the driver. The start loads the log, checks that it fits the state, and starts
+ * libraft. */
 #include "cluster/raft/driver/driver.h"
 
 #include <assert.h>
@@ -27,7 +27,7 @@ int driver_init(struct driver *driver, struct raft_io *io, const struct driver_o
     if (rv != 0) {
         return rv;
     }
-    raft->tracer = NULL; /* Otherwise the core formats each message for nobody */
+    raft->tracer = NULL; /* Otherwise libraft formats trace messages that nobody reads */
     raft_seed(raft, options->seed);
     raft_set_pre_vote(raft, true);
     raft_set_election_timeout(raft, options->election_timeout_ms);
@@ -38,6 +38,7 @@ int driver_init(struct driver *driver, struct raft_io *io, const struct driver_o
     return 0;
 }
 
+/* Puts the loaded entries into the log in memory, which takes ownership of their payloads. */
 static int cache_loaded(struct driver *driver, raft_index start, struct raft_entry *entries,
                         size_t n)
 {
@@ -103,7 +104,8 @@ static int check_loaded(const struct driver *driver, const struct raft_snapshot 
                : -1;
 }
 
-/* Moves the snapshot's configuration into the metadata, for the core. Frees the rest. */
+/* Moves the snapshot's configuration into the metadata for libraft, and frees the rest of the
+ * snapshot. */
 static int take_snapshot_metadata(struct driver *driver, struct raft_snapshot *snapshot,
                                   struct raft_snapshot_metadata *ret_metadata)
 {
@@ -139,8 +141,8 @@ static bool is_sole_voter(const struct raft_configuration *configuration, raft_i
     return self;
 }
 
-/* The newest stored configuration. *ret_change is its entry, or NULL if it comes from the snapshot.
- * If there is none, the configuration has no servers. */
+/* Copies the newest stored configuration, which has no servers if nothing is stored. *ret_change is
+ * its entry, or NULL if it comes from the snapshot. */
 static int newest_configuration(const struct raft_snapshot *snapshot, struct raft_entry *entries,
                                 size_t n, struct raft_configuration *ret_configuration,
                                 struct raft_entry **ret_change)
@@ -167,13 +169,14 @@ static void make_spare(struct raft_configuration *configuration, raft_id id)
     }
 }
 
-/* Begins a new term if this node is the only voter. The core makes it leader at once, in the term
- * on disk. In that term the node may have sent entries to a joining server, and lost them itself in
- * a crash. New entries with the same index and term would then be taken for the old ones.
+/* Begins a new term if this node is the only voter. libraft makes it leader at once, in the term on
+ * disk. In that term the node may have sent entries to a joining server, and lost them itself in a
+ * crash. New entries with the same index and term would then be mistaken for the old ones.
  *
- * If such a node may not stand for election, the core must see it as a spare. *ret_shown is then
- * the configuration to show. It replaces the payload of *ret_change, or the snapshot's
- * configuration if that is NULL. */
+ * If the only voter may not stand for election, libraft must see it as a spare, which has no vote.
+ * *ret_shown is then the encoded configuration for libraft. It replaces the payload of *ret_change,
+ * or the snapshot's configuration if *ret_change is NULL.
+ */
 static int sole_voter_begin(struct driver *driver, const struct raft_snapshot *snapshot,
                             struct raft_entry *entries, size_t n, struct raft_buffer *ret_shown,
                             struct raft_entry **ret_change)
@@ -184,7 +187,8 @@ static int sole_voter_begin(struct driver *driver, const struct raft_snapshot *s
         return rv;
     }
     bool sole = is_sole_voter(&configuration, driver->raft.id);
-    /* A log that was cut may end before the other members have joined. */
+    /* If damage has shortened the log, this node may only seem to be the sole voter: the lost
+     * entries may have added members. */
     const bool is_cut = driver->lost.index != 0 && !driver_may_elect_itself(driver);
     if (sole && (is_cut || !driver->callbacks->may_stand(driver->context))) {
         make_spare(&configuration, driver->raft.id);
@@ -259,7 +263,7 @@ int driver_start(struct driver *driver, char *error_text, size_t error_text_size
         rv = driver_step(driver, &event);
     }
     raft_free(shown.base);
-    raft_free(entries); /* Only the array; the log owns the batches */
+    raft_free(entries); /* Only the array: the log cache owns the payloads */
     if (rv != 0) {
         snprintf(error_text, error_text_size, "%s", raft_strerror(rv));
     }

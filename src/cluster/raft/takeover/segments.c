@@ -1,4 +1,5 @@
-/* See segments.h. Runs before the backend opens the directory. */
+/* Repairs a log of release 0.1 whose truncation was interrupted by a crash. It runs before
+ * libraft's disk backend opens the directory. See segments.h. */
 #include "cluster/raft/takeover/segments.h"
 
 #include "base/array.h"
@@ -68,7 +69,8 @@ static int list(DIR *handle, struct segment **ret_segments, size_t *ret_n)
 
 /* ---- Repair ---- */
 
-/* The noted index. 0: there is no note, or it is incomplete, so that the truncation never began. */
+/* Returns the index that the file "truncation" records. Returns 0 if the file is missing or
+ * incomplete, which means that no truncation has begun. */
 static uint64_t noted_truncation(int folder)
 {
     char text[32];
@@ -117,9 +119,9 @@ static int remove_copies(int folder, struct segment *segments, size_t *n, unsign
     return 0;
 }
 
-/* Completes a truncation. The backend removes segments in order. If exactly the entries from the
- * noted index on are missing between two segments, the later ones were to go too. Any other gap is
- * damage, which needs a person's judgement. */
+/* Completes an interrupted truncation. libraft removes segments in order. So if a gap between two
+ * segments begins exactly at the recorded index, the segments after the gap were to be removed too.
+ * Any other gap is damage, which is left to the operator. */
 static int complete_truncation(int folder, const struct segment *segments, size_t n,
                                unsigned *removed)
 {
@@ -140,9 +142,9 @@ static int complete_truncation(int folder, const struct segment *segments, size_
     return 0;
 }
 
-/* Handles a truncation that was noted but not done. Entries stored after it were never reported,
- * and do not follow the entries before them. So the open segments are removed. These may also hold
- * entries that were to be truncated. */
+/* Removes the open segments if a truncation was recorded but not carried out. Entries stored after
+ * it were never acknowledged, and do not follow the entries before them. The open segments may also
+ * hold entries that were to be truncated. */
 static int undo_truncation(DIR *handle, const struct segment *segments, size_t n, unsigned *removed)
 {
     uint64_t index = noted_truncation(dirfd(handle));

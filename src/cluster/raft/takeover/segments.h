@@ -18,7 +18,8 @@
 
 #include <stddef.h>
 
-/* *ret_removed: number of removed files. 0, or -1: error_text says why. */
+/* Repairs the log in `directory`, and sets *ret_removed to the number of removed files. Returns 0,
+ * or -1 with a message in `error_text`. */
 int segments_repair(const char *directory, unsigned *ret_removed, char *error_text,
                     size_t error_text_size);
 

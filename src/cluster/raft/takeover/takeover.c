@@ -1,11 +1,14 @@
-/* See takeover.h.
+/* Converts the log of release 0.1, the "former" log, to the current format. See takeover.h.
  *
- *   1. libraft's backend loads the former log, after the repair of an interrupted truncation.
- *   2. The entries that the state lacks are written to DIRECTORY.new, with term and vote.
- *   3. The caller makes release 0.1 refuse the data. A node that went back to it after step 4 would
- *      add entries to the former log, and the next start would remove them.
- *   4. DIRECTORY.new becomes DIRECTORY. From now on that one counts.
- *   5. The former log is removed. */
+ * 1. libraft's backend loads the former log, after the repair of an interrupted truncation.
+ * 2. The entries after its snapshot are written to DIRECTORY.new, with term and vote.
+ * 3. The caller makes release 0.1 refuse the data. A node that was downgraded after step 4 would
+ *    add entries to the former log, and the next start would remove them.
+ * 4. DIRECTORY.new is renamed to DIRECTORY. From now on the new log is the valid one.
+ * 5. The former log is removed.
+ *
+ * After a crash before step 4, the next start begins again with step 1.
+ */
 #include "cluster/raft/takeover/takeover.h"
 
 #include "base/file.h"
@@ -30,12 +33,12 @@
 struct former {
     uv_loop_t loop;
     struct raft_io io;
-    struct raft_uv_transport transport; /* Connects to nobody */
+    struct raft_uv_transport transport; /* A stub that libraft requires; it never connects */
     bool closed;
 
     raft_term term;
     raft_id vote;
-    struct raft_snapshot *snapshot; /* NULL: none */
+    struct raft_snapshot *snapshot; /* NULL if the log has no snapshot */
     raft_index start;
     struct raft_entry *entries;
     size_t n;
@@ -94,7 +97,7 @@ static int former_load(struct former *former, const char *directory)
     int rv = raft_uv_init(io, &former->loop, directory, &former->transport);
     if (rv == 0) {
         raft_uv_set_tracer(io, NULL);
-        raft_uv_set_auto_recovery(io, false); /* It would move damaged segments aside */
+        raft_uv_set_auto_recovery(io, false); /* Recovery would move damaged segments aside */
         rv = io->init(io, 1, "");
         if (rv == 0) {
             rv = io->load(io, &former->term, &former->vote, &former->snapshot, &former->start,
@@ -156,7 +159,8 @@ static int entries_write(struct backend *backend, const struct raft_entry *entri
     return rv;
 }
 
-/* Begins after the former snapshot, since the state has what lies before. */
+/* Writes the former log's term, vote and entries to the new log. It begins after the former
+ * snapshot, since the state contains the earlier entries. */
 static int former_write(struct backend *backend, const struct former *former,
                         const struct state *state)
 {
@@ -263,13 +267,13 @@ int takeover_finish(const char *former_path, const char *directory, char *error_
     }
     char new_path[PATH_BYTES];
     new_path_of(directory, new_path);
-    /* A start that was killed may have left a new name that is not durable yet. */
+    /* Sync even if the directory exists: a killed start may have renamed it without a sync. */
     if ((found == 0 && file_rename(AT_FDCWD, new_path, directory) != 0) ||
         file_parent_sync(directory) != 0) {
         snprintf(error_text, error_text_size, "%s: %s", directory, strerror(errno));
         return -1;
     }
-    (void)named_files_remove(
-        former_path, LOG_FORMER_FILE_NAMES); /* What is left after a failure is in nobody's way */
+    /* A failure is ignored, since leftover files do no harm. */
+    (void)named_files_remove(former_path, LOG_FORMER_FILE_NAMES);
     return 0;
 }

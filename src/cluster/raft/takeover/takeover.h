@@ -1,4 +1,5 @@
-/* Takes over the log of release 0.1, which libraft's disk backend has written. */
+/* Converts the log of release 0.1, which libraft's disk backend has written, to the current format.
+ */
 #ifndef TIERKV_CLUSTER_RAFT_TAKEOVER_TAKEOVER_H
 #define TIERKV_CLUSTER_RAFT_TAKEOVER_TAKEOVER_H
 
@@ -8,16 +9,17 @@
 
 struct state;
 
-/* Both do nothing if there is no former log. A crash leaves the former log or the new one, and the
- * next start goes on. Main thread. 0, or -1: error_text says why. */
+/* Both functions do nothing if the old log, `former`, does not exist. A crash leaves the old log or
+ * the new log valid, and the next start continues. Call them on the main thread. They return 0, or
+ * -1 with a message in `error_text`. */
 
-/* Writes the log in `former` anew, for `directory`. The former log still counts. See backend_open for
- * `applied` and `cache_bytes`. */
+/* Writes a converted copy of the log in `former` beside `directory`. The old log stays the valid
+ * one. See backend_open for `applied` and `cache_bytes`. */
 int takeover_write(const char *former, const char *directory, const struct state *state,
                    raft_index applied, uint64_t cache_bytes, char *error_text,
                    size_t error_text_size);
-/* To be called once release 0.1 refuses the data. From now on the log in `directory` counts, and
- * `former` is removed. */
+/* Renames the converted log to `directory`, and removes `former`. Call it only once the data
+ * directory is marked so that release 0.1 refuses it. */
 int takeover_finish(const char *former, const char *directory, char *error_text,
                     size_t error_text_size);
 
