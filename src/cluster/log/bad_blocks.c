@@ -27,9 +27,11 @@ void log_bad_blocks_note(struct log_bad_blocks *bad, struct log_block block)
 static int block_try(int fd, uint64_t offset)
 {
     _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
-    return fd >= 0 && file_close(fd, file_read(fd, block, sizeof(block), offset) < 0 ? -1 : 0) == 0
-               ? 0
-               : errno;
+    if (fd < 0) {
+        return errno;
+    }
+    const ssize_t n = file_read(fd, block, sizeof(block), offset);
+    return file_close(fd, n < 0 ? -1 : 0) == 0 ? 0 : errno;
 }
 
 bool log_bad_blocks_fail(const struct log_bad_blocks *bad, const char *directory)

@@ -100,6 +100,25 @@ static int write_zeros(int fd, uint64_t bytes)
     return error;
 }
 
+/* Gives an open segment file its size and its blocks, and syncs it. */
+static int segment_allocate(const struct log_disk *disk, int fd, uint64_t bytes)
+{
+    int error = file_allocate(fd, 0, 0, bytes) == 0 ? 0 : -errno;
+    if (error == -EOPNOTSUPP) {
+        error = file_truncate(fd, bytes) == 0 ? 0 : -errno;
+    }
+    if (error != 0) {
+        return error;
+    }
+    if (disk->overwrites) {
+        error = write_zeros(fd, bytes);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return file_sync(fd) == 0 ? 0 : -errno;
+}
+
 /* Creates a segment file, allocates its blocks, and syncs the file and its folder. Removes the file
  * on failure. */
 static int segment_make(const struct log_disk *disk, const char *name, uint64_t bytes)
@@ -108,16 +127,7 @@ static int segment_make(const struct log_disk *disk, const char *name, uint64_t 
     if (fd < 0) {
         return -errno;
     }
-    int error = file_allocate(fd, 0, 0, bytes) == 0 ? 0 : -errno;
-    if (error == -EOPNOTSUPP) {
-        error = file_truncate(fd, bytes) == 0 ? 0 : -errno;
-    }
-    if (error == 0 && disk->overwrites) {
-        error = write_zeros(fd, bytes);
-    }
-    if (error == 0 && file_sync(fd) != 0) {
-        error = -errno;
-    }
+    int error = segment_allocate(disk, fd, bytes);
     close(fd);
     if (error == 0 && file_sync(disk->folder) != 0) {
         error = -errno;
@@ -175,7 +185,10 @@ static int prepare(struct worker_job *job)
     struct log_disk *disk = (struct log_disk *)((char *)job - offsetof(struct log_disk, prepare));
     char name[NAME_BYTES];
     segment_name(disk->segment, name);
-    return segment_reuse(disk, name, disk->bytes) ? 0 : segment_make(disk, name, disk->bytes);
+    if (segment_reuse(disk, name, disk->bytes)) {
+        return 0;
+    }
+    return segment_make(disk, name, disk->bytes);
 }
 
 static int remove_segment(struct worker_job *job)
@@ -212,8 +225,11 @@ static int purge(struct worker_job *job)
         error = file_unlink(disk->folder, name) == 0 ? 0 : -errno;
     }
     free(numbers);
-    if (error != 0 || file_sync(disk->folder) != 0) {
-        return error != 0 ? error : -errno;
+    if (error != 0) {
+        return error;
+    }
+    if (file_sync(disk->folder) != 0) {
+        return -errno;
     }
     if (asprintf(&path, "%s/" PURGED_NAME, disk->directory) < 0) {
         return -ENOMEM;
@@ -301,13 +317,14 @@ int log_disk_size(struct log_disk *disk, uint64_t segment, uint64_t *ret_bytes)
 {
     struct stat status;
     int error = reader(disk, segment);
-    if (error == 0 && fstat(disk->read_fd, &status) != 0) {
-        error = -errno;
+    if (error != 0) {
+        return error;
     }
-    if (error == 0) {
-        *ret_bytes = (uint64_t)status.st_size;
+    if (fstat(disk->read_fd, &status) != 0) {
+        return -errno;
     }
-    return error;
+    *ret_bytes = (uint64_t)status.st_size;
+    return 0;
 }
 
 int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void *buffer,
@@ -325,7 +342,10 @@ int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void
 int log_disk_sync(struct log_disk *disk, uint64_t segment)
 {
     int error = reader(disk, segment);
-    return error != 0 || file_sync_data(disk->read_fd) == 0 ? error : -errno;
+    if (error != 0) {
+        return error;
+    }
+    return file_sync_data(disk->read_fd) == 0 ? 0 : -errno;
 }
 
 /* ---- Writing ---- */
@@ -335,7 +355,10 @@ int log_disk_shrink(struct log_disk *disk, uint64_t segment, uint64_t bytes)
     char name[NAME_BYTES];
     segment_name(segment, name);
     const int fd = file_open(disk->folder, name, O_WRONLY, 0);
-    return fd >= 0 && file_close(fd, file_truncate(fd, bytes)) == 0 ? 0 : -errno;
+    if (fd < 0) {
+        return -errno;
+    }
+    return file_close(fd, file_truncate(fd, bytes)) == 0 ? 0 : -errno;
 }
 
 int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset, const void *buffer,
@@ -433,8 +456,10 @@ int log_disk_purge_result(struct log_disk *disk)
 uint64_t log_disk_purged(struct log_disk *disk)
 {
     char text[24];
-    return file_load(disk->folder, PURGED_NAME, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10)
-                                                                        : 0;
+    if (file_load(disk->folder, PURGED_NAME, text, sizeof(text)) <= 0) {
+        return 0;
+    }
+    return strtoull(text, NULL, 10);
 }
 
 /* ---- Term, vote and receipt ---- */

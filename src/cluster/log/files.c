@@ -25,7 +25,10 @@ static int compare(const void *a, const void *b)
 int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers, size_t *ret_n)
 {
     int fd = file_open(folder, ".", O_RDONLY | O_DIRECTORY, 0);
-    DIR *stream = fd < 0 ? NULL : fdopendir(fd);
+    if (fd < 0) {
+        return -errno;
+    }
+    DIR *stream = fdopendir(fd);
     if (stream == NULL) {
         return -errno;
     }
@@ -101,17 +104,25 @@ static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
     if (fd < 0 && errno == ENOENT) {
         return false; /* A log that was just opened removes its unused files */
     }
-    const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
-    const size_t n = size > 0 ? (size_t)size : 0;
-    void *bytes = n > 0 ? malloc(n) : NULL;
-    const bool is_read = bytes != NULL && file_read(fd, bytes, n, 0) == size;
-    const bool is_used = is_read && log_origin_decode(number, bytes, n, &origin) == 0;
-    *ret_index = is_read ? groups_last_index(number, bytes, n, origin.index) : 0;
-    free(bytes);
-    if (fd >= 0) {
-        close(fd);
+    *ret_index = 0;
+    if (fd < 0) {
+        return true;
     }
-    return is_used || *ret_index > 0 || (!is_read && size != 0);
+    const off_t size = lseek(fd, 0, SEEK_END);
+    const size_t n = size > 0 ? (size_t)size : 0;
+    bool is_used = size != 0; /* An unreadable file counts as used */
+    void *bytes = NULL;
+    if (n > 0) {
+        bytes = malloc(n);
+    }
+    if (bytes != NULL && file_read(fd, bytes, n, 0) == size) {
+        const bool has_header = log_origin_decode(number, bytes, n, &origin) == 0;
+        *ret_index = groups_last_index(number, bytes, n, origin.index);
+        is_used = has_header || *ret_index > 0;
+    }
+    free(bytes);
+    close(fd);
+    return is_used;
 }
 
 uint64_t log_files_last_index(const char *directory)
@@ -126,7 +137,9 @@ uint64_t log_files_last_index(const char *directory)
     while (n > 0 && !segment_last_index(folder, numbers[n - 1], &index)) {
         n--;
     }
-    index = index > 0 ? number_most(index, receipt_index(folder)) : 0;
+    if (index > 0) {
+        index = number_most(index, receipt_index(folder));
+    }
     free(numbers);
     close(folder);
     return index;

@@ -404,14 +404,19 @@ static int advance(struct log *log, bool wait)
         }
         log->writing = false;
         log->writes_done++;
-        if (error == 0) {
-            error = write_finish(log, &log->writes[1 - log->filling]);
+        if (error != 0) {
+            return error;
+        }
+        error = write_finish(log, &log->writes[1 - log->filling]);
+        if (error != 0) {
+            return error;
         }
     }
-    if (error == 0) {
-        error = fill(log);
+    error = fill(log);
+    if (error != 0) {
+        return error;
     }
-    return error == 0 ? submit(log) : error;
+    return submit(log);
 }
 
 void log_reap(struct log *log, bool wait)
@@ -432,7 +437,9 @@ bool log_waits(const struct log *log)
 
 void log_abandon(struct log *log, int error)
 {
-    log->error = log->error != 0 ? log->error : error;
+    if (log->error == 0) {
+        log->error = error;
+    }
     tell(log, log->error);
 }
 
@@ -489,11 +496,37 @@ void log_roll(struct log *log)
     if (log->first == NULL && !log->writing && write->used == 0) {
         write->last = log->encoded;
         log->error = write_begin(log, write, log->encoded + 1, 0);
-        log->error = log->error == 0 ? submit(log) : log->error;
+        if (log->error == 0) {
+            log->error = submit(log);
+        }
     }
 }
 
 /* ---- Open, begin anew, close ---- */
+
+/* Carries out a filled write synchronously, first waiting for the segment that it begins. */
+static int write_and_wait(struct log *log, struct log_write *write)
+{
+    while (!log->writing) {
+        next_reap(log, true);
+        if (log->trouble != 0) {
+            return log->trouble;
+        }
+        const int error = submit(log);
+        if (error != 0) {
+            return error;
+        }
+    }
+    int error = log_disk_written(log->disk, true);
+    log->writing = false;
+    log->writes_done++;
+    if (error != 0) {
+        return error;
+    }
+    error = write_finish(log, write);
+    log->encoded = log->last;
+    return error;
+}
 
 int log_restart(struct log *log, const struct log_origin *origin)
 {
@@ -502,32 +535,22 @@ int log_restart(struct log *log, const struct log_origin *origin)
     struct log_origin settled = *origin;
     settled.settled = write->settled = log->settled = origin->index;
     write->term_before = write->last_term = origin->term;
-    int error = log->error != 0 ? log->error : origin_add(log, write, &settled);
+    if (log->error != 0) {
+        return log->error;
+    }
+    int error = origin_add(log, write, &settled);
     if (error != 0) {
         return error;
     }
     write->first = origin->index + 1;
     write->last = origin->index;
-    while (!log->writing && error == 0) {
-        next_reap(log, true);
-        error = log->trouble != 0 ? log->trouble : submit(log);
-    }
-    if (error == 0) {
-        error = log_disk_written(log->disk, true);
-        log->writing = false;
-        log->writes_done++;
-    }
-    if (error == 0) {
-        error = write_finish(log, write);
-        log->encoded = log->last;
-    }
-    if (error == 0) {
-        log_segments_remove(log, 0, log->n_segments - 1);
-    }
+    error = write_and_wait(log, write);
     if (error != 0) {
         log->error = error;
+        return error;
     }
-    return error;
+    log_segments_remove(log, 0, log->n_segments - 1);
+    return 0;
 }
 
 int log_open(const struct log_options *options, struct log **ret_log, char *error_text,

@@ -86,7 +86,10 @@ uint64_t log_leave(struct log *log, uint64_t index)
     while (i < log->n_segments && log->segments[i].first <= index) {
         i++;
     }
-    return log->error == 0 ? old_leave(log, i < log->n_segments ? &log->segments[i] : NULL) : 0;
+    if (log->error != 0) {
+        return 0;
+    }
+    return old_leave(log, i < log->n_segments ? &log->segments[i] : NULL);
 }
 
 uint64_t log_purged(const struct log *log)

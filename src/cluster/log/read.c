@@ -100,13 +100,15 @@ int log_locate(struct log *log, uint64_t index, struct log_place *ret_place)
         last = number_least(last, log->segments[i].first - 1);
     }
     const struct log_segment *segment = &log->segments[i];
-    const int error = segment->n_marks == 0 ? log_segment_read(log, i) : 0;
-    if (error == -EBADMSG) {
-        log_segments_remove(log, 0, i + 1);
-        return -ENOENT;
-    }
-    if (error != 0) {
-        return error;
+    if (segment->n_marks == 0) {
+        const int error = log_segment_read(log, i);
+        if (error == -EBADMSG) {
+            log_segments_remove(log, 0, i + 1);
+            return -ENOENT;
+        }
+        if (error != 0) {
+            return error;
+        }
     }
     const struct log_mark *mark = mark_before(segment, index);
     *ret_place = (struct log_place){.segment = segment->number,
@@ -128,16 +130,20 @@ static int read_here(void *context, uint64_t segment, uint64_t offset, size_t by
     struct reading *reading = context;
     free(reading->memory);
     *ret_bytes = reading->memory = malloc(bytes);
-    return reading->memory != NULL
-               ? log_disk_read(reading->disk, segment, offset, reading->memory, bytes, ret_n)
-               : -ENOMEM;
+    if (reading->memory == NULL) {
+        return -ENOMEM;
+    }
+    return log_disk_read(reading->disk, segment, offset, reading->memory, bytes, ret_n);
 }
 
 int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
              struct log_entry *ret_entries, size_t *ret_n, void **ret_memory)
 {
+    if (n_max == 0) {
+        return -ENOENT;
+    }
     struct log_place place;
-    int error = n_max > 0 ? log_locate(log, index, &place) : -ENOENT;
+    int error = log_locate(log, index, &place);
     if (error != 0) {
         return error;
     }

@@ -88,7 +88,10 @@ static int read_there(void *context, uint64_t segment, uint64_t offset, size_t b
     size_t before = offset % LOG_BLOCK_BYTES;
     size_t wanted = log_round_up(before + bytes, LOG_BLOCK_BYTES);
     int error = segment_open(reader, segment);
-    error = error == 0 ? blocks_reserve(reader, wanted) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = blocks_reserve(reader, wanted);
     if (error != 0) {
         return error;
     }

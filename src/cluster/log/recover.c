@@ -81,6 +81,12 @@ __attribute__((format(printf, 3, 4))) static int refuse(struct recovery *recover
     return error;
 }
 
+/* Sets the error text to the system's message for a negative errno number, which it returns. */
+static int refuse_errno(struct recovery *recovery, int error)
+{
+    return refuse(recovery, error, "%s", strerror(-error));
+}
+
 static bool has_proof(const struct recovery *recovery, enum log_proof proof)
 {
     return recovery->bad_blocks != NULL && recovery->bad_blocks->proof >= proof;
@@ -203,16 +209,24 @@ static int segment_read(struct recovery *recovery, size_t bytes_max)
     free(recovery->buffer);
     recovery->buffer = NULL;
     recovery->n_bad = 0;
-    if (error == 0) {
-        recovery->segment->bytes = bytes;
-        bytes = bytes < bytes_max ? bytes : bytes_max;
-        recovery->buffer = malloc(bytes > 0 ? bytes : 1);
-        error = recovery->buffer == NULL ? -ENOMEM
-                                         : log_disk_read(log->disk, recovery->segment->number, 0,
-                                                         recovery->buffer, bytes, &recovery->bytes);
-        error = error == -EIO ? blocks_read(recovery, bytes) : error;
+    if (error != 0) {
+        return refuse_errno(recovery, error);
     }
-    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+    recovery->segment->bytes = bytes;
+    bytes = bytes < bytes_max ? bytes : bytes_max;
+    recovery->buffer = malloc(bytes > 0 ? bytes : 1);
+    if (recovery->buffer == NULL) {
+        return refuse_errno(recovery, -ENOMEM);
+    }
+    error = log_disk_read(log->disk, recovery->segment->number, 0, recovery->buffer, bytes,
+                          &recovery->bytes);
+    if (error == -EIO) {
+        error = blocks_read(recovery, bytes);
+    }
+    if (error != 0) {
+        return refuse_errno(recovery, error);
+    }
+    return 0;
 }
 
 /* Handles a file without a valid segment header. If the receipt names the file, or it has two
@@ -287,16 +301,14 @@ static int origins_read(struct recovery *recovery, const uint64_t *numbers, size
         recovery->found.number = log->unreadable = recovery->unreadable;
         if (!has_proof(recovery, LOG_PROOF_STUCK) ||
             (recovery->doubtful > newest && end_doubt(recovery, 0) != 0)) {
-            return refuse(recovery, -EIO, "%s", strerror(EIO));
+            return refuse_errno(recovery, -EIO);
         }
     }
     if (recovery->receipt.segment > newest) {
         recovery->missing = recovery->originless = recovery->receipt.segment;
         log->next = number_most(log->next, recovery->missing + 1);
-        return log_segment_add(log, recovery->missing, recovery->receipt.origin.index + 1, 0) !=
-                       NULL
-                   ? 0
-                   : -ENOMEM;
+        const uint64_t first = recovery->receipt.origin.index + 1;
+        return log_segment_add(log, recovery->missing, first, 0) != NULL ? 0 : -ENOMEM;
     }
     if (recovery->receipt.segment < newest) {
         recovery->receipt.segment = 0; /* A newer segment may have replaced the receipt's entry */
@@ -314,7 +326,10 @@ static int survey(struct recovery *recovery, const struct log_entry *entry,
     const struct log_finding finding = {recovery->seen, entry, origin};
     recovery->is_in_gap = entry == NULL && origin == NULL;
     const int error = options->survey(options->context, &finding);
-    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+    if (error != 0) {
+        return refuse_errno(recovery, error);
+    }
+    return 0;
 }
 
 /* Records that stored entries are missing at offset `at`, and reports the gap to the owner. In
@@ -342,7 +357,10 @@ static int gap_note(struct recovery *recovery, size_t at, int cause)
         damage->error = cause;
         snprintf(damage->text, sizeof(damage->text), "%s", recovery->error_text);
     }
-    return recovery->log->options.survey != NULL ? survey(recovery, NULL, NULL) : cause;
+    if (recovery->log->options.survey == NULL) {
+        return cause;
+    }
+    return survey(recovery, NULL, NULL);
 }
 
 /* Checks that a segment header or receipt continues the log. The owner gets the first header, and
@@ -355,23 +373,34 @@ static int origin_take(struct recovery *recovery, const struct log_origin *origi
         return refuse(recovery, -EBADMSG, "it does not continue the segment before it");
     }
     recovery->seen = (struct log_position){origin->index, origin->term};
+    if (log->damage.error != 0) {
+        return survey(recovery, NULL, origin);
+    }
     if (!is_first) {
-        return log->damage.error != 0 ? survey(recovery, NULL, origin) : 0;
+        return 0;
     }
     recovery->has_begun = true;
     log->last = origin->index;
     const int error = log->options.load_origin(log->options.context, origin);
-    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+    if (error != 0) {
+        return refuse_errno(recovery, error);
+    }
+    return 0;
 }
 
 /* Passes the group's entry to the owner, and moves *at behind the group. */
 static int group_take(struct recovery *recovery, const struct log_group *group, size_t *at)
 {
     struct log *log = recovery->log;
-    /* After a gap, record the offset of every entry, so that no read has to scan across a gap. */
-    if ((log->damage.error != 0 ? log_mark_add : log_mark)(recovery->segment, group->index, *at) !=
-        0) {
-        return refuse(recovery, -ENOMEM, "%s", strerror(ENOMEM));
+    int error;
+    if (log->damage.error != 0) {
+        /* After a gap, record the offset of every entry, so that no read scans across a gap. */
+        error = log_mark_add(recovery->segment, group->index, *at);
+    } else {
+        error = log_mark(recovery->segment, group->index, *at);
+    }
+    if (error != 0) {
+        return refuse_errno(recovery, -ENOMEM);
     }
     *at += log_group_bytes(group->entry.bytes);
     recovery->segment->end = log_round_up(*at, LOG_BLOCK_BYTES);
@@ -380,8 +409,11 @@ static int group_take(struct recovery *recovery, const struct log_group *group, 
         return survey(recovery, &group->entry, NULL);
     }
     log->last = group->index;
-    const int error = log->options.load_entry(log->options.context, group->index, &group->entry);
-    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+    error = log->options.load_entry(log->options.context, group->index, &group->entry);
+    if (error != 0) {
+        return refuse_errno(recovery, error);
+    }
+    return 0;
 }
 
 static bool receipt_is_ahead(const struct recovery *recovery)
@@ -440,10 +472,12 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
     const bool has_receipt =
         receipt_is_ahead(recovery) && (!has_group || recovery->receipt.origin.index < group.index);
     if (!has_group && !has_receipt) {
+        if (upto != UINT64_MAX) {
+            return gap_note(recovery, *at, shortfall_cause(recovery, *at));
+        }
         /* In the last segment, an earlier read found a group or the receipt. So their absence now
          * counts as an I/O error. */
-        return upto != UINT64_MAX ? gap_note(recovery, *at, shortfall_cause(recovery, *at))
-                                  : refuse(recovery, -EIO, "%s", strerror(EIO));
+        return refuse_errno(recovery, -EIO);
     }
     to = has_receipt ? recovery->receipt.end : to;
     const int error = gap_note(recovery, *at, has_bad_block(recovery, *at, to) ? -EIO : -EBADMSG);
@@ -451,7 +485,10 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
         return error;
     }
     *at = to;
-    return has_receipt ? receipt_take(recovery, at) : group_take(recovery, &group, at);
+    if (has_receipt) {
+        return receipt_take(recovery, at);
+    }
+    return group_take(recovery, &group, at);
 }
 
 /* Checks the bytes after the log's last valid entry for unreadable blocks and for a torn write. */
@@ -514,7 +551,40 @@ static int beginning_read(struct recovery *recovery, size_t *at, uint64_t upto)
         return gap_cross(recovery, at, upto);
     }
     *at = first;
-    return group.index == 1 ? origin_take(recovery, &origin) : 0;
+    if (group.index == 1) {
+        return origin_take(recovery, &origin);
+    }
+    return 0;
+}
+
+/* Reads the current segment, and records the offsets of its entries. Returns -EBADMSG unless the
+ * entries reach the index and the term after which `next` begins. */
+static int segment_marks_build(struct recovery *recovery, const struct log_segment *next)
+{
+    struct log_segment *segment = recovery->segment;
+    int error = segment_read(recovery, SIZE_MAX);
+    if (error != 0) {
+        return error;
+    }
+    struct log_origin origin;
+    if (log_origin_decode(segment->number, recovery->buffer, recovery->bytes, &origin) != 0) {
+        return -EBADMSG;
+    }
+    uint64_t last = origin.index;
+    uint64_t term = origin.term;
+    size_t at = log_origin_bytes(origin.bytes);
+    struct log_group group;
+    while (last + 1 < next->first && group_next(recovery, &at, &group) && group.index == last + 1) {
+        error = log_mark(segment, group.index, at);
+        last = group.index;
+        term = group.entry.term;
+        at += log_group_bytes(group.entry.bytes);
+        segment->end = log_round_up(at, LOG_BLOCK_BYTES);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return last + 1 == next->first && term == next->term_before ? 0 : -EBADMSG;
 }
 
 int log_segment_read(struct log *log, size_t i)
@@ -522,28 +592,7 @@ int log_segment_read(struct log *log, size_t i)
     char unused[1];
     struct recovery recovery = {
         .log = log, .error_text = unused, .error_text_size = 0, .segment = &log->segments[i]};
-    const struct log_segment *next = &log->segments[i + 1];
-    struct log_origin origin;
-    int error = segment_read(&recovery, SIZE_MAX);
-    if (error == 0 && log_origin_decode(recovery.segment->number, recovery.buffer, recovery.bytes,
-                                        &origin) != 0) {
-        error = -EBADMSG;
-    }
-    uint64_t last = error == 0 ? origin.index : 0;
-    uint64_t term = error == 0 ? origin.term : 0;
-    size_t at = error == 0 ? log_origin_bytes(origin.bytes) : 0;
-    struct log_group group;
-    while (error == 0 && last + 1 < next->first && group_next(&recovery, &at, &group) &&
-           group.index == last + 1) {
-        error = log_mark(recovery.segment, group.index, at);
-        last = group.index;
-        term = group.entry.term;
-        at += log_group_bytes(group.entry.bytes);
-        recovery.segment->end = log_round_up(at, LOG_BLOCK_BYTES);
-    }
-    if (error == 0 && (last + 1 != next->first || term != next->term_before)) {
-        error = -EBADMSG;
-    }
+    const int error = segment_marks_build(&recovery, &log->segments[i + 1]);
     if (error != 0) {
         recovery.segment->n_marks = 0;
     }
@@ -588,14 +637,20 @@ static int segment_take(struct recovery *recovery, size_t i)
     recovery->segment = &log->segments[i];
     if (recovery->segment->number == recovery->missing) {
         const int error = gap_note(recovery, 0, -ENOENT);
-        return error != 0 ? error : receipt_take(recovery, &at);
+        if (error != 0) {
+            return error;
+        }
+        return receipt_take(recovery, &at);
     }
     int error = segment_read(recovery, SIZE_MAX);
     if (error != 0) {
         return error;
     }
     error = beginning_read(recovery, &at, upto);
-    return error != 0 ? error : entries_read(recovery, at, upto);
+    if (error != 0) {
+        return error;
+    }
+    return entries_read(recovery, at, upto);
 }
 
 /* Loads the entries of all needed segments, completes log->damage, and syncs the last segment. */
@@ -610,7 +665,7 @@ static int segments_read(struct recovery *recovery)
     if (error == -EBADMSG && recovery->unreadable != 0) {
         recovery->found.number = recovery->unreadable;
         recovery->segment = &recovery->found;
-        return refuse(recovery, -EIO, "%s", strerror(EIO));
+        return refuse_errno(recovery, -EIO);
     }
     if (error != 0) {
         return error;
@@ -619,9 +674,15 @@ static int segments_read(struct recovery *recovery)
     log->damage.settled = log->settled;
     log->damage.can_cut =
         log->damage.error == -EBADMSG && recovery->has_begun && log->last >= log->settled;
+    if (recovery->missing != 0) {
+        return 0;
+    }
     /* Sync the last segment: its last write may be only in the page cache or the disk's cache. */
-    error = recovery->missing == 0 ? log_disk_sync(log->disk, recovery->segment->number) : 0;
-    return error == 0 ? 0 : refuse(recovery, error, "%s", strerror(-error));
+    error = log_disk_sync(log->disk, recovery->segment->number);
+    if (error != 0) {
+        return refuse_errno(recovery, error);
+    }
+    return 0;
 }
 
 /* Truncates the segments that are less than half full, except the last. Each start leaves a segment

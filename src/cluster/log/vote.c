@@ -115,7 +115,10 @@ int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
     *ret_term = le64toh(newest.term);
     *ret_vote = le64toh(newest.vote);
     lost_encode(log->lost, &newest);
-    return newest.serial != 0 && !log->options.only_reads ? write_copies(log, &newest, copies) : 0;
+    if (newest.serial == 0 || log->options.only_reads) {
+        return 0;
+    }
+    return write_copies(log, &newest, copies);
 }
 
 int log_vote_store(struct log *log, uint64_t term, uint64_t vote)

@@ -74,8 +74,12 @@ static int ring_result(struct log_writer *writer, bool wait)
 {
     for (;;) {
         struct io_uring_cqe *cqe;
-        int error =
-            wait ? io_uring_wait_cqe(&writer->ring, &cqe) : io_uring_peek_cqe(&writer->ring, &cqe);
+        int error;
+        if (wait) {
+            error = io_uring_wait_cqe(&writer->ring, &cqe);
+        } else {
+            error = io_uring_peek_cqe(&writer->ring, &cqe);
+        }
         if (error == -EINTR) {
             continue;
         }
@@ -166,8 +170,12 @@ int log_writer_begin(struct log_writer *writer, int fd, uint64_t offset, const v
 int log_writer_result(struct log_writer *writer, bool wait)
 {
     assert(writer->under_way);
-    int error = writer->worker != NULL ? worker_result(writer->worker, &writer->job, wait)
-                                       : ring_result(writer, wait);
+    int error;
+    if (writer->worker != NULL) {
+        error = worker_result(writer->worker, &writer->job, wait);
+    } else {
+        error = ring_result(writer, wait);
+    }
     writer->under_way = error == -EINPROGRESS;
     if (error == 0) {
         metrics_observe(METRIC_FSYNC_LATENCY, clock_now_us() - writer->begun_us);

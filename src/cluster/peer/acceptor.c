@@ -314,13 +314,10 @@ struct acceptor *acceptor_open(uv_loop_t *loop, const char *listen, struct tls *
         (tls_mode(tls, TLS_PEERS) != TLS_OFF &&
          (acceptor->handshakes = throttle_new(HANDSHAKES_BURST, HANDSHAKE_INTERVAL_US)) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");
-        free(acceptor);
-        return NULL;
+        goto fail;
     }
     if (listeners_bind(listen, false, &acceptor->sockets, error_text, error_text_size) != 0) {
-        throttle_free(acceptor->handshakes);
-        free(acceptor);
-        return NULL;
+        goto fail;
     }
     acceptor->loop = loop;
     acceptor->tls = tls;
@@ -335,6 +332,12 @@ struct acceptor *acceptor_open(uv_loop_t *loop, const char *listen, struct tls *
         acceptor->listeners[i].data = acceptor;
     }
     return acceptor;
+fail:
+    if (acceptor != NULL) {
+        throttle_free(acceptor->handshakes);
+    }
+    free(acceptor);
+    return NULL;
 }
 
 int acceptor_port(const struct acceptor *acceptor)

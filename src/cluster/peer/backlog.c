@@ -102,7 +102,10 @@ struct sending *backlog_next(struct backlog *backlog, uint64_t now_ms)
 {
     struct sending *first = backlog->first;
     if (backlog->peer != BACKLOG_PEER_SLICES) {
-        return first != NULL && backlog->peer == BACKLOG_PEER_EARLIER ? pop(backlog) : NULL;
+        if (first != NULL && backlog->peer == BACKLOG_PEER_EARLIER) {
+            return pop(backlog);
+        }
+        return NULL;
     }
     if (first == NULL && backlog->whole_bytes < WINDOW_BYTES_MIN / SLICES_PER_WINDOW) {
         return NULL;

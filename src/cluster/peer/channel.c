@@ -137,7 +137,10 @@ struct channel *channel_new(struct tls *tls, enum tls_use use)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, bio_method_make);
-    struct channel *channel = bio_method != NULL ? calloc(1, sizeof(*channel)) : NULL;
+    if (bio_method == NULL) {
+        return NULL;
+    }
+    struct channel *channel = calloc(1, sizeof(*channel));
     if (channel == NULL) {
         return NULL;
     }
@@ -145,8 +148,10 @@ struct channel *channel_new(struct tls *tls, enum tls_use use)
     channel->tls = tls;
     channel->ssl = SSL_new(context);
     SSL_CTX_free(context);
-    BIO *bio =
-        channel->ssl != NULL && ssl_configure(channel->ssl, use) ? BIO_new(bio_method) : NULL;
+    BIO *bio = NULL;
+    if (channel->ssl != NULL && ssl_configure(channel->ssl, use)) {
+        bio = BIO_new(bio_method);
+    }
     if (bio == NULL) {
         ERR_clear_error();
         channel_free(channel);
@@ -236,7 +241,10 @@ void channel_feed(struct channel *channel, const void *bytes, size_t n)
 int channel_handshake(struct channel *channel)
 {
     const int result = SSL_do_handshake(channel->ssl);
-    return result == 1 ? 1 : error_translate(channel, result);
+    if (result != 1) {
+        return error_translate(channel, result);
+    }
+    return 1;
 }
 
 struct tls_names *channel_names(struct channel *channel)
@@ -250,7 +258,10 @@ ssize_t channel_read(struct channel *channel, void *ret_bytes, size_t n)
 {
     size_t n_read;
     const int result = SSL_read_ex(channel->ssl, ret_bytes, n, &n_read);
-    return result == 1 ? (ssize_t)n_read : error_translate(channel, result);
+    if (result != 1) {
+        return error_translate(channel, result);
+    }
+    return (ssize_t)n_read;
 }
 
 /* ---- Sending ---- */
@@ -284,7 +295,10 @@ int channel_flush(struct channel *channel)
 {
     const size_t n = channel->record_bytes;
     channel->record_bytes = 0;
-    return n > 0 ? record_write(channel, channel->record, n) : 0;
+    if (n == 0) {
+        return 0;
+    }
+    return record_write(channel, channel->record, n);
 }
 
 int channel_write(struct channel *channel, const void *bytes, size_t n)
@@ -299,7 +313,9 @@ int channel_write(struct channel *channel, const void *bytes, size_t n)
         } else {
             memcpy(channel->record + channel->record_bytes, from, part);
             channel->record_bytes += part;
-            error = part == room ? channel_flush(channel) : 0;
+            if (part == room) {
+                error = channel_flush(channel);
+            }
         }
         from += part;
         n -= part;

@@ -68,9 +68,10 @@ static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, c
 {
     struct channel *channel = greeting->channel;
     struct tls_names *names = channel_names(channel);
-    const unsigned char answer = names == NULL || !names->is_node ? ANSWER_NO_NODE
-                                 : may_be_node(names, raft_id)    ? ANSWER_WELCOME
-                                                                  : ANSWER_OTHER_NODE;
+    unsigned char answer = ANSWER_NO_NODE;
+    if (names != NULL && names->is_node) {
+        answer = may_be_node(names, raft_id) ? ANSWER_WELCOME : ANSWER_OTHER_NODE;
+    }
     char first[TLS_NAME_BYTES];
     snprintf(first, sizeof(first), "%s", names != NULL ? names->names[0] : "");
     free(names);
@@ -102,7 +103,10 @@ static enum greeting_result handshake_end(struct greeting *greeting)
     struct tls_names *names = channel_names(greeting->channel);
     const bool is_node = names != NULL && names->is_node;
     free(names);
-    return is_node ? GREETING_DONE : judge(greeting, 0, NULL, 0);
+    if (is_node) {
+        return GREETING_DONE;
+    }
+    return judge(greeting, 0, NULL, 0);
 }
 
 /* ---- The other side's verdict ---- */
@@ -115,8 +119,11 @@ static enum greeting_result answer_receive(struct greeting *greeting)
     while (greeting->n < wanted) {
         const ssize_t n =
             channel_read(greeting->channel, greeting->bytes + greeting->n, wanted - greeting->n);
-        if (n <= 0) {
-            return n == 0 ? GREETING_WAITS : refuse_as_channel(greeting);
+        if (n == 0) {
+            return GREETING_WAITS;
+        }
+        if (n < 0) {
+            return refuse_as_channel(greeting);
         }
         greeting->n += (size_t)n;
         switch (greeting->bytes[0]) {
@@ -138,8 +145,11 @@ enum greeting_result greeting_step(struct greeting *greeting, const void *bytes,
     channel_feed(greeting->channel, bytes, n);
     if (!greeting->has_shaken_hands) {
         const int shaken = channel_handshake(greeting->channel);
-        if (shaken <= 0) {
-            return shaken == 0 ? GREETING_WAITS : refuse_as_channel(greeting);
+        if (shaken == 0) {
+            return GREETING_WAITS;
+        }
+        if (shaken < 0) {
+            return refuse_as_channel(greeting);
         }
         if (handshake_end(greeting) == GREETING_REFUSED) {
             return GREETING_REFUSED;

@@ -84,7 +84,10 @@ bool preamble_decode(const unsigned char bytes[PREAMBLE_BYTES], struct preamble 
     preamble.kind = (enum preamble_kind)kind;
     memcpy(preamble.address, in.at, length);
     in.at = bytes + CONFIRMED_AT;
-    magic = length <= CONFIRMED_ADDRESS_MAX ? bytes_get(&in, 8) : 0;
+    magic = 0;
+    if (length <= CONFIRMED_ADDRESS_MAX) {
+        magic = bytes_get(&in, 8);
+    }
     if (magic == RESUME_MAGIC) {
         preamble.can_resume = true;
         preamble.ticket = bytes_get(&in, 8);

@@ -223,7 +223,10 @@ static struct piece *piece_new(struct channel *channel, struct sending *sending)
         left -= n;
         sending->n_used += buffer->len == 0;
     }
-    struct piece *piece = error == 0 && channel_flush(channel) == 0 ? malloc(sizeof(*piece)) : NULL;
+    if (error != 0 || channel_flush(channel) != 0) {
+        return NULL;
+    }
+    struct piece *piece = malloc(sizeof(*piece));
     if (piece != NULL) {
         piece->write.data = piece;
         piece->bytes.base = channel_take(channel, &piece->bytes.len);
@@ -537,7 +540,10 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
                  void *owner)
 {
     struct sender *sender = sender_for(senders, message->server_id, message->server_address);
-    struct sending *sending = sender != NULL ? sending_of_message(message) : NULL;
+    if (sender == NULL) {
+        return RAFT_NOMEM;
+    }
+    struct sending *sending = sending_of_message(message);
     if (sending == NULL) {
         return RAFT_NOMEM;
     }

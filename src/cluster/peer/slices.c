@@ -46,7 +46,10 @@ int slices_decoder_filled(struct slices_decoder *decoder, size_t n, bool *ret_co
 {
     if (decoder->left_bytes == 0) {
         const int error = message_decoder_filled(&decoder->whole, n, ret_complete, ret_message);
-        return error == MESSAGE_SLICE ? slice_begin(decoder) : error;
+        if (error == MESSAGE_SLICE) {
+            return slice_begin(decoder);
+        }
+        return error;
     }
     assert(n <= decoder->left_bytes);
     decoder->left_bytes -= n;

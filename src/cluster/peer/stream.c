@@ -54,7 +54,10 @@ void stream_send_output(uv_tcp_t *stream, struct channel *channel)
 {
     uv_buf_t output = {0};
     output.base = channel_take(channel, &output.len);
-    uv_write_t *write = output.base != NULL ? malloc(sizeof(*write)) : NULL;
+    if (output.base == NULL) {
+        return;
+    }
+    uv_write_t *write = malloc(sizeof(*write));
     if (write == NULL || uv_write(write, (uv_stream_t *)stream, &output, 1, on_output_sent) != 0) {
         free(output.base);
         free(write);

@@ -29,7 +29,10 @@ static void serve_state(struct wire *wire, const struct preamble *preamble, uv_t
                         struct channel *channel)
 {
     uv_os_fd_t fd;
-    int copy = uv_fileno((uv_handle_t *)stream, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+    int copy = -1;
+    if (uv_fileno((uv_handle_t *)stream, &fd) == 0) {
+        copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    }
     stream_close(stream);
     wire->state_channel = channel;
     if (copy >= 0) {

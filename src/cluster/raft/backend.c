@@ -123,7 +123,10 @@ static void appended(struct log_append *request, int error)
 {
     struct append *append = (struct append *)request;
     struct raft_io_append *raft = append->raft;
-    int status = error == -ECANCELED ? RAFT_CANCELED : io_status(&append->backend->io, error);
+    int status = RAFT_CANCELED;
+    if (error != -ECANCELED) {
+        status = io_status(&append->backend->io, error);
+    }
     free(append);
     raft->cb(raft, status);
 }
@@ -197,8 +200,11 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *get,
                            raft_io_snapshot_get_cb done)
 {
     struct backend *backend = backend_of(io);
+    if (backend->snapshot.index == 0) {
+        return RAFT_NOTFOUND;
+    }
     struct raft_snapshot *snapshot;
-    int rv = backend->snapshot.index > 0 ? snapshot_copy(backend, &snapshot) : RAFT_NOTFOUND;
+    int rv = snapshot_copy(backend, &snapshot);
     if (rv == 0) {
         done(get, snapshot, 0);
     }
@@ -206,6 +212,20 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *get,
 }
 
 /* ---- Reading stored entries ---- */
+
+static int read_error_translate(int error)
+{
+    switch (error) {
+    case -ENOMEM:
+        return RAFT_NOMEM;
+    case -ENOENT:
+        return RAFT_NOTFOUND;
+    case -EBADMSG:
+        return RAFT_CORRUPT;
+    default:
+        return RAFT_IOERR;
+    }
+}
 
 int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
                  struct raft_entry *entries, unsigned *ret_n, void **ret_base)
@@ -215,10 +235,7 @@ int backend_read(struct backend *backend, raft_index index, size_t bytes_max, un
     size_t n = 0;
     int error = log_read(backend->log, index, bytes_max, n_max, read, &n, ret_base);
     if (error != 0) {
-        return error == -ENOMEM    ? RAFT_NOMEM
-               : error == -ENOENT  ? RAFT_NOTFOUND
-               : error == -EBADMSG ? RAFT_CORRUPT
-                                   : RAFT_IOERR;
+        return read_error_translate(error);
     }
     for (size_t i = 0; i < n; i++) {
         char *payload = (char *)*ret_base + ((const char *)read[i].payload - (char *)*ret_base);
@@ -255,33 +272,42 @@ void backend_settle(struct backend *backend)
 }
 
 /* Appends a configuration entry, waits until it is durable, and adds it to the loaded entries. */
+static int configuration_entry_store(struct backend *backend, const struct raft_entry *entry)
+{
+    const raft_index index = backend->last + 1;
+    if (backend->term < entry->term) {
+        const int rv = io_set_term(&backend->io, entry->term);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+    int status = -1;
+    struct raft_io_append request = {.data = &status};
+    const int rv = io_append(&backend->io, &request, entry, 1, stored);
+    if (rv != 0) {
+        return rv;
+    }
+    backend_settle(backend);
+    if (status != 0) {
+        return status;
+    }
+    struct log_entry loaded = {.term = entry->term,
+                               .type = RAFT_CHANGE,
+                               .payload = entry->buf.base,
+                               .bytes = entry->buf.len};
+    segment_bases_truncate(&backend->bases, index); /* loaded_entry_take adds it again */
+    return io_status(&backend->io, loaded_entry_take(backend, index, &loaded));
+}
+
 static int configuration_append(struct backend *backend,
                                 const struct raft_configuration *configuration)
 {
-    raft_index index = backend->last + 1;
     struct raft_entry entry = {.type = RAFT_CHANGE};
-    int status = -1;
-    struct raft_io_append request = {.data = &status};
     entry.term = loaded_term(backend, backend->last);
     entry.term = entry.term == 0 ? 1 : entry.term;
     int rv = raft_configuration_encode(configuration, &entry.buf);
-    if (rv == 0 && backend->term < entry.term) {
-        rv = io_set_term(&backend->io, entry.term);
-    }
     if (rv == 0) {
-        rv = io_append(&backend->io, &request, &entry, 1, stored);
-    }
-    if (rv == 0) {
-        backend_settle(backend);
-        rv = status;
-    }
-    if (rv == 0) {
-        struct log_entry loaded = {.term = entry.term,
-                                   .type = RAFT_CHANGE,
-                                   .payload = entry.buf.base,
-                                   .bytes = entry.buf.len};
-        segment_bases_truncate(&backend->bases, index); /* loaded_entry_take adds it again */
-        rv = io_status(&backend->io, loaded_entry_take(backend, index, &loaded));
+        rv = configuration_entry_store(backend, &entry);
     }
     raft_free(entry.buf.base);
     return rv;
@@ -297,8 +323,12 @@ int backend_configure(struct backend *backend, const struct raft_configuration *
                                        .configuration = *configuration,
                                        .configuration_index = backend->applied,
                                        .cluster_id = backend_cluster_id(backend)};
-    const int rv = backend->last < backend->applied ? backend_restart(backend, &state)
-                                                    : configuration_append(backend, configuration);
+    int rv;
+    if (backend->last < backend->applied) {
+        rv = backend_restart(backend, &state);
+    } else {
+        rv = configuration_append(backend, configuration);
+    }
     if (rv != 0) {
         return rv;
     }
@@ -310,11 +340,13 @@ int backend_configure(struct backend *backend, const struct raft_configuration *
 
 int backend_restart(struct backend *backend, const struct segment_base *base)
 {
-    int rv = backend->term < base->term ? io_set_term(&backend->io, base->term) : 0;
-    if (rv != 0) {
-        return rv;
+    if (backend->term < base->term) {
+        const int rv = io_set_term(&backend->io, base->term);
+        if (rv != 0) {
+            return rv;
+        }
     }
-    rv = loaded_begin(backend, base);
+    const int rv = loaded_begin(backend, base);
     if (rv != 0) {
         return rv;
     }

@@ -111,10 +111,12 @@ static int remainder_load(struct backend *backend)
  */
 static bool configuration_infer(const struct backend *backend, struct segment_base *base)
 {
+    if (backend->state == NULL) {
+        return false;
+    }
     struct raft_configuration loaded;
     size_t n = 0;
-    const struct command_member *members =
-        backend->state != NULL ? state_members(backend->state, &n) : NULL;
+    const struct command_member *members = state_members(backend->state, &n);
     if (n != 1 || members[0].raft_id != backend->vote ||
         backend_configuration(backend, &loaded) != 0) {
         return false;

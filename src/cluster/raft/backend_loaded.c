@@ -113,8 +113,10 @@ int backend_configuration(const struct backend *backend,
 {
     const struct backend_loaded *loaded = &backend->loaded;
     const size_t n = loaded_to_configuration(loaded);
-    return n > 0 ? raft_configuration_decode(&loaded->entries[n - 1].buf, ret_configuration)
-                 : driver_configuration_copy(&loaded->base.configuration, ret_configuration);
+    if (n > 0) {
+        return raft_configuration_decode(&loaded->entries[n - 1].buf, ret_configuration);
+    }
+    return driver_configuration_copy(&loaded->base.configuration, ret_configuration);
 }
 
 int loaded_begin(struct backend *backend, const struct segment_base *base)

@@ -46,7 +46,10 @@ static int entry_add(struct remainder *remainder, raft_index index, const struct
     struct segment_base found = {.index = index, .term = entry->term, .configuration_index = index};
     const struct raft_buffer payload = {(void *)(uintptr_t)entry->payload, entry->bytes};
     const int rv = raft_configuration_decode(&payload, &found.configuration);
-    return rv == 0 ? configuration_take(remainder, &found) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return configuration_take(remainder, &found);
 }
 
 static int origin_add(struct remainder *remainder, const struct log_origin *origin)
@@ -78,7 +81,11 @@ int remainder_add(struct remainder *remainder, const struct log_finding *finding
         remainder->term_before = finding->at.term;
         return 0;
     }
-    const int rv = finding->entry != NULL ? entry_add(remainder, finding->at.index, finding->entry)
-                                          : origin_add(remainder, finding->origin);
+    int rv;
+    if (finding->entry != NULL) {
+        rv = entry_add(remainder, finding->at.index, finding->entry);
+    } else {
+        rv = origin_add(remainder, finding->origin);
+    }
     return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
 }

@@ -122,9 +122,10 @@ int driver_server_remove(struct driver *driver, raft_id id)
     raft_configuration_init(&changed);
     for (unsigned i = 0; i < driver->raft.configuration.n; i++) {
         const struct raft_server *server = &driver->raft.configuration.servers[i];
-        int rv = server->id == id
-                     ? 0
-                     : raft_configuration_add(&changed, server->id, server->address, server->role);
+        if (server->id == id) {
+            continue;
+        }
+        int rv = raft_configuration_add(&changed, server->id, server->address, server->role);
         if (rv != 0) {
             raft_configuration_close(&changed);
             return rv;

@@ -187,8 +187,10 @@ static void transfer_give_up(struct driver *driver, raft_id id)
 
 void driver_peer_refused(struct driver *driver, raft_id id)
 {
-    struct driver_peer *peer =
-        driver_server_find(driver, id) != NULL ? driver_peer(driver, id) : NULL;
+    struct driver_peer *peer = NULL;
+    if (driver_server_find(driver, id) != NULL) {
+        peer = driver_peer(driver, id);
+    }
     if (peer != NULL) {
         peer->is_closed = true;
         transfer_give_up(driver, id);

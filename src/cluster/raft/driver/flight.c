@@ -124,10 +124,11 @@ void driver_flight_left(struct driver_flight *flight, uint64_t number, struct dr
 void driver_flight_answered(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
-    struct driver_peer *peer = result->rejected != 0 && result->term == driver->raft.current_term &&
-                                       driver_server_find(driver, message->server_id) != NULL
-                                   ? driver_peer(driver, message->server_id)
-                                   : NULL;
+    if (result->rejected == 0 || result->term != driver->raft.current_term ||
+        driver_server_find(driver, message->server_id) == NULL) {
+        return;
+    }
+    struct driver_peer *peer = driver_peer(driver, message->server_id);
     if (peer == NULL || !peer->flight.is_alive) {
         return;
     }

@@ -31,10 +31,11 @@ static uint64_t now_of(const struct driver *driver)
  * another member. */
 static struct driver_peer *follower_of(struct driver *driver, raft_id id)
 {
-    return driver_is_leader(driver) && id != driver->raft.id &&
-                   driver_server_find(driver, id) != NULL
-               ? driver_peer(driver, id)
-               : NULL;
+    if (!driver_is_leader(driver) || id == driver->raft.id ||
+        driver_server_find(driver, id) == NULL) {
+        return NULL;
+    }
+    return driver_peer(driver, id);
 }
 
 /* ---- Entries ---- */
@@ -151,9 +152,10 @@ void driver_gather_committed(struct driver *driver)
     const bool goes_by_state = has_voter_without_state(driver);
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
-        struct driver_peer *peer = server->id != driver->raft.id && server->role != RAFT_SPARE
-                                       ? driver_peer(driver, server->id)
-                                       : NULL;
+        if (server->id == driver->raft.id || server->role == RAFT_SPARE) {
+            continue;
+        }
+        struct driver_peer *peer = driver_peer(driver, server->id);
         raft_index match = 0;
         if (peer == NULL || raft_match_index(&driver->raft, server->id, &match) != 0) {
             continue;

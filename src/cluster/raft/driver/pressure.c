@@ -22,9 +22,10 @@ void driver_pressure_add(const struct driver *driver, struct raft_append_entries
 void driver_pressure_take(struct driver *driver, struct raft_message *message)
 {
     struct raft_append_entries_result *result = &message->append_entries_result;
-    struct driver_peer *peer = driver_server_find(driver, message->server_id) != NULL
-                                   ? driver_peer(driver, message->server_id)
-                                   : NULL;
+    struct driver_peer *peer = NULL;
+    if (driver_server_find(driver, message->server_id) != NULL) {
+        peer = driver_peer(driver, message->server_id);
+    }
     if (peer != NULL) {
         peer->pressure = (uint8_t)(result->features >> PRESSURE_SHIFT);
     }

@@ -41,7 +41,10 @@ static void note_address(struct driver_peer *peer, const char *configured, const
 static void note_heard(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_server *server = driver_server_find(driver, message->server_id);
-    struct driver_peer *peer = server != NULL ? driver_peer(driver, server->id) : NULL;
+    if (server == NULL) {
+        return;
+    }
+    struct driver_peer *peer = driver_peer(driver, server->id);
     if (peer == NULL) {
         return;
     }
@@ -266,8 +269,12 @@ void driver_receive(struct driver *driver, struct raft_message *message)
         leave_out_what_has_no_room(driver, message);
     }
     struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = message};
-    int rv = message->type == RAFT_REQUEST_VOTE ? step_as_voter(driver, &event)
-                                                : driver_step(driver, &event);
+    int rv;
+    if (message->type == RAFT_REQUEST_VOTE) {
+        rv = step_as_voter(driver, &event);
+    } else {
+        rv = driver_step(driver, &event);
+    }
     if (rv != 0) {
         driver_fail(driver, "raft refused a message: %s", raft_strerror(rv));
     }

@@ -122,25 +122,43 @@ void driver_send_plain(struct driver *driver, const struct raft_message *message
     }
 }
 
-int driver_post(struct driver *driver, struct raft_message *message, void *payload, size_t bytes)
+/* Allocates a request for driver_post. The request takes ownership of `payload`. Returns NULL if
+ * the peer's queue is full or if out of memory; the caller then still owns `payload`. */
+static struct send_request *post_request_new(struct driver *driver, raft_id id, void *payload,
+                                             size_t bytes)
 {
-    const struct raft_server *server = driver_server_find(driver, message->server_id);
-    const char *address = server != NULL ? server->address : message->server_address;
-    struct driver_peer *peer = address != NULL ? driver_peer(driver, message->server_id) : NULL;
-    const bool has_room = peer != NULL && peer->queued < QUEUED_POSTS_MAX &&
-                          (peer->queued_bytes <= QUEUED_BYTES_MAX || bytes <= POST_SMALL_BYTES);
-    struct send_request *send = has_room ? send_request_new(driver, peer->id, 1) : NULL;
-    struct log_batch *batch = send != NULL ? log_batch_new(payload) : NULL;
+    struct driver_peer *peer = driver_peer(driver, id);
+    if (peer == NULL || peer->queued >= QUEUED_POSTS_MAX ||
+        (peer->queued_bytes > QUEUED_BYTES_MAX && bytes > POST_SMALL_BYTES)) {
+        return NULL;
+    }
+    struct send_request *send = send_request_new(driver, peer->id, 1);
+    if (send == NULL) {
+        return NULL;
+    }
+    struct log_batch *batch = log_batch_new(payload);
     if (batch == NULL) {
-        raft_free(payload);
-        if (send != NULL) {
-            send_request_free(send);
-        }
-        return address != NULL ? RAFT_BUSY : RAFT_BADID;
+        send_request_free(send);
+        return NULL;
     }
     send->batches[send->n_batches++] = batch;
     send->bytes = bytes;
     peer->queued_bytes += bytes;
+    return send;
+}
+
+int driver_post(struct driver *driver, struct raft_message *message, void *payload, size_t bytes)
+{
+    const struct raft_server *server = driver_server_find(driver, message->server_id);
+    const char *address = server != NULL ? server->address : message->server_address;
+    struct send_request *send = NULL;
+    if (address != NULL) {
+        send = post_request_new(driver, message->server_id, payload, bytes);
+    }
+    if (send == NULL) {
+        raft_free(payload);
+        return address != NULL ? RAFT_BUSY : RAFT_BADID;
+    }
     message->server_address = address;
     int rv = hand_over(send, message);
     if (rv != 0) {
@@ -310,7 +328,10 @@ static bool pace(struct driver *driver, struct driver_peer *peer, raft_index mat
     if (!term_of(driver, match, &append->prev_log_term)) {
         return false;
     }
-    *ret_bytes_max = is_under_way ? 0 : pace_available(&driver->pace, now);
+    *ret_bytes_max = 0;
+    if (!is_under_way) {
+        *ret_bytes_max = pace_available(&driver->pace, now);
+    }
     if (*ret_bytes_max == 0 && !heartbeat_due) {
         return false;
     }
@@ -421,10 +442,10 @@ static size_t part_send(struct driver *driver, struct driver_peer *peer, struct 
 {
     struct raft_append_entries *append = &rest->append_entries;
     const unsigned n_max = append->n_entries;
-    struct send_request *send =
-        array_reserve(&driver->message_entries, &driver->message_entries_capacity, n_max)
-            ? send_request_new(driver, peer->id, n_max)
-            : NULL;
+    if (!array_reserve(&driver->message_entries, &driver->message_entries_capacity, n_max)) {
+        return 0;
+    }
+    struct send_request *send = send_request_new(driver, peer->id, n_max);
     if (send == NULL) {
         return 0;
     }
@@ -588,8 +609,10 @@ static void send_append_result(struct driver *driver, const struct raft_message 
     const struct raft_append_entries_result *result = &message->append_entries_result;
     /* Drop a result for server 0, which libraft sends if the driver has made it forget the leader.
      */
-    struct driver_peer *peer =
-        message->server_id != 0 ? driver_peer(driver, message->server_id) : NULL;
+    struct driver_peer *peer = NULL;
+    if (message->server_id != 0) {
+        peer = driver_peer(driver, message->server_id);
+    }
     const uint64_t now = driver->callbacks->now_ms(driver->context);
     if (peer == NULL ||
         (result->rejected == 0 && peer->result.rejected == 0 && result->term == peer->result.term &&

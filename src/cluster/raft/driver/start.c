@@ -156,8 +156,10 @@ static int newest_configuration(const struct raft_snapshot *snapshot, struct raf
         return raft_configuration_decode(&entries[i - 1].buf, ret_configuration);
     }
     raft_configuration_init(ret_configuration);
-    return snapshot != NULL ? driver_configuration_copy(&snapshot->configuration, ret_configuration)
-                            : 0;
+    if (snapshot == NULL) {
+        return 0;
+    }
+    return driver_configuration_copy(&snapshot->configuration, ret_configuration);
 }
 
 static void make_spare(struct raft_configuration *configuration, raft_id id)
@@ -223,51 +225,54 @@ int driver_start(struct driver *driver, char *error_text, size_t error_text_size
         return -1;
     }
     driver->snapshot_term = snapshot != NULL ? snapshot->term : 0;
-    rv = cache_loaded(driver, start, entries, n);
-    if (rv == 0 && check_loaded(driver, snapshot, error_text, error_text_size) != 0) {
-        if (snapshot != NULL) {
-            raft_configuration_close(&snapshot->configuration);
-            snapshot_release(snapshot);
-        }
-        raft_free(entries);
-        return -1;
-    }
     struct raft_buffer shown = {0};
-    struct raft_entry *change = NULL;
-    if (rv == 0) {
-        rv = sole_voter_begin(driver, snapshot, entries, n, &shown, &change);
+    int result = -1;
+    rv = cache_loaded(driver, start, entries, n);
+    if (rv != 0) {
+        goto done;
     }
-    if (rv != 0 && snapshot != NULL) {
-        raft_configuration_close(&snapshot->configuration);
-        snapshot_release(snapshot);
-        snapshot = NULL;
+    if (check_loaded(driver, snapshot, error_text, error_text_size) != 0) {
+        goto done;
+    }
+    struct raft_entry *change = NULL;
+    rv = sole_voter_begin(driver, snapshot, entries, n, &shown, &change);
+    if (rv != 0) {
+        goto done;
     }
     struct raft_event event = {.type = RAFT_START};
     struct raft_snapshot_metadata metadata;
-    if (rv == 0 && snapshot != NULL) {
+    if (snapshot != NULL) {
         rv = take_snapshot_metadata(driver, snapshot, &metadata);
+        snapshot = NULL; /* The call has freed the snapshot, even on failure */
+        if (rv != 0) {
+            goto done;
+        }
         event.start.metadata = &metadata;
-        if (rv == 0 && shown.base != NULL && change == NULL) {
+        if (shown.base != NULL && change == NULL) {
             make_spare(&metadata.configuration, driver->raft.id);
         }
     }
     if (shown.base != NULL && change != NULL) {
         change->buf = shown;
     }
-    if (rv == 0) {
-        event.start.term = driver->disk_term;
-        event.start.voted_for = driver->disk_vote;
-        event.start.start_index = start;
-        event.start.entries = entries;
-        event.start.n_entries = (unsigned)n;
-        rv = driver_step(driver, &event);
+    event.start.term = driver->disk_term;
+    event.start.voted_for = driver->disk_vote;
+    event.start.start_index = start;
+    event.start.entries = entries;
+    event.start.n_entries = (unsigned)n;
+    rv = driver_step(driver, &event);
+    result = rv == 0 ? 0 : -1;
+done:
+    if (snapshot != NULL) {
+        raft_configuration_close(&snapshot->configuration);
+        snapshot_release(snapshot);
     }
     raft_free(shown.base);
     raft_free(entries); /* Only the array: the log cache owns the payloads */
     if (rv != 0) {
         snprintf(error_text, error_text_size, "%s", raft_strerror(rv));
     }
-    return rv == 0 ? 0 : -1;
+    return result;
 }
 
 void driver_stop(struct driver *driver)

@@ -52,19 +52,20 @@ static int list(DIR *handle, struct segment **ret_segments, size_t *ret_n)
             continue;
         }
         if (!array_reserve(&segments, &capacity, n + 1)) {
-            free(segments);
-            return -1;
+            goto fail;
         }
         segments[n++] = segment;
         errno = 0;
     }
     if (errno != 0) {
-        free(segments);
-        return -1;
+        goto fail;
     }
     *ret_segments = segments;
     *ret_n = n;
     return 0;
+fail:
+    free(segments);
+    return -1;
 }
 
 /* ---- Repair ---- */

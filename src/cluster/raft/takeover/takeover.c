@@ -144,19 +144,21 @@ static void written(struct raft_io_append *request, int status)
 static int entries_write(struct backend *backend, const struct raft_entry *entries, size_t n)
 {
     struct raft_io *io = &backend->io;
-    int rv = 0;
-    for (size_t i = 0; i < n && rv == 0;) {
+    for (size_t i = 0; i < n;) {
         int status = -1;
         struct raft_io_append request = {.data = &status};
         unsigned part = n - i < 1024 ? (unsigned)(n - i) : 1024;
-        rv = io->append(io, &request, &entries[i], part, written);
-        if (rv == 0) {
-            backend_settle(backend);
+        const int rv = io->append(io, &request, &entries[i], part, written);
+        if (rv != 0) {
+            return rv;
         }
-        rv = rv == 0 ? status : rv;
+        backend_settle(backend);
+        if (status != 0) {
+            return status;
+        }
         i += part;
     }
-    return rv;
+    return 0;
 }
 
 /* Writes the former log's term, vote and entries to the new log. It begins after the former
@@ -165,26 +167,34 @@ static int former_write(struct backend *backend, const struct former *former,
                         const struct state *state)
 {
     size_t from = 0;
-    int rv = 0;
     if (former->snapshot != NULL) {
         struct segment_base base = {.index = former->snapshot->index,
                                     .term = former->snapshot->term,
                                     .configuration = former->snapshot->configuration,
                                     .configuration_index = former->snapshot->configuration_index,
                                     .cluster_id = state_cluster_id(state)};
-        rv = backend_restart(backend, &base);
+        const int rv = backend_restart(backend, &base);
+        if (rv != 0) {
+            return rv;
+        }
         from = (size_t)(base.index + 1 - former->start);
     }
-    if (rv == 0 && former->term > 0) {
-        rv = backend->io.set_term(&backend->io, former->term);
+    if (former->term > 0) {
+        const int rv = backend->io.set_term(&backend->io, former->term);
+        if (rv != 0) {
+            return rv;
+        }
     }
-    if (rv == 0 && former->vote > 0) {
-        rv = backend->io.set_vote(&backend->io, former->vote);
+    if (former->vote > 0) {
+        const int rv = backend->io.set_vote(&backend->io, former->vote);
+        if (rv != 0) {
+            return rv;
+        }
     }
-    if (rv == 0 && from < former->n) {
-        rv = entries_write(backend, former->entries + from, former->n - from);
+    if (from >= former->n) {
+        return 0;
     }
-    return rv;
+    return entries_write(backend, former->entries + from, former->n - from);
 }
 
 /* ---- Folders ---- */
