@@ -48,17 +48,17 @@ bool sim_disk_has(const struct sim_disk *disk, raft_index index, raft_term term)
 }
 
 /* Where the first group of a write lies. *ret_begins: the write begins a segment. */
-static size_t groups_begin(const struct log_disk_write *write, struct log_origin *ret_origin,
-                           bool *ret_begins)
+static size_t groups_begin(const struct log_disk_write *write,
+                           struct log_segment_header *ret_header, bool *ret_begins)
 {
     *ret_begins = write->offset == 0;
     if (!*ret_begins) {
         return 0;
     }
-    int error = log_origin_decode(write->segment, write->buffer, write->bytes, ret_origin);
+    int error = log_segment_header_decode(write->segment, write->buffer, write->bytes, ret_header);
     assert(error == 0);
     (void)error;
-    return log_origin_bytes(ret_origin->bytes);
+    return log_segment_header_bytes(ret_header->bytes);
 }
 
 static bool group_next(const struct log_disk_write *write, size_t *at, struct log_group *ret_group)
@@ -75,16 +75,16 @@ static bool group_next(const struct log_disk_write *write, size_t *at, struct lo
 static void stored(void *context, const struct log_disk_write *write)
 {
     struct sim_disk *disk = context;
-    struct log_origin origin;
+    struct log_segment_header header;
     struct log_group group;
     bool begins;
-    size_t at = groups_begin(write, &origin, &begins);
+    size_t at = groups_begin(write, &header, &begins);
 
     disk->n_requests = 0;
-    if (begins && (origin.index > disk->last || !sim_disk_has(disk, origin.index, origin.term))) {
-        base_store(disk, origin.index, origin.term);
-    } else if (begins && origin.index < disk->last) {
-        disk->last = origin.index;
+    if (begins && (header.index > disk->last || !sim_disk_has(disk, header.index, header.term))) {
+        base_store(disk, header.index, header.term);
+    } else if (begins && header.index < disk->last) {
+        disk->last = header.index;
         sim_count(SIM_COUNT_LOGS_TAKEN_BACK);
     }
     for (size_t begin = at; group_next(write, &at, &group); begin = at) {
@@ -202,12 +202,12 @@ void sim_disk_complete(struct sim_disk *disk, bool all)
 void sim_disk_crash(struct sim_disk *disk)
 {
     const struct log_disk_write *write = log_disk_files_write(disk->files);
-    struct log_origin origin;
+    struct log_segment_header header;
     struct log_group group;
     bool begins;
 
     if (write != NULL) {
-        size_t at = groups_begin(write, &origin, &begins);
+        size_t at = groups_begin(write, &header, &begins);
         while (group_next(write, &at, &group)) {
             disk->cut_last = group.index;
         }

@@ -33,12 +33,12 @@
 #define ZEROS_BYTES     (1u << 20)
 #define XFS_SUPER_MAGIC 0x58465342
 /* How many discarded segment files are normally kept for reuse. */
-#define GIVEN_UP_MIN 2
-/* Up to GIVEN_UP_MAX discarded files are kept while writes arrive and the disk has PLENTY_BYTES
+#define DISCARDED_MIN 2
+/* Up to DISCARDED_MAX discarded files are kept while writes arrive and the disk has PLENTY_BYTES
  * free. A flush discards several segments at once, and a new file must be filled with zeros first.
  */
-#define GIVEN_UP_MAX 8
-#define PLENTY_BYTES (1ull << 30)
+#define DISCARDED_MAX 8
+#define PLENTY_BYTES  (1ull << 30)
 /* The limit on removals in the worker's queue. It is far above the number of segments in a log. */
 #define REMOVALS_MAX (1u << 20)
 
@@ -66,8 +66,8 @@ struct log_disk {
     _Atomic uint64_t reuse_from;
 
     /* The discarded segments that are kept for reuse. Only the worker thread uses these fields. */
-    uint64_t given_up[GIVEN_UP_MAX + 1];
-    unsigned n_given_up;
+    uint64_t discarded[DISCARDED_MAX + 1];
+    unsigned n_discarded;
 };
 
 struct removal {
@@ -143,10 +143,10 @@ static int segment_make(const struct log_disk *disk, const char *name, uint64_t 
  * and the checksums are valid only for the old segment number. */
 static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t bytes)
 {
-    while (disk->n_given_up > 0) {
+    while (disk->n_discarded > 0) {
         char old[NAME_BYTES];
         struct stat status;
-        const uint64_t segment = disk->given_up[--disk->n_given_up];
+        const uint64_t segment = disk->discarded[--disk->n_discarded];
         segment_name(segment, old);
         if (segment >= atomic_load(&disk->reuse_from) &&
             fstatat(disk->folder, old, &status, 0) == 0 && (uint64_t)status.st_size >= bytes &&
@@ -162,20 +162,20 @@ static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t byte
     return false;
 }
 
-static unsigned given_up_max(const struct log_disk *disk)
+static unsigned discarded_max(const struct log_disk *disk)
 {
     struct statvfs fs;
     return disk->overwrites && fstatvfs(disk->folder, &fs) == 0 &&
                    disk_free_bytes(&fs) >= PLENTY_BYTES
-               ? GIVEN_UP_MAX
-               : GIVEN_UP_MIN;
+               ? DISCARDED_MAX
+               : DISCARDED_MIN;
 }
 
-static void given_up_limit(struct log_disk *disk, unsigned n_max)
+static void discarded_trim(struct log_disk *disk, unsigned n_max)
 {
-    while (disk->n_given_up > n_max) {
+    while (disk->n_discarded > n_max) {
         char name[NAME_BYTES];
-        segment_name(disk->given_up[--disk->n_given_up], name);
+        segment_name(disk->discarded[--disk->n_discarded], name);
         file_unlink(disk->folder, name);
     }
 }
@@ -195,15 +195,15 @@ static int remove_segment(struct worker_job *job)
 {
     struct removal *removal = (struct removal *)job;
     struct log_disk *disk = removal->disk;
-    disk->given_up[disk->n_given_up++] = removal->segment;
-    given_up_limit(disk, given_up_max(disk));
+    disk->discarded[disk->n_discarded++] = removal->segment;
+    discarded_trim(disk, discarded_max(disk));
     free(removal);
     return 0;
 }
 
 static int remove_surplus(struct worker_job *job)
 {
-    given_up_limit(((struct removal *)job)->disk, GIVEN_UP_MIN);
+    discarded_trim(((struct removal *)job)->disk, DISCARDED_MIN);
     free(job);
     return 0;
 }
@@ -217,7 +217,7 @@ static int purge(struct worker_job *job)
     uint64_t *numbers = NULL;
     size_t n = 0;
     char *path = NULL, text[24];
-    given_up_limit(disk, 0);
+    discarded_trim(disk, 0);
     int error = log_disk_list(disk, &numbers, &n);
     for (size_t i = 0; error == 0 && i < n && numbers[i] < atomic_load(&disk->reuse_from); i++) {
         char name[NAME_BYTES];
@@ -300,7 +300,7 @@ int log_disk_list(struct log_disk *disk, uint64_t **ret_numbers, size_t *ret_n)
 }
 
 /* Opens the segment's file as `read_fd`, unless it is open already. */
-static int reader(struct log_disk *disk, uint64_t segment)
+static int open_for_reading(struct log_disk *disk, uint64_t segment)
 {
     if (disk->read_fd >= 0 && disk->read_segment == segment) {
         return 0;
@@ -316,7 +316,7 @@ static int reader(struct log_disk *disk, uint64_t segment)
 int log_disk_size(struct log_disk *disk, uint64_t segment, uint64_t *ret_bytes)
 {
     struct stat status;
-    int error = reader(disk, segment);
+    int error = open_for_reading(disk, segment);
     if (error != 0) {
         return error;
     }
@@ -330,7 +330,7 @@ int log_disk_size(struct log_disk *disk, uint64_t segment, uint64_t *ret_bytes)
 int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void *buffer,
                   size_t bytes, size_t *ret_n)
 {
-    int error = reader(disk, segment);
+    int error = open_for_reading(disk, segment);
     if (error != 0) {
         return error;
     }
@@ -341,7 +341,7 @@ int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void
 
 int log_disk_sync(struct log_disk *disk, uint64_t segment)
 {
-    int error = reader(disk, segment);
+    int error = open_for_reading(disk, segment);
     if (error != 0) {
         return error;
     }

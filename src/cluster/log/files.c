@@ -90,7 +90,7 @@ static uint64_t receipt_index(int folder)
     }
     const ssize_t n = file_read(fd, block, sizeof(block), LOG_DISK_COPIES * sizeof(block));
     close(fd);
-    return n > 0 && log_receipt_decode(block, &receipt) ? receipt.origin.index : 0;
+    return n > 0 && log_receipt_decode(block, &receipt) ? receipt.header.index : 0;
 }
 
 /* Sets *ret_index to the last entry index in a segment file, or to 0 if the file is unreadable.
@@ -98,7 +98,7 @@ static uint64_t receipt_index(int folder)
 static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
 {
     char name[32];
-    struct log_origin origin = {0};
+    struct log_segment_header header = {0};
     snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)number);
     const int fd = file_open(folder, name, O_RDONLY, 0);
     if (fd < 0 && errno == ENOENT) {
@@ -116,8 +116,8 @@ static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
         bytes = malloc(n);
     }
     if (bytes != NULL && file_read(fd, bytes, n, 0) == size) {
-        const bool has_header = log_origin_decode(number, bytes, n, &origin) == 0;
-        *ret_index = groups_last_index(number, bytes, n, origin.index);
+        const bool has_header = log_segment_header_decode(number, bytes, n, &header) == 0;
+        *ret_index = groups_last_index(number, bytes, n, header.index);
         is_used = has_header || *ret_index > 0;
     }
     free(bytes);

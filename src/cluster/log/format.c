@@ -7,9 +7,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#define GROUP_MAGIC    0x474b5654u /* "TVKG" */
-#define ORIGIN_MAGIC   0x4f4b5654u /* "TVKO" */
-#define ORIGIN_VERSION 1u
+#define GROUP_MAGIC     0x474b5654u /* "TVKG" */
+#define SEGMENT_MAGIC   0x4f4b5654u /* "TVKO" */
+#define SEGMENT_VERSION 1u
 
 struct group_header {
     uint32_t magic, bytes;
@@ -19,13 +19,14 @@ struct group_header {
 };
 _Static_assert(sizeof(struct group_header) == LOG_HEADER_BYTES, "stored on disk");
 
-struct origin_header {
+struct stored_segment_header {
     uint32_t magic, version;
     uint64_t segment, index, term, settled;
     uint32_t bytes, zero;
     uint64_t check;
 };
-_Static_assert(sizeof(struct origin_header) == LOG_ORIGIN_HEADER_BYTES, "stored on disk");
+_Static_assert(sizeof(struct stored_segment_header) == LOG_SEGMENT_HEADER_FIXED_BYTES,
+               "stored on disk");
 
 /* Computes the checksum of a header and its payload. It leaves out the header's last field, which
  * stores the checksum. */
@@ -123,82 +124,84 @@ bool log_group_find(uint64_t segment, uint64_t offset, const void *bytes, size_t
     return false;
 }
 
-size_t log_origin_bytes(size_t contents_bytes)
+size_t log_segment_header_bytes(size_t contents_bytes)
 {
-    return log_round_up(LOG_ORIGIN_HEADER_BYTES + contents_bytes, LOG_BLOCK_BYTES);
+    return log_round_up(LOG_SEGMENT_HEADER_FIXED_BYTES + contents_bytes, LOG_BLOCK_BYTES);
 }
 
-static void origin_encode_unpadded(uint64_t segment, const struct log_origin *origin,
+static void header_encode_unpadded(uint64_t segment, const struct log_segment_header *header,
                                    void *ret_bytes)
 {
-    unsigned char *contents = (unsigned char *)ret_bytes + LOG_ORIGIN_HEADER_BYTES;
-    struct origin_header header = {.magic = htole32(ORIGIN_MAGIC),
-                                   .version = htole32(ORIGIN_VERSION),
-                                   .segment = htole64(segment),
-                                   .index = htole64(origin->index),
-                                   .term = htole64(origin->term),
-                                   .settled = htole64(origin->settled),
-                                   .bytes = htole32((uint32_t)origin->bytes)};
-    assert(origin->bytes <= LOG_ORIGIN_BYTES_MAX);
-    if (origin->bytes > 0) {
-        memmove(contents, origin->contents, origin->bytes);
+    unsigned char *contents = (unsigned char *)ret_bytes + LOG_SEGMENT_HEADER_FIXED_BYTES;
+    struct stored_segment_header stored = {.magic = htole32(SEGMENT_MAGIC),
+                                           .version = htole32(SEGMENT_VERSION),
+                                           .segment = htole64(segment),
+                                           .index = htole64(header->index),
+                                           .term = htole64(header->term),
+                                           .settled = htole64(header->settled),
+                                           .bytes = htole32((uint32_t)header->bytes)};
+    assert(header->bytes <= LOG_SEGMENT_HEADER_CONTENTS_MAX);
+    if (header->bytes > 0) {
+        memmove(contents, header->contents, header->bytes);
     }
-    header.check = htole64(check(segment, &header, sizeof(header), contents, origin->bytes));
-    memcpy(ret_bytes, &header, sizeof(header));
+    stored.check = htole64(check(segment, &stored, sizeof(stored), contents, header->bytes));
+    memcpy(ret_bytes, &stored, sizeof(stored));
 }
 
-void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes)
+void log_segment_header_encode(uint64_t segment, const struct log_segment_header *header,
+                               void *ret_bytes)
 {
-    const size_t used = LOG_ORIGIN_HEADER_BYTES + origin->bytes;
-    origin_encode_unpadded(segment, origin, ret_bytes);
-    memset((unsigned char *)ret_bytes + used, 0, log_origin_bytes(origin->bytes) - used);
+    const size_t used = LOG_SEGMENT_HEADER_FIXED_BYTES + header->bytes;
+    header_encode_unpadded(segment, header, ret_bytes);
+    memset((unsigned char *)ret_bytes + used, 0, log_segment_header_bytes(header->bytes) - used);
 }
 
-int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
-                      struct log_origin *ret_origin)
+int log_segment_header_decode(uint64_t segment, const void *bytes, size_t available,
+                              struct log_segment_header *ret_header)
 {
-    struct origin_header header;
-    if (available < sizeof(header)) {
+    struct stored_segment_header stored;
+    if (available < sizeof(stored)) {
         return -ENOENT;
     }
-    memcpy(&header, bytes, sizeof(header));
-    size_t contents_bytes = le32toh(header.bytes);
-    const unsigned char *contents = (const unsigned char *)bytes + LOG_ORIGIN_HEADER_BYTES;
-    if (header.magic != htole32(ORIGIN_MAGIC) || le64toh(header.segment) != segment ||
-        contents_bytes > LOG_ORIGIN_BYTES_MAX || log_origin_bytes(contents_bytes) > available ||
-        le64toh(header.check) !=
-            check(segment, &header, sizeof(header), contents, contents_bytes)) {
+    memcpy(&stored, bytes, sizeof(stored));
+    size_t contents_bytes = le32toh(stored.bytes);
+    const unsigned char *contents = (const unsigned char *)bytes + LOG_SEGMENT_HEADER_FIXED_BYTES;
+    if (stored.magic != htole32(SEGMENT_MAGIC) || le64toh(stored.segment) != segment ||
+        contents_bytes > LOG_SEGMENT_HEADER_CONTENTS_MAX ||
+        log_segment_header_bytes(contents_bytes) > available ||
+        le64toh(stored.check) !=
+            check(segment, &stored, sizeof(stored), contents, contents_bytes)) {
         return -ENOENT;
     }
-    if (le32toh(header.version) != ORIGIN_VERSION) {
+    if (le32toh(stored.version) != SEGMENT_VERSION) {
         return -EPROTO;
     }
-    *ret_origin = (struct log_origin){.index = le64toh(header.index),
-                                      .term = le64toh(header.term),
-                                      .settled = le64toh(header.settled),
-                                      .contents = contents,
-                                      .bytes = contents_bytes};
+    *ret_header = (struct log_segment_header){.index = le64toh(stored.index),
+                                              .term = le64toh(stored.term),
+                                              .settled = le64toh(stored.settled),
+                                              .contents = contents,
+                                              .bytes = contents_bytes};
     return 0;
 }
 
 size_t log_receipt_encode(const struct log_receipt *receipt, void *ret_block)
 {
-    struct log_origin origin = receipt->origin;
-    origin.settled = receipt->end;
-    origin.bytes = log_origin_bytes(origin.bytes) == LOG_BLOCK_BYTES ? origin.bytes : 0;
-    origin_encode_unpadded(receipt->segment, &origin, ret_block);
-    return LOG_ORIGIN_HEADER_BYTES + origin.bytes;
+    struct log_segment_header header = receipt->header;
+    header.settled = receipt->end;
+    header.bytes = log_segment_header_bytes(header.bytes) == LOG_BLOCK_BYTES ? header.bytes : 0;
+    header_encode_unpadded(receipt->segment, &header, ret_block);
+    return LOG_SEGMENT_HEADER_FIXED_BYTES + header.bytes;
 }
 
 bool log_receipt_decode(const void *block, struct log_receipt *ret_receipt)
 {
-    struct origin_header header;
-    struct log_origin origin;
-    memcpy(&header, block, sizeof(header));
-    if (log_origin_decode(le64toh(header.segment), block, LOG_BLOCK_BYTES, &origin) != 0) {
+    struct stored_segment_header stored;
+    struct log_segment_header header;
+    memcpy(&stored, block, sizeof(stored));
+    if (log_segment_header_decode(le64toh(stored.segment), block, LOG_BLOCK_BYTES, &header) != 0) {
         return false;
     }
-    *ret_receipt = (struct log_receipt){le64toh(header.segment), origin.settled, origin};
-    ret_receipt->origin.settled = 0;
+    *ret_receipt = (struct log_receipt){le64toh(stored.segment), header.settled, header};
+    ret_receipt->header.settled = 0;
     return true;
 }

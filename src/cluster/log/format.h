@@ -29,8 +29,8 @@
 #include "cluster/log/disk.h"
 #include "cluster/log/log.h"
 
-#define LOG_HEADER_BYTES        48u
-#define LOG_ORIGIN_HEADER_BYTES 56u
+#define LOG_HEADER_BYTES               48u
+#define LOG_SEGMENT_HEADER_FIXED_BYTES 56u
 
 struct log_group {
     uint64_t index;
@@ -66,17 +66,24 @@ bool log_group_begins(const void *bytes, size_t available, uint64_t index);
 bool log_group_find(uint64_t segment, uint64_t offset, const void *bytes, size_t available,
                     size_t *at, struct log_group *ret_group, size_t *ret_needed);
 
-size_t log_origin_bytes(size_t contents_bytes);
-void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes);
+size_t log_segment_header_bytes(size_t contents_bytes);
+void log_segment_header_encode(uint64_t segment, const struct log_segment_header *header,
+                               void *ret_bytes);
 /* Decodes a segment header. Its `contents` point into `bytes`. Returns 0, -ENOENT if the segment
  * was never used or its header is damaged, or -EPROTO if a later version of the program wrote it.
  */
-int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
-                      struct log_origin *ret_origin);
+int log_segment_header_decode(uint64_t segment, const void *bytes, size_t available,
+                              struct log_segment_header *ret_header);
+
+/* Other names for the segment header and its functions, which src/cluster/history uses. */
+#define log_origin        log_segment_header
+#define log_origin_bytes  log_segment_header_bytes
+#define log_origin_encode log_segment_header_encode
+#define log_origin_decode log_segment_header_decode
 
 struct log_receipt {
     uint64_t segment, end;
-    struct log_origin origin;
+    struct log_segment_header header;
 };
 
 /* Encodes a receipt, and returns its size in bytes. Contents that do not fit into one block are

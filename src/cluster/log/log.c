@@ -109,7 +109,7 @@ uint64_t log_bytes(const struct log *log)
 
 int log_trouble(const struct log *log)
 {
-    return log->trouble;
+    return log->prepare_error;
 }
 
 /* Discards the oldest segments if log_trim has released them and the next start will not read them.
@@ -142,10 +142,10 @@ static bool next_ready(struct log *log, uint64_t bytes)
     if (log->next_state == LOG_NEXT_READY && log->next_bytes >= bytes) {
         return true;
     }
-    if (log->next_state != LOG_NEXT_PREPARING && log->trouble == 0) {
+    if (log->next_state != LOG_NEXT_PREPARING && log->prepare_error == 0) {
         log->next_bytes = bytes > log->options.segment_bytes ? bytes : log->options.segment_bytes;
-        log->trouble = log_disk_prepare(log->disk, log->next, log->next_bytes);
-        if (log->trouble == 0) {
+        log->prepare_error = log_disk_prepare(log->disk, log->next, log->next_bytes);
+        if (log->prepare_error == 0) {
             log->next_state = LOG_NEXT_PREPARING;
         }
     }
@@ -159,7 +159,7 @@ static void next_reap(struct log *log, bool wait)
     }
     int error = log_disk_prepared(log->disk, wait);
     if (error != -EINPROGRESS) {
-        log->trouble = error;
+        log->prepare_error = error;
         log->next_state = error == 0 ? LOG_NEXT_READY : LOG_NEXT_NONE;
     }
 }
@@ -170,8 +170,8 @@ void log_retry(struct log *log)
         log_disk_rest(log->disk);
     }
     log->writes_seen = log->writes_begun;
-    if (log->trouble != 0) {
-        log->trouble = 0;
+    if (log->prepare_error != 0) {
+        log->prepare_error = 0;
         (void)next_ready(log, log->options.segment_bytes);
     }
 }
@@ -201,17 +201,18 @@ static int write_reserve(struct log_write *write, size_t bytes)
 }
 
 /* Begins the write with the header of a new segment. */
-static int origin_add(struct log *log, struct log_write *write, const struct log_origin *origin)
+static int header_add(struct log *log, struct log_write *write,
+                      const struct log_segment_header *header)
 {
-    int error = write_reserve(write, log_origin_bytes(origin->bytes));
+    int error = write_reserve(write, log_segment_header_bytes(header->bytes));
     if (error != 0) {
         return error;
     }
-    log_origin_encode(log->next, origin, write->buffer);
+    log_segment_header_encode(log->next, header, write->buffer);
     write->begins = true;
     log->rolls = false;
     write->segment = log->next;
-    write->used = write->groups = log_origin_bytes(origin->bytes);
+    write->used = write->groups = log_segment_header_bytes(header->bytes);
     return 0;
 }
 
@@ -226,12 +227,12 @@ static int write_begin(struct log *log, struct log_write *write, uint64_t index,
         write->segment = log->segment;
         return 0;
     }
-    struct log_origin origin = {.index = index - 1};
-    log->options.describe(log->options.context, index - 1, &origin);
-    origin.index = index - 1;
-    origin.settled = write->settled = log->settled;
-    write->term_before = write->last_term = origin.term;
-    return origin_add(log, write, &origin);
+    struct log_segment_header header = {.index = index - 1};
+    log->options.describe(log->options.context, index - 1, &header);
+    header.index = index - 1;
+    header.settled = write->settled = log->settled;
+    write->term_before = write->last_term = header.term;
+    return header_add(log, write, &header);
 }
 
 /* Whether the write takes one more entry. */
@@ -322,9 +323,9 @@ void log_receipt_give(struct log *log, uint64_t last_term)
     unsigned char block[LOG_BLOCK_BYTES];
     const struct log_segment *segment = &log->segments[log->n_segments - 1];
     struct log_receipt receipt = {.segment = segment->number, .end = segment->end};
-    log->options.describe(log->options.context, log->last, &receipt.origin);
-    receipt.origin.index = log->last;
-    if (receipt.origin.term == last_term) { /* Otherwise the last entry is being replaced */
+    log->options.describe(log->options.context, log->last, &receipt.header);
+    receipt.header.index = log->last;
+    if (receipt.header.term == last_term) { /* Otherwise the last entry is being replaced */
         log_disk_receipt_write(log->disk, block, log_receipt_encode(&receipt, block));
     }
 }
@@ -373,7 +374,7 @@ static int write_finish(struct log *log, struct log_write *write)
 
 /* Calls the callbacks of the append requests that are durable. If `error` is not 0, it fails all
  * pending requests with that error. */
-static void tell(struct log *log, int error)
+static void complete_requests(struct log *log, int error)
 {
     while (log->first != NULL) {
         struct log_append *append = log->first;
@@ -427,7 +428,7 @@ void log_reap(struct log *log, bool wait)
     if (log->error == 0) { /* Fill the other buffer while the disk writes */
         log->error = fill(log);
     }
-    tell(log, log->error);
+    complete_requests(log, log->error);
 }
 
 bool log_waits(const struct log *log)
@@ -440,7 +441,7 @@ void log_abandon(struct log *log, int error)
     if (log->error == 0) {
         log->error = error;
     }
-    tell(log, log->error);
+    complete_requests(log, log->error);
 }
 
 /* Drops the queued entries from index `from` on that are not encoded yet. A new request replaces
@@ -509,8 +510,8 @@ static int write_and_wait(struct log *log, struct log_write *write)
 {
     while (!log->writing) {
         next_reap(log, true);
-        if (log->trouble != 0) {
-            return log->trouble;
+        if (log->prepare_error != 0) {
+            return log->prepare_error;
         }
         const int error = submit(log);
         if (error != 0) {
@@ -528,22 +529,22 @@ static int write_and_wait(struct log *log, struct log_write *write)
     return error;
 }
 
-int log_restart(struct log *log, const struct log_origin *origin)
+int log_restart(struct log *log, const struct log_segment_header *header)
 {
     struct log_write *write = &log->writes[log->filling];
     assert(log->first == NULL && !log->writing && write->used == 0);
-    struct log_origin settled = *origin;
-    settled.settled = write->settled = log->settled = origin->index;
-    write->term_before = write->last_term = origin->term;
+    struct log_segment_header settled = *header;
+    settled.settled = write->settled = log->settled = header->index;
+    write->term_before = write->last_term = header->term;
     if (log->error != 0) {
         return log->error;
     }
-    int error = origin_add(log, write, &settled);
+    int error = header_add(log, write, &settled);
     if (error != 0) {
         return error;
     }
-    write->first = origin->index + 1;
-    write->last = origin->index;
+    write->first = header->index + 1;
+    write->last = header->index;
     error = write_and_wait(log, write);
     if (error != 0) {
         log->error = error;
@@ -604,9 +605,9 @@ void log_close(struct log *log)
     worker_free(log->scrub.worker);
     if (log->writing && log->error == 0 && log_disk_written(log->disk, true) == 0) {
         log->writes_done++;
-        tell(log, 0);
+        complete_requests(log, 0);
     }
-    tell(log, -ECANCELED);
+    complete_requests(log, -ECANCELED);
     log_disk_close(log->disk);
     for (size_t i = 0; i < log->n_segments; i++) {
         free(log->segments[i].marks);

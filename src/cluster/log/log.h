@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 /* The size limit of the owner's data in a segment header. */
-#define LOG_ORIGIN_BYTES_MAX 65536
+#define LOG_SEGMENT_HEADER_CONTENTS_MAX 65536
 
 struct log;
 struct log_bad_blocks;
@@ -35,7 +35,7 @@ struct log_entry {
 };
 
 /* A segment header. `index` and `term` identify the entry just before the segment's first entry. */
-struct log_origin {
+struct log_segment_header {
     uint64_t index; /* 0 if the segment begins with the very first entry */
     uint64_t term;
     uint64_t settled;     /* The last settled entry (see log_trim). The log sets this field */
@@ -52,7 +52,7 @@ struct log_position {
 struct log_finding {
     struct log_position at;
     const struct log_entry *entry;
-    const struct log_origin *origin;
+    const struct log_segment_header *header;
 };
 
 /* Describes the entries that were once stored, but that log_open could not load. */
@@ -78,7 +78,7 @@ struct log_options {
     void *context;
     /* Called once by log_open, before any entry, with the header of the first segment that it
      * loads. Not called for a log without segments. */
-    int (*load_origin)(void *context, const struct log_origin *origin);
+    int (*load_header)(void *context, const struct log_segment_header *header);
     /* Called by log_open for each entry in order. The payload is valid during the call. */
     int (*load_entry)(void *context, uint64_t index, const struct log_entry *entry);
     /* From the first missing entry on, log_open calls this instead of the two callbacks above. If
@@ -86,7 +86,7 @@ struct log_options {
     int (*survey)(void *context, const struct log_finding *finding);
     /* Called to fill in a segment header or a receipt. It must set `term` to the term of entry
      * `index`, and set the contents, which must stay valid until the next call. */
-    void (*describe)(void *context, uint64_t index, struct log_origin *ret_origin);
+    void (*describe)(void *context, uint64_t index, struct log_segment_header *ret_header);
 };
 
 /* Entries to append. Request, entries and payloads are borrowed until `done`. */
@@ -136,7 +136,7 @@ void log_reap(struct log *log, bool wait);
 
 /* Discards all entries, and durably begins an empty log with the given segment header. No request
  * may be pending. */
-int log_restart(struct log *log, const struct log_origin *origin);
+int log_restart(struct log *log, const struct log_segment_header *header);
 /* Marks the entries up to `settled` as settled, so that log_open need not read them. The state must
  * contain them durably. Also discards settled segments that have no entry from `first` on. */
 void log_trim(struct log *log, uint64_t settled, uint64_t first);

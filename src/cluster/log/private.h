@@ -101,7 +101,7 @@ struct log {
     uint64_t next;
     uint64_t next_bytes;
     enum log_next next_state;
-    int trouble;
+    int prepare_error;
     bool rolls; /* The next write must begin a new segment */
     struct log_purge purge;
 

@@ -17,7 +17,7 @@
 #include <errno.h>
 
 /* Returns the first durable segment whose file was created after the purge began, or NULL. */
-static const struct log_segment *first_new(const struct log *log)
+static const struct log_segment *first_new_segment(const struct log *log)
 {
     for (size_t i = 0; i < log->n_segments; i++) {
         if (log->segments[i].number >= log->purge.new_from) {
@@ -38,7 +38,7 @@ static void removal_reap(struct log *log)
 
 /* Carries out steps 1 to 3 above. `segment` is the first segment that may stay, or NULL if there is
  * none yet. Returns the last entry that the caller must release, or 0. */
-static uint64_t old_leave(struct log *log, const struct log_segment *segment)
+static uint64_t release_old_segments(struct log *log, const struct log_segment *segment)
 {
     const uint64_t last_old = segment != NULL ? segment->first - 1 : 0;
     if (segment == NULL || (log->settled >= last_old && log->settled_stored < last_old)) {
@@ -62,13 +62,13 @@ uint64_t log_purge(struct log *log, uint64_t serial)
         purge->new_from = log->next + (log->next_state != LOG_NEXT_NONE);
         log_disk_reuse_from(log->disk, purge->new_from);
     }
-    const struct log_segment *segment = first_new(log);
+    const struct log_segment *segment = first_new_segment(log);
     if (segment == log->segments && segment != NULL) {
         log_disk_purge(log->disk, purge->serial);
         purge->is_removing = true;
         return 0;
     }
-    return old_leave(log, segment);
+    return release_old_segments(log, segment);
 }
 
 void log_reuse_end(struct log *log)
@@ -89,7 +89,7 @@ uint64_t log_leave(struct log *log, uint64_t index)
     if (log->error != 0) {
         return 0;
     }
-    return old_leave(log, i < log->n_segments ? &log->segments[i] : NULL);
+    return release_old_segments(log, i < log->n_segments ? &log->segments[i] : NULL);
 }
 
 uint64_t log_purged(const struct log *log)

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 /* A search for entries in a buffer that holds a part of a segment. */
-struct cut {
+struct search {
     uint64_t offset; /* The buffer's offset in the segment */
     uint64_t index;  /* The next entry wanted */
     size_t bytes_max, n_max;
@@ -20,24 +20,25 @@ struct cut {
 
 /* Collects the wanted entries from a part of a segment. Returns false if the buffer lacks the first
  * wanted entry. The caller can then read on from the position `at`, unless that is still 0. */
-static bool entries_cut(const struct log_place *place, const void *buffer, size_t n,
-                        struct cut *cut)
+static bool collect_entries(const struct log_place *place, const void *buffer, size_t n,
+                            struct search *search)
 {
     struct log_group group;
-    while (cut->n < cut->n_max && cut->index <= place->last &&
-           log_group_find(place->segment, cut->offset, buffer, n, &cut->at, &group, &cut->needed)) {
-        if (group.index > cut->index ||
-            (cut->n > 0 && cut->bytes + group.entry.bytes > cut->bytes_max)) {
+    while (search->n < search->n_max && search->index <= place->last &&
+           log_group_find(place->segment, search->offset, buffer, n, &search->at, &group,
+                          &search->needed)) {
+        if (group.index > search->index ||
+            (search->n > 0 && search->bytes + group.entry.bytes > search->bytes_max)) {
             break;
         }
-        if (group.index == cut->index) {
-            cut->entries[cut->n++] = group.entry;
-            cut->bytes += group.entry.bytes;
-            cut->index++;
+        if (group.index == search->index) {
+            search->entries[search->n++] = group.entry;
+            search->bytes += group.entry.bytes;
+            search->index++;
         }
-        cut->at += log_group_bytes(group.entry.bytes);
+        search->at += log_group_bytes(group.entry.bytes);
     }
-    return cut->n > 0;
+    return search->n > 0;
 }
 
 int log_place_read(log_bytes_read read, void *context, struct log_place *place, uint64_t index,
@@ -50,26 +51,26 @@ int log_place_read(log_bytes_read read, void *context, struct log_place *place, 
         const void *buffer = NULL;
         size_t n = 0;
         int error = read(context, place->segment, place->offset, bytes, &buffer, &n);
-        struct cut cut = {.offset = place->offset,
-                          .index = index,
-                          .bytes_max = bytes_max,
-                          .n_max = n_max,
-                          .entries = ret_entries};
-        if (error == 0 && entries_cut(place, buffer, n, &cut)) {
-            place->first = cut.index;
-            place->offset += cut.at;
-            *ret_n = cut.n;
+        struct search search = {.offset = place->offset,
+                                .index = index,
+                                .bytes_max = bytes_max,
+                                .n_max = n_max,
+                                .entries = ret_entries};
+        if (error == 0 && collect_entries(place, buffer, n, &search)) {
+            place->first = search.index;
+            place->offset += search.at;
+            *ret_n = search.n;
             return 0;
         }
         if (error != 0) {
             return error;
         }
-        if (cut.needed > wanted) {
-            wanted = cut.needed; /* Read again with enough room for one large entry */
-        } else if (cut.at == 0) {
+        if (search.needed > wanted) {
+            wanted = search.needed; /* Read again with enough room for one large entry */
+        } else if (search.at == 0) {
             break;
         }
-        place->offset += cut.at;
+        place->offset += search.at;
     }
     return -EBADMSG;
 }
@@ -124,8 +125,8 @@ struct reading {
     void *memory;
 };
 
-static int read_here(void *context, uint64_t segment, uint64_t offset, size_t bytes,
-                     const void **ret_bytes, size_t *ret_n)
+static int read_allocated(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                          const void **ret_bytes, size_t *ret_n)
 {
     struct reading *reading = context;
     free(reading->memory);
@@ -154,8 +155,8 @@ int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
         place.offset = cursor->offset;
     }
     struct reading reading = {.disk = log->disk};
-    error =
-        log_place_read(read_here, &reading, &place, index, bytes_max, n_max, ret_entries, ret_n);
+    error = log_place_read(read_allocated, &reading, &place, index, bytes_max, n_max, ret_entries,
+                           ret_n);
     if (error != 0) {
         free(reading.memory);
         return error;

@@ -81,8 +81,8 @@ static int blocks_reserve(struct log_reader *reader, size_t bytes)
     return 0;
 }
 
-static int read_there(void *context, uint64_t segment, uint64_t offset, size_t bytes,
-                      const void **ret_bytes, size_t *ret_n)
+static int read_aligned(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                        const void **ret_bytes, size_t *ret_n)
 {
     struct log_reader *reader = context;
     size_t before = offset % LOG_BLOCK_BYTES;
@@ -107,18 +107,18 @@ static int read_there(void *context, uint64_t segment, uint64_t offset, size_t b
 int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t index,
                     size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n)
 {
-    return log_place_read(read_there, reader, place, index, bytes_max, n_max, ret_entries, ret_n);
+    return log_place_read(read_aligned, reader, place, index, bytes_max, n_max, ret_entries, ret_n);
 }
 
-int log_reader_origin_check(struct log_reader *reader, uint64_t segment)
+int log_reader_header_check(struct log_reader *reader, uint64_t segment)
 {
-    struct log_origin origin;
+    struct log_segment_header header;
     const void *bytes = NULL;
     size_t n = 0;
-    const int error =
-        read_there(reader, segment, 0, log_origin_bytes(LOG_ORIGIN_BYTES_MAX), &bytes, &n);
+    const int error = read_aligned(
+        reader, segment, 0, log_segment_header_bytes(LOG_SEGMENT_HEADER_CONTENTS_MAX), &bytes, &n);
     if (error != 0) {
         return error == -EBADMSG && reader->fd < 0 ? -ENOENT : error;
     }
-    return log_origin_decode(segment, bytes, n, &origin) == 0 ? 0 : -EBADMSG;
+    return log_segment_header_decode(segment, bytes, n, &header) == 0 ? 0 : -EBADMSG;
 }

@@ -20,6 +20,6 @@ int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t
                     size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
 /* Verifies the header of a segment. Returns -EBADMSG if it is damaged, and -ENOENT if the file is
  * missing. */
-int log_reader_origin_check(struct log_reader *reader, uint64_t segment);
+int log_reader_header_check(struct log_reader *reader, uint64_t segment);
 
 #endif

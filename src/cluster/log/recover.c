@@ -59,7 +59,7 @@ struct recovery {
     uint64_t unreadable; /* The last file whose header cannot be read; 0: none */
     uint64_t doubtful;   /* The last file that has an unreadable header and may have entries */
     uint64_t remnant;    /* The last file with a single write but no valid header; 0: none */
-    uint64_t originless; /* The file that the receipt names, if its header is lost; else 0 */
+    uint64_t headerless; /* The file that the receipt names, if its header is lost; else 0 */
     uint64_t missing;    /* The file that the receipt names, if it does not exist; else 0 */
     struct log_receipt receipt; /* Its `segment` is 0 if it is absent, outdated or already used */
     struct log_position seen;   /* The last entry that was found so far */
@@ -95,7 +95,7 @@ static bool has_proof(const struct recovery *recovery, enum log_proof proof)
 /* Records that the end of the log is unknown. No entry after offset `at` is proved, but an
  * unreadable block may hold one, since the receipt may lag. Returns -EIO unless the blocks are
  * known to be lost for good. */
-static int end_doubt(struct recovery *recovery, size_t at)
+static int note_unknown_end(struct recovery *recovery, size_t at)
 {
     struct log_damage *damage = &recovery->log->damage;
     refuse(recovery, -EIO, "%s, after byte %zu", strerror(EIO), at);
@@ -110,10 +110,10 @@ static int end_doubt(struct recovery *recovery, size_t at)
 
 /* Appends a segment to the log's list, and discards the earlier segments that it replaces entirely.
  */
-static int segment_place(struct log *log, uint64_t number, const struct log_origin *origin,
+static int segment_place(struct log *log, uint64_t number, const struct log_segment_header *header,
                          uint64_t bytes)
 {
-    uint64_t first = origin->index + 1;
+    uint64_t first = header->index + 1;
     size_t kept = log->n_segments;
     while (kept > 0 && log->segments[kept - 1].first >= first) {
         kept--;
@@ -123,8 +123,8 @@ static int segment_place(struct log *log, uint64_t number, const struct log_orig
     if (segment == NULL) {
         return -ENOMEM;
     }
-    segment->term_before = origin->term;
-    log->settled = origin->settled > log->settled ? origin->settled : log->settled;
+    segment->term_before = header->term;
+    log->settled = header->settled > log->settled ? header->settled : log->settled;
     log->settled_stored = log->settled;
     return 0;
 }
@@ -232,7 +232,7 @@ static int segment_read(struct recovery *recovery, size_t bytes_max)
 /* Handles a file without a valid segment header. If the receipt names the file, or it has two
  * writes, it was in use: it joins the log at the index where its groups begin. Any other file is
  * recorded as unreadable or as a remnant, or is discarded. */
-static int originless_place(struct recovery *recovery)
+static int headerless_place(struct recovery *recovery)
 {
     struct log *log = recovery->log;
     const uint64_t number = recovery->found.number;
@@ -242,10 +242,10 @@ static int originless_place(struct recovery *recovery)
     const bool has_group = (has_receipt || later_write_exists(recovery, 0, 0)) &&
                            group_search(recovery, 0, &at, &group);
     if (has_receipt || (has_group && later_write_exists(recovery, at, group.write_first))) {
-        const struct log_origin origin = {.index = has_group ? group.write_first - 1
-                                                             : recovery->receipt.origin.index};
-        recovery->originless = has_receipt ? number : recovery->originless;
-        return segment_place(log, number, &origin, recovery->found.bytes);
+        const struct log_segment_header header = {
+            .index = has_group ? group.write_first - 1 : recovery->receipt.header.index};
+        recovery->headerless = has_receipt ? number : recovery->headerless;
+        return segment_place(log, number, &header, recovery->found.bytes);
     }
     if (has_bad_block(recovery, 0, has_group ? SIZE_MAX : 1)) {
         recovery->unreadable = number;
@@ -262,35 +262,36 @@ static int originless_place(struct recovery *recovery)
 
 /* Reads the header of a file, and adds the segment to the log. If the header is invalid, it reads
  * the whole file to look for entries. */
-static int origin_read(struct recovery *recovery, uint64_t number)
+static int header_read(struct recovery *recovery, uint64_t number)
 {
-    const size_t sizes[] = {log_origin_bytes(LOG_ORIGIN_BYTES_MAX), SIZE_MAX};
+    const size_t sizes[] = {log_segment_header_bytes(LOG_SEGMENT_HEADER_CONTENTS_MAX), SIZE_MAX};
     recovery->found = (struct log_segment){.number = number};
     recovery->segment = &recovery->found;
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
-        struct log_origin origin;
+        struct log_segment_header header;
         const int error = segment_read(recovery, sizes[i]);
         if (error != 0) {
             return error;
         }
-        const int found = log_origin_decode(number, recovery->buffer, recovery->bytes, &origin);
+        const int found =
+            log_segment_header_decode(number, recovery->buffer, recovery->bytes, &header);
         if (found == -EPROTO) {
             return refuse(recovery, -EPROTO, "a later version of this program has written it");
         }
         if (found == 0) {
-            return segment_place(recovery->log, number, &origin, recovery->found.bytes);
+            return segment_place(recovery->log, number, &header, recovery->found.bytes);
         }
     }
-    return originless_place(recovery);
+    return headerless_place(recovery);
 }
 
 /* Builds the list of segments from the headers of all files (step 1). If the receipt names a newer
  * file that is missing, it adds an empty segment in its place. */
-static int origins_read(struct recovery *recovery, const uint64_t *numbers, size_t n)
+static int headers_read(struct recovery *recovery, const uint64_t *numbers, size_t n)
 {
     struct log *log = recovery->log;
     for (size_t i = 0; i < n; i++) {
-        const int error = origin_read(recovery, numbers[i]);
+        const int error = header_read(recovery, numbers[i]);
         if (error != 0) {
             return error;
         }
@@ -300,14 +301,14 @@ static int origins_read(struct recovery *recovery, const uint64_t *numbers, size
     if (recovery->unreadable > newest) {
         recovery->found.number = log->unreadable = recovery->unreadable;
         if (!has_proof(recovery, LOG_PROOF_STUCK) ||
-            (recovery->doubtful > newest && end_doubt(recovery, 0) != 0)) {
+            (recovery->doubtful > newest && note_unknown_end(recovery, 0) != 0)) {
             return refuse_errno(recovery, -EIO);
         }
     }
     if (recovery->receipt.segment > newest) {
-        recovery->missing = recovery->originless = recovery->receipt.segment;
+        recovery->missing = recovery->headerless = recovery->receipt.segment;
         log->next = number_most(log->next, recovery->missing + 1);
-        const uint64_t first = recovery->receipt.origin.index + 1;
+        const uint64_t first = recovery->receipt.header.index + 1;
         return log_segment_add(log, recovery->missing, first, 0) != NULL ? 0 : -ENOMEM;
     }
     if (recovery->receipt.segment < newest) {
@@ -320,11 +321,11 @@ static int origins_read(struct recovery *recovery, const uint64_t *numbers, size
 
 /* Reports an entry or a segment header of a damaged log to the owner. Two NULLs report a gap. */
 static int survey(struct recovery *recovery, const struct log_entry *entry,
-                  const struct log_origin *origin)
+                  const struct log_segment_header *header)
 {
     const struct log_options *options = &recovery->log->options;
-    const struct log_finding finding = {recovery->seen, entry, origin};
-    recovery->is_in_gap = entry == NULL && origin == NULL;
+    const struct log_finding finding = {recovery->seen, entry, header};
+    recovery->is_in_gap = entry == NULL && header == NULL;
     const int error = options->survey(options->context, &finding);
     if (error != 0) {
         return refuse_errno(recovery, error);
@@ -365,23 +366,23 @@ static int gap_note(struct recovery *recovery, size_t at, int cause)
 
 /* Checks that a segment header or receipt continues the log. The owner gets the first header, and
  * all headers after a gap. */
-static int origin_take(struct recovery *recovery, const struct log_origin *origin)
+static int header_take(struct recovery *recovery, const struct log_segment_header *header)
 {
     struct log *log = recovery->log;
     const bool is_first = !recovery->has_begun && log->damage.error == 0;
-    if (!is_first && !recovery->is_in_gap && origin->term != recovery->seen.term) {
+    if (!is_first && !recovery->is_in_gap && header->term != recovery->seen.term) {
         return refuse(recovery, -EBADMSG, "it does not continue the segment before it");
     }
-    recovery->seen = (struct log_position){origin->index, origin->term};
+    recovery->seen = (struct log_position){header->index, header->term};
     if (log->damage.error != 0) {
-        return survey(recovery, NULL, origin);
+        return survey(recovery, NULL, header);
     }
     if (!is_first) {
         return 0;
     }
     recovery->has_begun = true;
-    log->last = origin->index;
-    const int error = log->options.load_origin(log->options.context, origin);
+    log->last = header->index;
+    const int error = log->options.load_header(log->options.context, header);
     if (error != 0) {
         return refuse_errno(recovery, error);
     }
@@ -425,7 +426,7 @@ static int receipt_take(struct recovery *recovery, size_t *at)
 {
     recovery->receipt.segment = 0;
     *at = number_most(*at, recovery->receipt.end);
-    return origin_take(recovery, &recovery->receipt.origin);
+    return header_take(recovery, &recovery->receipt.header);
 }
 
 static bool group_next(const struct recovery *recovery, size_t *at, struct log_group *ret_group)
@@ -437,7 +438,7 @@ static bool group_next(const struct recovery *recovery, size_t *at, struct log_g
 
 /* Returns whether the header of the next entry is recognizable at offset `at` or at the next block
  * boundary. The entry need not be valid. */
-static bool has_remains(const struct recovery *recovery, size_t at)
+static bool has_partial_entry(const struct recovery *recovery, size_t at)
 {
     const size_t block = log_round_up(at, LOG_BLOCK_BYTES);
     const uint64_t index = recovery->seen.index + 1;
@@ -455,7 +456,7 @@ static int shortfall_cause(const struct recovery *recovery, size_t at)
     if (has_bad_block(recovery, at, SIZE_MAX) || recovery->unreadable > number) {
         return -EIO;
     }
-    return next == number + 1 || has_remains(recovery, at) ||
+    return next == number + 1 || has_partial_entry(recovery, at) ||
                    (recovery->remnant > number && recovery->remnant < next)
                ? -EBADMSG
                : -ENOENT;
@@ -470,7 +471,7 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
     const uint64_t before = number_most(recovery->seen.index, recovery->segment->first - 1);
     const bool has_group = group_search(recovery, before, &to, &group) && group.index <= upto;
     const bool has_receipt =
-        receipt_is_ahead(recovery) && (!has_group || recovery->receipt.origin.index < group.index);
+        receipt_is_ahead(recovery) && (!has_group || recovery->receipt.header.index < group.index);
     if (!has_group && !has_receipt) {
         if (upto != UINT64_MAX) {
             return gap_note(recovery, *at, shortfall_cause(recovery, *at));
@@ -494,9 +495,9 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
 /* Checks the bytes after the log's last valid entry for unreadable blocks and for a torn write. */
 static int end_check(struct recovery *recovery, size_t at)
 {
-    const bool is_torn = has_remains(recovery, at);
+    const bool is_torn = has_partial_entry(recovery, at);
     if (has_bad_block(recovery, at, is_torn ? SIZE_MAX : log_round_up(at, LOG_BLOCK_BYTES) + 1)) {
-        return end_doubt(recovery, at);
+        return note_unknown_end(recovery, at);
     }
     if (is_torn && !recovery->log->options.only_reads) {
         log_info("the log ends before a write that a crash has cut off",
@@ -514,14 +515,14 @@ static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
         const uint64_t index = recovery->seen.index + 1;
         struct log_group group;
         size_t next = at;
-        if (receipt_is_ahead(recovery) && recovery->receipt.origin.index == index - 1) {
+        if (receipt_is_ahead(recovery) && recovery->receipt.header.index == index - 1) {
             error = receipt_take(recovery, &at);
         } else if (group_next(recovery, &next, &group) && group.index == index) {
             at = next;
             error = group_take(recovery, &group, &at);
         } else if (upto != UINT64_MAX && recovery->segment[1].bytes == 0 &&
                    !has_bad_block(recovery, at, SIZE_MAX) &&
-                   !later_write_exists(recovery, at, index) && !has_remains(recovery, at)) {
+                   !later_write_exists(recovery, at, index) && !has_partial_entry(recovery, at)) {
             /* The next file is empty or missing. The gap is recorded when that file is loaded. */
             recovery->is_in_gap = true;
         } else if (upto != UINT64_MAX || receipt_is_ahead(recovery) ||
@@ -538,12 +539,12 @@ static int entries_read(struct recovery *recovery, size_t at, uint64_t upto)
  * group continues the log. */
 static int beginning_read(struct recovery *recovery, size_t *at, uint64_t upto)
 {
-    struct log_origin origin = {0};
+    struct log_segment_header header = {0};
     struct log_group group;
-    if (log_origin_decode(recovery->segment->number, recovery->buffer, recovery->bytes, &origin) ==
-        0) {
-        *at = log_origin_bytes(origin.bytes);
-        return origin_take(recovery, &origin);
+    if (log_segment_header_decode(recovery->segment->number, recovery->buffer, recovery->bytes,
+                                  &header) == 0) {
+        *at = log_segment_header_bytes(header.bytes);
+        return header_take(recovery, &header);
     }
     size_t first = LOG_BLOCK_BYTES;
     if (recovery->log->options.survey == NULL || recovery->is_in_gap ||
@@ -552,7 +553,7 @@ static int beginning_read(struct recovery *recovery, size_t *at, uint64_t upto)
     }
     *at = first;
     if (group.index == 1) {
-        return origin_take(recovery, &origin);
+        return header_take(recovery, &header);
     }
     return 0;
 }
@@ -566,13 +567,14 @@ static int segment_marks_build(struct recovery *recovery, const struct log_segme
     if (error != 0) {
         return error;
     }
-    struct log_origin origin;
-    if (log_origin_decode(segment->number, recovery->buffer, recovery->bytes, &origin) != 0) {
+    struct log_segment_header header;
+    if (log_segment_header_decode(segment->number, recovery->buffer, recovery->bytes, &header) !=
+        0) {
         return -EBADMSG;
     }
-    uint64_t last = origin.index;
-    uint64_t term = origin.term;
-    size_t at = log_origin_bytes(origin.bytes);
+    uint64_t last = header.index;
+    uint64_t term = header.term;
+    size_t at = log_segment_header_bytes(header.bytes);
     struct log_group group;
     while (last + 1 < next->first && group_next(recovery, &at, &group) && group.index == last + 1) {
         error = log_mark(segment, group.index, at);
@@ -617,7 +619,7 @@ static int start_segment(struct recovery *recovery, size_t *ret_start)
     }
     /* Without its header, a segment may have begun earlier than it seems. */
     if (log->segments[needed].first > log->options.applied + 1 &&
-        log->segments[needed].number != recovery->originless) {
+        log->segments[needed].number != recovery->headerless) {
         recovery->segment = &log->segments[start];
         return refuse(recovery, -EBADMSG,
                       "the log begins after entry %llu, but the state is only at index %llu: the "
@@ -731,7 +733,7 @@ int log_recover(struct log *log, char *error_text, size_t error_text_size)
         return error;
     }
     log->next = n > 0 ? numbers[n - 1] + 1 : 1;
-    error = origins_read(&recovery, numbers, n);
+    error = headers_read(&recovery, numbers, n);
     if (error == 0 && log->n_segments > 0) {
         error = segments_read(&recovery);
     }

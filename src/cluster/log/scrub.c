@@ -34,7 +34,7 @@ static int piece_read(struct worker_job *job)
     if (error != 0) {
         return error;
     }
-    error = log_reader_origin_check(reader, scrub->place.segment);
+    error = log_reader_header_check(reader, scrub->place.segment);
     if (error == 0) {
         error = log_reader_read(reader, &scrub->place, scrub->index, PIECE_BYTES, PIECE_ENTRIES,
                                 entries, &n);

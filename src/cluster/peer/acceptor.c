@@ -106,7 +106,7 @@ static void incoming_refuse(struct incoming *incoming, const char *reason)
 
 /* Closes a connection that may come from a real peer. With TLS on, it first sends a TLS alert.
  * Otherwise the peer would conclude that this node has no TLS, and might reconnect unencrypted. */
-static void incoming_turn_away(struct incoming *incoming)
+static void incoming_close_with_alert(struct incoming *incoming)
 {
     char internal_error[] = {21, 3, 3, 0, 2, 2, 80};
     const uv_buf_t alert = uv_buf_init(internal_error, sizeof(internal_error));
@@ -122,7 +122,7 @@ static void incoming_timeout(uv_timer_t *timer)
     if (incoming->greeting.channel != NULL) {
         incoming_log(incoming, "it has not finished the handshake in time");
     }
-    incoming_turn_away(incoming);
+    incoming_close_with_alert(incoming);
 }
 
 /* ---- Reading ---- */
@@ -152,9 +152,9 @@ static void greeting_begin(struct incoming *incoming, size_t n)
                                   "calls again without");
     } else if (throttle_wait_us(acceptor->handshakes, network, sizeof(*network), now_us) > 0) {
         incoming_log(incoming, "too many handshakes come from this address");
-        incoming_turn_away(incoming);
+        incoming_close_with_alert(incoming);
     } else if (greeting_accept(&incoming->greeting, acceptor->tls) != 0) {
-        incoming_turn_away(incoming);
+        incoming_close_with_alert(incoming);
     } else {
         throttle_count(acceptor->handshakes, network, sizeof(*network), now_us);
         greeting_continue(incoming, incoming->bytes, n);
@@ -261,11 +261,11 @@ static void connection_accept(struct acceptor *acceptor, uv_tcp_t *listener)
     incoming->timer.data = stream->data = incoming;
     uv_timer_start(&incoming->timer, incoming_timeout, INCOMING_MS_MAX, 0);
     if (uv_read_start((uv_stream_t *)stream, incoming_alloc, incoming_read) != 0) {
-        incoming_turn_away(incoming);
+        incoming_close_with_alert(incoming);
     } else if (acceptor->n_incoming > INCOMING_MAX) {
         struct incoming *dispensable = incoming_most_dispensable(acceptor);
         incoming_log(dispensable, "too many connections wait, and most come from this address");
-        incoming_turn_away(dispensable);
+        incoming_close_with_alert(dispensable);
     }
 }
 
@@ -288,7 +288,7 @@ static void on_next_turn(uv_idle_t *idle)
 
 /* libuv's callback for a new connection: accepts it, or defers it to the next loop iteration.
  * Deferring pauses the listener, since libuv offers no further connection before uv_accept. */
-static void connection_waits(uv_stream_t *server, int status)
+static void on_connection(uv_stream_t *server, int status)
 {
     struct acceptor *acceptor = server->data;
     uv_tcp_t *listener = (uv_tcp_t *)server;
@@ -367,7 +367,7 @@ int acceptor_start(struct acceptor *acceptor)
         error = uv_tcp_open(listener, sockets->fds[sockets->n - 1]);
         if (error == 0) {
             sockets->n--;
-            error = uv_listen((uv_stream_t *)listener, LISTEN_BACKLOG, connection_waits);
+            error = uv_listen((uv_stream_t *)listener, LISTEN_BACKLOG, on_connection);
         }
     }
     return error;
@@ -385,7 +385,7 @@ static void handle_closed(uv_handle_t *handle)
 void acceptor_close(struct acceptor *acceptor)
 {
     while (acceptor->incoming != NULL) {
-        incoming_turn_away(acceptor->incoming);
+        incoming_close_with_alert(acceptor->incoming);
     }
     for (size_t i = 0; i < acceptor->n_listeners; i++) {
         uv_close((uv_handle_t *)&acceptor->listeners[i], handle_closed);

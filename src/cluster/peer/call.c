@@ -83,7 +83,7 @@ static void step(struct call *call, size_t n)
     }
 }
 
-static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
 {
     struct call *call = handle->data;
     (void)suggested;
@@ -128,7 +128,7 @@ static void greet(struct call *call, uv_tcp_t *stream)
     call->stream = stream;
     stream->data = call;
     if (greeting_call(&call->greeting, calls->tls, &preamble) != 0 ||
-        uv_read_start((uv_stream_t *)stream, on_room, on_read) != 0) {
+        uv_read_start((uv_stream_t *)stream, on_alloc, on_read) != 0) {
         fail(call, "out of memory");
         return;
     }

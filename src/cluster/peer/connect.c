@@ -25,12 +25,12 @@ struct connect {
     struct addrinfo *addresses;       /* NULL: not resolved yet */
     const struct addrinfo *first_try; /* The first address that was tried */
     const struct addrinfo *last_try;  /* The last address that was tried */
-    unsigned uses;                    /* Reference count: the pending libuv callbacks */
+    unsigned references;              /* Reference count: the pending libuv callbacks */
 };
 
 static void release(struct connect *connect)
 {
-    if (--connect->uses > 0) {
+    if (--connect->references > 0) {
         return;
     }
     free(connect->addresses);
@@ -124,15 +124,15 @@ static int addresses_try(struct connect *connect)
     return other_addresses_try(connect, address_try(connect, connect->first_try));
 }
 
-static void on_name_due(uv_timer_t *timer)
+static void poll_resolver(uv_timer_t *timer)
 {
     struct connect *connect = timer->data;
     const int error = resolver_poll(&connect->address, connect->asked_ns, &connect->addresses);
     if (error == EAI_INPROGRESS &&
         (clock_now_ns() - connect->asked_ns) / 1000000 < CONNECT_MS_MAX) {
-        uv_timer_start(timer, on_name_due, RESOLVER_POLL_MS, 0);
+        uv_timer_start(timer, poll_resolver, RESOLVER_POLL_MS, 0);
     } else if (error == 0 && addresses_try(connect) == 0) {
-        connect->uses++;
+        connect->references++;
         uv_timer_start(timer, on_time_out, CONNECT_MS_MAX, 0);
     } else {
         finish(connect, false, false);
@@ -155,12 +155,12 @@ struct connect *connect_begin(uv_loop_t *loop, const char *address, unsigned fir
     connect->first = first;
     uv_timer_init(loop, &connect->timer);
     connect->timer.data = connect->request.data = connect;
-    connect->uses = 1; /* The timer holds the first reference */
+    connect->references = 1; /* The timer holds the first reference */
     connect->address = parsed;
     connect->asked_ns = clock_now_ns();
     connect->done = done;
     connect->owner = owner;
-    uv_timer_start(&connect->timer, on_name_due, 0, 0);
+    uv_timer_start(&connect->timer, poll_resolver, 0, 0);
     return connect;
 }
 

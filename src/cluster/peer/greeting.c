@@ -36,7 +36,7 @@ __attribute__((format(printf, 2, 3))) static enum greeting_result refuse(struct 
     return GREETING_REFUSED;
 }
 
-static enum greeting_result refuse_as_channel(struct greeting *greeting)
+static enum greeting_result refuse_with_tls_error(struct greeting *greeting)
 {
     return refuse(greeting, "%s", channel_failure(greeting->channel));
 }
@@ -63,8 +63,8 @@ static bool may_be_node(const struct tls_names *names, uint64_t raft_id)
 
 /* Checks that the peer's certificate is that of the node `raft_id`, and writes the verdict to the
  * channel. The bytes of `more` are sent only after ANSWER_WELCOME. */
-static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, const void *more,
-                                  size_t more_bytes)
+static enum greeting_result send_verdict(struct greeting *greeting, uint64_t raft_id,
+                                         const void *more, size_t more_bytes)
 {
     struct channel *channel = greeting->channel;
     struct tls_names *names = channel_names(channel);
@@ -78,7 +78,7 @@ static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, c
     if (channel_write(channel, &answer, 1) != 0 ||
         channel_write(channel, more, answer == ANSWER_WELCOME ? more_bytes : 0) != 0 ||
         channel_flush(channel) != 0) {
-        return refuse_as_channel(greeting);
+        return refuse_with_tls_error(greeting);
     }
     switch (answer) {
     case ANSWER_NO_NODE:
@@ -96,7 +96,7 @@ static enum greeting_result handshake_end(struct greeting *greeting)
     if (greeting->calls) {
         unsigned char bytes[PREAMBLE_BYTES];
         preamble_encode(&greeting->preamble, bytes);
-        return judge(greeting, greeting->preamble.destination, bytes, sizeof(bytes));
+        return send_verdict(greeting, greeting->preamble.destination, bytes, sizeof(bytes));
     }
     /* Refuse a peer without a node certificate before reading any of its data. Checking it against
      * id 0, which no node has, sends the refusal. */
@@ -106,7 +106,7 @@ static enum greeting_result handshake_end(struct greeting *greeting)
     if (is_node) {
         return GREETING_DONE;
     }
-    return judge(greeting, 0, NULL, 0);
+    return send_verdict(greeting, 0, NULL, 0);
 }
 
 /* ---- The other side's verdict ---- */
@@ -123,7 +123,7 @@ static enum greeting_result answer_receive(struct greeting *greeting)
             return GREETING_WAITS;
         }
         if (n < 0) {
-            return refuse_as_channel(greeting);
+            return refuse_with_tls_error(greeting);
         }
         greeting->n += (size_t)n;
         switch (greeting->bytes[0]) {
@@ -149,7 +149,7 @@ enum greeting_result greeting_step(struct greeting *greeting, const void *bytes,
             return GREETING_WAITS;
         }
         if (shaken < 0) {
-            return refuse_as_channel(greeting);
+            return refuse_with_tls_error(greeting);
         }
         if (handshake_end(greeting) == GREETING_REFUSED) {
             return GREETING_REFUSED;
@@ -163,5 +163,5 @@ enum greeting_result greeting_step(struct greeting *greeting, const void *bytes,
     if (!preamble_decode(greeting->bytes + 1, &greeting->preamble)) {
         return refuse(greeting, "it does not speak as a peer");
     }
-    return judge(greeting, greeting->preamble.source, NULL, 0);
+    return send_verdict(greeting, greeting->preamble.source, NULL, 0);
 }

@@ -61,7 +61,8 @@ struct sender {
     bool had_receipts; /* The peer sent receipts on the last connection where that was decided */
     struct backlog backlog;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
-    unsigned n_passed;     /* How often a failed attempt has moved on to the peer's next address */
+    /* How often a failed attempt has moved on to the peer's next address. */
+    unsigned n_addresses_skipped;
     /* The write queue: messages and slices that have passed the backlog, in order. Without a
      * connection they all wait. Without TLS, libuv has the items before `unwritten`; the last item
      * of each combined write carries libuv's request. If such an item is dropped, it is freed only
@@ -86,7 +87,7 @@ static void push(struct sender *sender, struct sending *sending)
     }
 }
 
-static void first_give_up(struct sender *sender)
+static void release_first(struct sender *sender)
 {
     struct sending *sending = sender->first;
     sender->first = sending->next;
@@ -113,7 +114,7 @@ static void disconnect(struct sender *sender)
     sender->unencrypted = sender->unwritten = NULL;
     sender->pieces_bytes = 0;
     while (sender->first != NULL) {
-        first_give_up(sender);
+        release_first(sender);
     }
     backlog_clear(&sender->backlog);
 }
@@ -146,10 +147,10 @@ static void on_written(uv_write_t *write, int status)
     if (sender != NULL) {
         while (sender->first != sending) {
             assert(!sender->first->written);
-            first_give_up(sender);
+            release_first(sender);
         }
         sending->written = false;
-        first_give_up(sender);
+        release_first(sender);
         if (status != 0) {
             connection_lost(sender);
         }
@@ -160,7 +161,7 @@ static void on_written(uv_write_t *write, int status)
 
 /* Writes as much as the socket takes now, and advances the buffers. Returns true if everything was
  * written. This saves the two system calls with which libuv completes an asynchronous write. */
-static bool buffers_try(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
+static bool try_write(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
 {
     assert(buffers[n - 1].len > 0);
     const int written = uv_try_write(stream, buffers, (unsigned)n);
@@ -191,9 +192,9 @@ static void plain_write(struct sender *sender)
             last = at;
         }
         sender->unwritten = last->next;
-        if (is_first && n > 0 && buffers_try(stream, shared, n)) {
+        if (is_first && n > 0 && try_write(stream, shared, n)) {
             while (sender->first != NULL && sender->first != sender->unwritten) {
-                first_give_up(sender);
+                release_first(sender);
             }
             continue;
         }
@@ -284,7 +285,7 @@ static void on_piece_written(uv_write_t *write, int status)
     }
     sender->pieces_bytes -= bytes;
     if (ends_message) {
-        first_give_up(sender);
+        release_first(sender);
     }
     pieces_write(sender);
 }
@@ -303,7 +304,7 @@ static void flush(struct sender *sender)
     }
 }
 
-static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
 {
     struct sender *sender = handle->data;
     (void)suggested;
@@ -378,7 +379,7 @@ static int plain_begin(struct sender *sender)
 static int connection_begin(struct sender *sender)
 {
     sender->stream->data = sender;
-    int error = uv_read_start((uv_stream_t *)sender->stream, on_room, on_read);
+    int error = uv_read_start((uv_stream_t *)sender->stream, on_alloc, on_read);
     if (error != 0) {
         return error;
     }
@@ -410,11 +411,11 @@ static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel,
         }
         return;
     }
-    sender->n_passed += try_other;
+    sender->n_addresses_skipped += try_other;
     const uint64_t now = uv_now(sender->loop);
     const uint64_t expired_ms = now > WAIT_MS_MAX ? now - WAIT_MS_MAX : 0;
     while (sender->first != NULL && sender->first->since_ms <= expired_ms) {
-        first_give_up(sender);
+        release_first(sender);
     }
     backlog_expire(&sender->backlog, expired_ms);
     if (sender->first != NULL || sender->backlog.first != NULL) {
@@ -446,7 +447,7 @@ static void attempt(struct sender *sender)
     }
     sender->attempted_ms = now;
     sender->call = call_begin(&sender->senders->calls, sender->peer, sender->address,
-                              sender->n_passed % ADDRESSES_MAX, on_attempted, sender);
+                              sender->n_addresses_skipped % ADDRESSES_MAX, on_attempted, sender);
     if (sender->call == NULL) {
         on_attempted(sender, NULL, NULL, false, false);
     }

@@ -350,7 +350,7 @@ int backend_restart(struct backend *backend, const struct segment_base *base)
     if (rv != 0) {
         return rv;
     }
-    struct log_origin described = {.index = base->index};
+    struct log_segment_header described = {.index = base->index};
     segment_bases_describe(&backend->bases, base->index, base->cluster_id, &described);
     described.term = base->term;
     return io_status(&backend->io, log_restart(backend->log, &described));
@@ -363,10 +363,10 @@ static int survey(void *context, const struct log_finding *finding)
     return remainder_add(&((struct backend *)context)->remainder, finding);
 }
 
-static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+static void describe(void *context, uint64_t index, struct log_segment_header *ret_header)
 {
     struct backend *backend = context;
-    segment_bases_describe(&backend->bases, index, backend_cluster_id(backend), ret_origin);
+    segment_bases_describe(&backend->bases, index, backend_cluster_id(backend), ret_header);
 }
 
 /* Opens the log, loads entries, term and vote, and decides what to do about missing entries.
@@ -378,7 +378,7 @@ static int files_load(struct backend *backend, struct log_options options, char 
     options.applied = backend->applied;
     options.event_fd = backend->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     options.context = backend;
-    options.load_origin = loaded_origin_take;
+    options.load_header = loaded_header_take;
     options.load_entry = loaded_entry_take;
     options.survey = survey;
     options.describe = describe;

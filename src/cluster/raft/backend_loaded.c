@@ -21,15 +21,15 @@ void loaded_free(struct backend_loaded *loaded)
     *loaded = (struct backend_loaded){0};
 }
 
-int loaded_origin_take(void *context, const struct log_origin *origin)
+int loaded_header_take(void *context, const struct log_segment_header *header)
 {
     struct backend *backend = context;
     loaded_free(&backend->loaded);
-    backend->last = origin->index;
-    if (origin->index == 0) {
+    backend->last = header->index;
+    if (header->index == 0) {
         return 0;
     }
-    int rv = segment_bases_decode(origin, &backend->loaded.base);
+    int rv = segment_bases_decode(header, &backend->loaded.base);
     if (rv == 0) {
         rv = segment_bases_begin(&backend->bases, &backend->loaded.base);
     }

@@ -23,7 +23,7 @@ static inline uint64_t backend_cluster_id(const struct backend *backend)
 void loaded_free(struct backend_loaded *loaded);
 /* The callbacks by which log_open delivers the first segment header and the entries. `context` is
  * the backend. */
-int loaded_origin_take(void *context, const struct log_origin *origin);
+int loaded_header_take(void *context, const struct log_segment_header *header);
 int loaded_entry_take(void *context, uint64_t index, const struct log_entry *entry);
 /* Returns the term of a loaded entry, or 0 if there is no such entry. */
 raft_term loaded_term(const struct backend *backend, raft_index index);

@@ -52,17 +52,17 @@ static int entry_add(struct remainder *remainder, raft_index index, const struct
     return configuration_take(remainder, &found);
 }
 
-static int origin_add(struct remainder *remainder, const struct log_origin *origin)
+static int header_add(struct remainder *remainder, const struct log_segment_header *header)
 {
     if (remainder->base.index == 0) {
-        remainder->base.index = origin->index;
-        remainder->base.term = origin->term;
+        remainder->base.index = header->index;
+        remainder->base.term = header->term;
     }
-    if (origin->bytes == 0) {
+    if (header->bytes == 0) {
         return 0;
     }
     struct segment_base found;
-    const int rv = segment_bases_decode(origin, &found);
+    const int rv = segment_bases_decode(header, &found);
     if (rv != 0) {
         return rv;
     }
@@ -75,7 +75,7 @@ static int origin_add(struct remainder *remainder, const struct log_origin *orig
 
 int remainder_add(struct remainder *remainder, const struct log_finding *finding)
 {
-    if (finding->entry == NULL && finding->origin == NULL) {
+    if (finding->entry == NULL && finding->header == NULL) {
         raft_configuration_close(&remainder->base.configuration);
         remainder->base = (struct segment_base){0};
         remainder->term_before = finding->at.term;
@@ -85,7 +85,7 @@ int remainder_add(struct remainder *remainder, const struct log_finding *finding
     if (finding->entry != NULL) {
         rv = entry_add(remainder, finding->at.index, finding->entry);
     } else {
-        rv = origin_add(remainder, finding->origin);
+        rv = header_add(remainder, finding->header);
     }
     return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
 }

@@ -29,7 +29,7 @@ static void marks_drop(struct segment_bases *bases, size_t from, size_t to)
 
 int segment_bases_open(struct segment_bases *bases)
 {
-    *bases = (struct segment_bases){.contents = malloc(LOG_ORIGIN_BYTES_MAX)};
+    *bases = (struct segment_bases){.contents = malloc(LOG_SEGMENT_HEADER_CONTENTS_MAX)};
     return bases->contents != NULL ? 0 : RAFT_NOMEM;
 }
 
@@ -52,7 +52,7 @@ int segment_bases_add(struct segment_bases *bases, raft_index index, raft_term t
     }
     struct segment_bases_mark mark = {.index = index, .term = term};
     if (type == RAFT_CHANGE) {
-        assert(payload->len <= LOG_ORIGIN_BYTES_MAX - FIXED_BYTES);
+        assert(payload->len <= LOG_SEGMENT_HEADER_CONTENTS_MAX - FIXED_BYTES);
         mark.configuration = malloc(payload->len);
         if (mark.configuration == NULL) {
             return RAFT_NOMEM;
@@ -108,39 +108,39 @@ int segment_bases_begin(struct segment_bases *bases, const struct segment_base *
 }
 
 void segment_bases_describe(struct segment_bases *bases, raft_index index, uint64_t cluster_id,
-                            struct log_origin *ret_origin)
+                            struct log_segment_header *ret_header)
 {
     const struct segment_bases_mark *at = mark_at(bases, index, false);
     const struct segment_bases_mark *configured = mark_at(bases, index, true);
-    ret_origin->term = at != NULL ? at->term : 0;
-    ret_origin->bytes = 0;
+    ret_header->term = at != NULL ? at->term : 0;
+    ret_header->bytes = 0;
     if (index == 0 || configured == NULL) {
         return;
     }
     uint64_t fixed[2] = {htole64(cluster_id), htole64(configured->index)};
     memcpy(bases->contents, fixed, sizeof(fixed));
     memcpy(bases->contents + FIXED_BYTES, configured->configuration, configured->bytes);
-    ret_origin->contents = bases->contents;
-    ret_origin->bytes = FIXED_BYTES + configured->bytes;
+    ret_header->contents = bases->contents;
+    ret_header->bytes = FIXED_BYTES + configured->bytes;
 }
 
-int segment_bases_decode(const struct log_origin *origin, struct segment_base *ret_base)
+int segment_bases_decode(const struct log_segment_header *header, struct segment_base *ret_base)
 {
-    if (origin->bytes <= FIXED_BYTES) {
+    if (header->bytes <= FIXED_BYTES) {
         return RAFT_MALFORMED;
     }
     uint64_t fixed[2];
-    memcpy(fixed, origin->contents, sizeof(fixed));
-    struct segment_base base = {.index = origin->index,
-                                .term = origin->term,
+    memcpy(fixed, header->contents, sizeof(fixed));
+    struct segment_base base = {.index = header->index,
+                                .term = header->term,
                                 .cluster_id = le64toh(fixed[0]),
                                 .configuration_index = le64toh(fixed[1])};
-    size_t bytes = origin->bytes - FIXED_BYTES;
+    size_t bytes = header->bytes - FIXED_BYTES;
     struct raft_buffer encoded = {.base = malloc(bytes), .len = bytes};
     if (encoded.base == NULL) {
         return RAFT_NOMEM;
     }
-    memcpy(encoded.base, (const unsigned char *)origin->contents + FIXED_BYTES, bytes);
+    memcpy(encoded.base, (const unsigned char *)header->contents + FIXED_BYTES, bytes);
     int rv = raft_configuration_decode(&encoded, &base.configuration);
     free(encoded.base);
     if (rv == 0) {

@@ -53,9 +53,9 @@ int segment_bases_begin(struct segment_bases *bases, const struct segment_base *
 /* Sets the term and the contents for the header of a segment that begins after `index`. The
  * contents stay valid until the next call. */
 void segment_bases_describe(struct segment_bases *bases, raft_index index, uint64_t cluster_id,
-                            struct log_origin *ret_origin);
+                            struct log_segment_header *ret_header);
 /* Decodes a segment header's contents. The caller closes the configuration. Returns 0, RAFT_NOMEM
  * or RAFT_MALFORMED. */
-int segment_bases_decode(const struct log_origin *origin, struct segment_base *ret_base);
+int segment_bases_decode(const struct log_segment_header *header, struct segment_base *ret_base);
 
 #endif

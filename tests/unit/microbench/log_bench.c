@@ -40,10 +40,10 @@ struct request {
     struct bench *bench;
 };
 
-static int load_nothing(void *context, const struct log_origin *origin)
+static int load_nothing(void *context, const struct log_segment_header *header)
 {
     (void)context;
-    (void)origin;
+    (void)header;
     return 0;
 }
 
@@ -55,10 +55,10 @@ static int load_no_entry(void *context, uint64_t index, const struct log_entry *
     return 0;
 }
 
-static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+static void describe(void *context, uint64_t index, struct log_segment_header *ret_header)
 {
     (void)context;
-    ret_origin->term = index > 0;
+    ret_header->term = index > 0;
 }
 
 static void stored(struct log_append *append, int error)
@@ -159,7 +159,7 @@ int main(int argc, char **argv)
     const struct log_options options = {.directory = argv[1],
                                         .segment_bytes = SEGMENT_BYTES,
                                         .event_fd = bench.event_fd,
-                                        .load_origin = load_nothing,
+                                        .load_header = load_nothing,
                                         .load_entry = load_no_entry,
                                         .describe = describe};
     if (log_open(&options, &bench.log, text, sizeof(text)) != 0) {

@@ -70,7 +70,8 @@ static bool contradicts(const struct driver *driver, raft_index index, raft_term
 
 /* Checks one entry that the newest leader has in its log, and refuses the leader on a
  * contradiction. */
-static void entry_hear(struct driver *driver, raft_id leader, raft_index index, raft_term term)
+static void check_leader_entry(struct driver *driver, raft_id leader, raft_index index,
+                               raft_term term)
 {
     struct driver_dissent *dissent = &driver->dissent;
     if (term == dissent->heard.term && index < dissent->heard.own_index) {
@@ -87,17 +88,17 @@ static void entry_hear(struct driver *driver, raft_id leader, raft_index index, 
                 LOG_U64("index", index));
 }
 
-static void entries_hear(struct driver *driver, raft_id leader,
-                         const struct raft_append_entries *append)
+static void check_leader_entries(struct driver *driver, raft_id leader,
+                                 const struct raft_append_entries *append)
 {
     struct driver_dissent *dissent = &driver->dissent;
     if (append->prev_log_index >= DRIVER_NONCE_BASE) {
         return;
     }
     dissent->heard.commit_index = number_most(dissent->heard.commit_index, append->leader_commit);
-    entry_hear(driver, leader, append->prev_log_index, append->prev_log_term);
+    check_leader_entry(driver, leader, append->prev_log_index, append->prev_log_term);
     for (unsigned i = 0; i < append->n_entries; i++) {
-        entry_hear(driver, leader, append->prev_log_index + 1 + i, append->entries[i].term);
+        check_leader_entry(driver, leader, append->prev_log_index + 1 + i, append->entries[i].term);
     }
 }
 
@@ -116,10 +117,10 @@ static bool leader_is_refused(struct driver *driver, const struct raft_message *
         dissent->heard.commit_index = 0;
     }
     if (message->type == RAFT_APPEND_ENTRIES) {
-        entries_hear(driver, message->server_id, &message->append_entries);
+        check_leader_entries(driver, message->server_id, &message->append_entries);
     } else {
-        entry_hear(driver, message->server_id, message->install_snapshot.last_index,
-                   message->install_snapshot.last_term);
+        check_leader_entry(driver, message->server_id, message->install_snapshot.last_index,
+                           message->install_snapshot.last_term);
     }
     if (dissent->term != term) {
         return false;

@@ -44,7 +44,7 @@ static bool is_voter(const struct driver *driver)
 }
 
 /* The leader that this node follows; 0: none. */
-static raft_id followed(const struct driver *driver)
+static raft_id followed_leader(const struct driver *driver)
 {
     const struct raft *raft = &driver->raft;
     return raft->state == RAFT_FOLLOWER ? raft->follower_state.current_leader.id : 0;
@@ -152,9 +152,10 @@ static void leader_lose(struct driver *driver, const char *cause)
     struct driver_failover *failover = &driver->failover;
     const uint64_t now = driver->callbacks->now_ms(driver->context);
     if (now >= failover->until_ms) { /* Log only once, since a bad link repeats the loss */
-        log_info("leader lost", LOG_HEX("raft_id", followed(driver)), LOG_TEXT("cause", cause));
+        log_info("leader lost", LOG_HEX("raft_id", followed_leader(driver)),
+                 LOG_TEXT("cause", cause));
     }
-    failover->leader = followed(driver);
+    failover->leader = followed_leader(driver);
     failover->term = raft->current_term;
     failover->until_ms = now + raft->election_timeout;
     raft->follower_state.current_leader.id = 0;
@@ -195,7 +196,7 @@ void driver_peer_refused(struct driver *driver, raft_id id)
         peer->is_closed = true;
         transfer_give_up(driver, id);
     }
-    if (id != 0 && id == followed(driver)) {
+    if (id != 0 && id == followed_leader(driver)) {
         leader_lose_now(driver, "its port is closed");
     }
 }
@@ -212,7 +213,7 @@ void driver_peer_disconnected(struct driver *driver, raft_id id)
 uint64_t driver_failover_due_ms(const struct driver *driver)
 {
     const struct raft *raft = &driver->raft;
-    if (followed(driver) != 0) {
+    if (followed_leader(driver) != 0) {
         return is_enabled(driver) && is_voter(driver)
                    ? raft->election_timer_start + raft->election_timeout
                    : UINT64_MAX;
@@ -224,7 +225,7 @@ uint64_t driver_failover_due_ms(const struct driver *driver)
 
 void driver_failover_timeout(struct driver *driver, uint64_t now)
 {
-    if (followed(driver) != 0 && now >= driver_failover_due_ms(driver)) {
+    if (followed_leader(driver) != 0 && now >= driver_failover_due_ms(driver)) {
         leader_lose(driver, "it is silent");
     }
     if (now >= driver->failover.until_ms) {
@@ -247,7 +248,7 @@ static void voters_connect(struct driver *driver, uint64_t now)
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         if (server->role == RAFT_VOTER && server->id != driver->raft.id &&
-            server->id != followed(driver)) {
+            server->id != followed_leader(driver)) {
             driver_send_plain(driver, &(struct raft_message){.type = RAFT_REQUEST_VOTE_RESULT,
                                                              .server_id = server->id,
                                                              .server_address = server->address});
@@ -274,7 +275,8 @@ static void early_request_keep(struct driver *driver, const struct raft_request_
 {
     driver->failover.early = *request;
     driver->failover.early_ms = driver->callbacks->now_ms(driver->context);
-    if (request->candidate_id == followed(driver) && request->term > driver->raft.current_term) {
+    if (request->candidate_id == followed_leader(driver) &&
+        request->term > driver->raft.current_term) {
         leader_lose_now(driver, "it has stepped down");
     }
 }
@@ -298,7 +300,7 @@ static unsigned steps_after_setback(const struct driver *driver, const struct ra
 
 void driver_failover_received(struct driver *driver, const struct raft_message *message)
 {
-    if (followed(driver) == 0) {
+    if (followed_leader(driver) == 0) {
         const unsigned steps = steps_after_setback(driver, message);
         if (steps != 0 && driver->failover.turn_ms == 0) {
             turn_set(driver, steps);
@@ -325,7 +327,7 @@ void driver_failover_sent(struct driver *driver, const struct raft_message *mess
     if (!result->pre_vote && result->vote_granted) {
         driver->failover.turn_ms = 0;
     } else if (result->pre_vote ? result->vote_granted && driver->failover.turn_ms != 0
-                                : !has_voted && followed(driver) == 0) {
+                                : !has_voted && followed_leader(driver) == 0) {
         turn_set(driver, round_steps(driver));
     }
 }

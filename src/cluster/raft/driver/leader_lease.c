@@ -23,7 +23,7 @@ uint64_t leader_lease_clock_ms(void)
 
 /* Returns ms, or the longest time that a leader may wait for a majority's answer, if that is
  * longer. */
-static uint64_t at_least(const struct driver *driver, uint64_t ms)
+static uint64_t at_least_heartbeats(const struct driver *driver, uint64_t ms)
 {
     uint64_t least = HEARTBEATS * (uint64_t)driver->raft.heartbeat_timeout;
     return ms > least ? ms : least;
@@ -35,14 +35,15 @@ static uint64_t at_least(const struct driver *driver, uint64_t ms)
 static uint64_t span_ms(const struct driver *driver)
 {
     const uint64_t timeout_ms = driver->raft.election_timeout;
-    const uint64_t ms = at_least(driver, timeout_ms - timeout_ms / 8);
+    const uint64_t ms = at_least_heartbeats(driver, timeout_ms - timeout_ms / 8);
     return ms < timeout_ms ? ms : timeout_ms;
 }
 
 void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms)
 {
     if (lease->turned_ms != 0 &&
-        now_ms - lease->turned_ms > at_least(driver, driver->raft.election_timeout / 2)) {
+        now_ms - lease->turned_ms >
+            at_least_heartbeats(driver, driver->raft.election_timeout / 2)) {
         lease->doubts++;
     }
     lease->turned_ms = now_ms;

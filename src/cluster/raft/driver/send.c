@@ -102,7 +102,7 @@ static void send_request_free(void *owner)
 
 /* Passes a message to the `send` callback. If the peer has reported a new address, the message goes
  * there even before the configuration changes, since that change may need the peer's vote. */
-static int hand_over(struct send_request *send, const struct raft_message *message)
+static int pass_to_network(struct send_request *send, const struct raft_message *message)
 {
     struct driver *driver = send->driver;
     const struct driver_peer *peer = driver_peer(driver, send->peer);
@@ -117,7 +117,7 @@ static int hand_over(struct send_request *send, const struct raft_message *messa
 void driver_send_plain(struct driver *driver, const struct raft_message *message)
 {
     struct send_request *send = send_request_new(driver, message->server_id, 0);
-    if (send != NULL && hand_over(send, message) != 0) {
+    if (send != NULL && pass_to_network(send, message) != 0) {
         send_request_free(send);
     }
 }
@@ -160,7 +160,7 @@ int driver_post(struct driver *driver, struct raft_message *message, void *paylo
         return address != NULL ? RAFT_BUSY : RAFT_BADID;
     }
     message->server_address = address;
-    int rv = hand_over(send, message);
+    int rv = pass_to_network(send, message);
     if (rv != 0) {
         send_request_free(send);
     }
@@ -168,7 +168,7 @@ int driver_post(struct driver *driver, struct raft_message *message, void *paylo
 }
 
 /* Whether the entry can be sent to peers. */
-static bool reaches(const struct driver *driver, raft_index index)
+static bool is_sendable(const struct driver *driver, raft_index index)
 {
     return index <= driver->log.last && index >= driver_log_first(driver);
 }
@@ -250,7 +250,7 @@ static unsigned fill(struct driver *driver, struct send_request *send, raft_inde
         n = 0;
     } else if (log_cache_has(&driver->log, index)) {
         n = fill_from_memory(driver, send, index, n_max, bytes_max);
-    } else if (reaches(driver, index)) {
+    } else if (is_sendable(driver, index)) {
         n = fill_from_disk(driver, send, index, n_max, bytes_max);
     }
     for (unsigned i = 0; i < n; i++) {
@@ -283,7 +283,7 @@ static bool term_of(struct driver *driver, raft_index index, raft_term *ret_term
     struct raft_entry entry;
     unsigned n;
     void *base;
-    if (!reaches(driver, index) || stored_read(driver, index, 1, 1, &entry, &n, &base) != 0) {
+    if (!is_sendable(driver, index) || stored_read(driver, index, 1, 1, &entry, &n, &base) != 0) {
         return false;
     }
     *ret_term = entry.term;
@@ -301,9 +301,9 @@ static bool is_paced(struct driver *driver, const struct driver_peer *peer, raft
     if (server == NULL || raft_match_index(&driver->raft, peer->id, ret_match) != 0) {
         return false;
     }
-    if (!reaches(driver, *ret_match)) {
+    if (!is_sendable(driver, *ret_match)) {
         *ret_match = peer->told_last;
-        return peer->snapshot_due && reaches(driver, *ret_match);
+        return peer->snapshot_due && is_sendable(driver, *ret_match);
     }
     return (server->role != RAFT_VOTER || *ret_match + 1 < driver->log.first) &&
            lags(driver, *ret_match, LAG_BYTES_MAX);
@@ -375,7 +375,7 @@ static void offer_loaded(struct raft_io_snapshot_get *get, struct raft_snapshot 
     send->message.server_address = send->address;
     struct driver *driver = send->driver;
     if (!driver_is_leader(driver) || driver->raft.current_term != install->term ||
-        hand_over(send, &send->message) != 0) {
+        pass_to_network(send, &send->message) != 0) {
         send_request_free(send);
     }
 }
@@ -464,7 +464,7 @@ static size_t part_send(struct driver *driver, struct driver_peer *peer, struct 
     driver_flight_sent(&peer->flight, last);
     append->entries = driver->message_entries; /* The array is read only during the send call */
     append->n_entries = n;
-    if (hand_over(send, rest) != 0) {
+    if (pass_to_network(send, rest) != 0) {
         send_request_free(send); /* Treat the message as lost in the network */
     }
     driver_gather_sent(peer, append);
@@ -571,12 +571,12 @@ void driver_answered(struct driver *driver, raft_id id,
     /* Keep the lowest usable index that the peer reports. A peer with conflicting entries reports
      * one index less at each try. But it also rejects the messages after that try, and then reports
      * the end of its log again. */
-    if (result->last_log_index < peer->told_last || !reaches(driver, peer->told_last)) {
+    if (result->last_log_index < peer->told_last || !is_sendable(driver, peer->told_last)) {
         peer->told_last = result->last_log_index;
     }
     raft_index match = 0;
     if (!is_paced(driver, peer, &match)) {
-        if (!reaches(driver, match)) {
+        if (!is_sendable(driver, match)) {
             offer_snapshot(driver, peer);
         }
         return;

@@ -58,9 +58,9 @@ static bool is_intact(uint64_t index, const struct log_entry *entry)
 
 /* ---- Starting ---- */
 
-static int load_origin(void *context, const struct log_origin *origin)
+static int load_header(void *context, const struct log_segment_header *header)
 {
-    terms[origin->index] = origin->term;
+    terms[header->index] = header->term;
     return 0;
 }
 
@@ -71,9 +71,9 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
     return is_intact(index, entry) && entry->term >= terms[index - 1] ? 0 : -EBADMSG;
 }
 
-static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+static void describe(void *context, uint64_t index, struct log_segment_header *ret_header)
 {
-    ret_origin->term = terms[index];
+    ret_header->term = terms[index];
 }
 
 static bool entry_is_kept(uint64_t index)
@@ -114,7 +114,7 @@ static bool live(bool (*work)(void))
                                         .segment_bytes = SEGMENT_BYTES,
                                         .event_fd = event_fd,
                                         .applied = promised->applied,
-                                        .load_origin = load_origin,
+                                        .load_header = load_header,
                                         .load_entry = load_entry,
                                         .describe = describe};
     memset(terms, 0, sizeof(terms));
@@ -200,7 +200,7 @@ static bool snapshot_take(uint64_t term)
     promised->first = SNAPSHOT + 1;
     terms[SNAPSHOT] = term;
     const bool is_stored =
-        log_restart(the_log, &(struct log_origin){.index = SNAPSHOT, .term = term}) == 0;
+        log_restart(the_log, &(struct log_segment_header){.index = SNAPSHOT, .term = term}) == 0;
     promised->last = is_stored ? SNAPSHOT : promised->last;
     return is_stored;
 }

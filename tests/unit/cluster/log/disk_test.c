@@ -40,10 +40,10 @@ static void fill_entry(uint64_t index, char *ret_payload)
     random_text(index, ret_payload, ENTRY_BYTES);
 }
 
-static int load_origin(void *context, const struct log_origin *origin)
+static int load_header(void *context, const struct log_segment_header *header)
 {
     struct folder *folder = context;
-    folder->loaded = origin->index;
+    folder->loaded = header->index;
     return 0;
 }
 
@@ -59,9 +59,9 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
     return 0;
 }
 
-static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+static void describe(void *context, uint64_t index, struct log_segment_header *ret_header)
 {
-    ret_origin->term = index > 0;
+    ret_header->term = index > 0;
 }
 
 static struct log *open_log(struct folder *folder)
@@ -71,7 +71,7 @@ static struct log *open_log(struct folder *folder)
                                         .event_fd = folder->event_fd,
                                         .applied = folder->applied,
                                         .context = folder,
-                                        .load_origin = load_origin,
+                                        .load_header = load_header,
                                         .load_entry = load_entry,
                                         .describe = describe};
     char error_text[256] = "";

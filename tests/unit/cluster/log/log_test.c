@@ -18,7 +18,7 @@
 #define REQUESTS_MAX  64
 #define BATCH_MAX     40
 #define SEGMENT_BYTES ((64u << 10) + 1000) /* Not whole blocks */
-#define ORIGIN_TEXT   "configuration as of %llu"
+#define HEADER_TEXT   "configuration as of %llu"
 
 struct known {
     uint64_t id; /* Says what the payload is */
@@ -55,7 +55,7 @@ struct story {
 
     struct known loaded[ENTRIES_MAX];
     uint64_t first_loaded, last_loaded;
-    uint64_t origin_term;
+    uint64_t header_term;
 };
 
 static struct story story;
@@ -88,25 +88,25 @@ static uint64_t term_at(uint64_t index)
     return index == 0 ? 0 : story.submitted[index].term;
 }
 
-static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+static void describe(void *context, uint64_t index, struct log_segment_header *ret_header)
 {
     static char text[64];
-    ret_origin->term = term_at(index);
-    ret_origin->contents = text;
-    ret_origin->bytes =
-        (size_t)snprintf(text, sizeof(text), ORIGIN_TEXT, (unsigned long long)index);
+    ret_header->term = term_at(index);
+    ret_header->contents = text;
+    ret_header->bytes =
+        (size_t)snprintf(text, sizeof(text), HEADER_TEXT, (unsigned long long)index);
 }
 
-static int load_origin(void *context, const struct log_origin *origin)
+static int load_header(void *context, const struct log_segment_header *header)
 {
     char text[64];
-    int bytes = snprintf(text, sizeof(text), ORIGIN_TEXT, (unsigned long long)origin->index);
-    assert_int_equal(origin->bytes, bytes);
-    assert_memory_equal(origin->contents, text, origin->bytes);
-    assert_true(origin->index <= story.applied);
-    story.origin_term = origin->term;
-    story.first_loaded = origin->index + 1;
-    story.last_loaded = origin->index;
+    int bytes = snprintf(text, sizeof(text), HEADER_TEXT, (unsigned long long)header->index);
+    assert_int_equal(header->bytes, bytes);
+    assert_memory_equal(header->contents, text, header->bytes);
+    assert_true(header->index <= story.applied);
+    story.header_term = header->term;
+    story.first_loaded = header->index + 1;
+    story.last_loaded = header->index;
     return 0;
 }
 
@@ -129,12 +129,12 @@ static int log_begin(char *error_text, size_t size)
                                         .segment_bytes = SEGMENT_BYTES,
                                         .event_fd = story.event_fd,
                                         .applied = story.applied,
-                                        .load_origin = load_origin,
+                                        .load_header = load_header,
                                         .load_entry = load_entry,
                                         .describe = describe};
     story.first_loaded = 1;
     story.last_loaded = 0;
-    story.origin_term = 0;
+    story.header_term = 0;
     return log_open(&options, &story.log, error_text, size);
 }
 
@@ -227,7 +227,7 @@ static bool loaded_equals(const struct known *entries, uint64_t last)
 static void assert_recovered(size_t waited_from, size_t waited_to)
 {
     uint64_t before = story.first_loaded - 1;
-    assert_int_equal(story.origin_term, before == 0 ? 0 : story.durable[before].term);
+    assert_int_equal(story.header_term, before == 0 ? 0 : story.durable[before].term);
     if (loaded_equals(story.durable, story.last)) {
         return;
     }
@@ -435,7 +435,7 @@ static void an_entry_in_the_middle_of_a_large_write_is_found(void **unused)
     story_end();
 }
 
-static void a_log_begun_anew_has_only_its_origin(void **unused)
+static void a_log_begun_anew_has_only_its_header(void **unused)
 {
     char error_text[256] = "";
     story_begin(1);
@@ -444,9 +444,9 @@ static void a_log_begun_anew_has_only_its_origin(void **unused)
     story.applied = 1000;
     story.submitted[1000].term = story.durable[1000].term = 7;
     char text[64];
-    struct log_origin origin = {.index = 1000, .term = 7, .contents = text};
-    origin.bytes = (size_t)snprintf(text, sizeof(text), ORIGIN_TEXT, 1000ull);
-    assert_int_equal(log_restart(story.log, &origin), 0);
+    struct log_segment_header header = {.index = 1000, .term = 7, .contents = text};
+    header.bytes = (size_t)snprintf(text, sizeof(text), HEADER_TEXT, 1000ull);
+    assert_int_equal(log_restart(story.log, &header), 0);
     log_disk_files_crash(story.disk);
     log_close(story.log);
     assert_int_equal(log_begin(error_text, sizeof(error_text)), 0);
@@ -601,7 +601,7 @@ int main(void)
         cmocka_unit_test(purges_between_writes_and_crashes_lose_nothing_and_end),
         cmocka_unit_test(damage_is_refused_or_does_not_matter),
         cmocka_unit_test(an_entry_in_the_middle_of_a_large_write_is_found),
-        cmocka_unit_test(a_log_begun_anew_has_only_its_origin),
+        cmocka_unit_test(a_log_begun_anew_has_only_its_header),
         cmocka_unit_test(a_full_disk_makes_writes_wait_and_not_fail),
         cmocka_unit_test(term_and_vote_survive_a_crash_in_each_write),
         cmocka_unit_test(each_crash_may_cut_a_write_of_term_and_vote),

@@ -168,7 +168,7 @@ static void damage_that_the_state_covers_costs_nothing(void **state)
     }
 }
 
-static void a_damaged_origin_costs_nothing(void **state)
+static void a_damaged_header_costs_nothing(void **state)
 {
     log_make(RAFT_STANDBY);
     for (unsigned i = 0; i < 2 * HARM_N; i++) {
@@ -421,7 +421,7 @@ int main(void)
     static const struct file_faults faults = {.before = read_refuse};
     const struct CMUnitTest tests[] = {
         IN_FOLDER(damage_that_the_state_covers_costs_nothing),
-        IN_FOLDER(a_damaged_origin_costs_nothing),
+        IN_FOLDER(a_damaged_header_costs_nothing),
         IN_FOLDER(the_only_voter_gives_up_entries_only_on_order),
         IN_FOLDER(entries_that_may_not_be_committed_are_not_skipped),
         IN_FOLDER(a_read_error_or_a_missing_file_cuts_nothing),
