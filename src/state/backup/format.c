@@ -1,4 +1,4 @@
-/* See format.h. */
+/* Encodes and decodes the headers in a backup file. format.h describes the layout. */
 #include "state/backup/format.h"
 
 #include "base/bytes.h"
@@ -7,7 +7,7 @@
 #include <xxhash.h>
 #include <zstd.h>
 
-#define MAGIC        "TKVBACK" /* With its zero byte */
+#define MAGIC        "TKVBACK" /* 8 bytes, including the terminating NUL */
 #define VERSION_AT   64
 #define NODE_AT      112
 #define MAY_LACK_AT  (BACKUP_HEAD_BYTES - 24)
@@ -42,7 +42,8 @@ const char *backup_head_decode(const unsigned char bytes[BACKUP_HEAD_BYTES],
     if (memcmp(bytes, MAGIC, sizeof(MAGIC)) != 0) {
         return "is not a backup of TierKV";
     }
-    /* A later format may have another checksum, but its number stands here, too. */
+    /* Check the format number before the checksum. A later format may use another checksum, but
+     * keeps its number at this offset. */
     const uint64_t format = little_endian_get(bytes + 8, 8);
     if (format > BACKUP_FORMAT_HISTORY) {
         return "was made by a later release of TierKV, whose format this one does not know";

@@ -1,22 +1,27 @@
-/* The file of a backup: the state of a node at one revision, compressed. Integers are little-endian.
+/* The format of a backup file: the compressed state of a node at one revision. Integers are
+ * little-endian. This module does no I/O.
  *
- *   head     BACKUP_HEAD_BYTES: see struct backup_head
- *   parts    each can be checked by itself, and is compressed by itself with zstd:
- *            u32 number from 0, u32 plain bytes, u32 stored bytes, u32 zero, u64 XXH3-64, stored bytes
- *   end      a part without bytes
+ *   header   BACKUP_HEAD_BYTES: see struct backup_head
+ *   parts    each has its own checksum, and is compressed separately with zstd:
+ *            u32 number from 0, u32 plain (uncompressed) size, u32 stored size, u32 zero,
+ *            u64 XXH3-64, stored bytes
+ *   end      an empty part
  *
- * Every part but the last has BACKUP_PART_BYTES plain bytes. So the number of a part says where it
- * belongs. Its checksum includes the backup's id: parts of two backups never pass for one.
+ * Together, the plain bytes of the parts form a checkpoint of the engine
+ * (include/tiers/checkpoint.h). A restore also verifies that checkpoint.
  *
- * A backup as of an earlier revision has more parts, numbered on, and another end: the keys that were
- * changed after it, as they were then. Each is u32 key bytes, u32 value bytes (BACKUP_NO_VALUE: there was
- * no such key), the numbers of struct backup_former as u64 in their order, key, value.
+ * Every part but the last has BACKUP_PART_BYTES plain bytes, so a part's number gives its offset. A
+ * part's checksum includes the backup's id, so parts of two backups cannot be mixed.
  *
- * A backup with the history has format 2, and its pieces in that place (cluster/history/copy.h), each behind its size as
- * u32.
+ * An appendix may follow: more parts, whose numbers continue, and a second end. There are two
+ * kinds:
  *
- * The plain bytes before that are a checkpoint of the engine (include/tiers/checkpoint.h), whose checks a restore
- * makes, too. No I/O here. */
+ * - A backup as of an earlier revision appends the *former keys*: the keys that changed after that
+ *   revision, as they were at that revision. Each is u32 key size, u32 value size (BACKUP_NO_VALUE
+ *   if the key did not exist), the u64 fields of struct backup_former in order, key, value.
+ * - A backup with the history has format 2. It appends the pieces of the history
+ *   (cluster/history/copy.h), each preceded by its size as u32.
+ */
 #ifndef TIERKV_STATE_BACKUP_FORMAT_H
 #define TIERKV_STATE_BACKUP_FORMAT_H
 
@@ -34,38 +39,43 @@
 #define BACKUP_FORMER_BYTES     72
 #define BACKUP_PIECE_HEAD_BYTES 4
 
-/* A key as it was; `value` NULL: it did not exist. */
+/* A key as it was at the revision `as_of` of the backup. `value` is NULL if the key did not exist
+ * then. */
 struct backup_former {
     const void *key, *value;
     uint32_t key_len, value_len;
-    uint64_t revision, created, version; /* The latter two may be 0: not known */
+    uint64_t revision, created, version; /* `created` and `version` are 0 if unknown */
     uint64_t flags, expires_ms;
-    uint64_t lease, holder, token; /* See struct tiers_claims */
+    uint64_t lease, holder, token; /* The key's lease and lock: see struct tiers_claims */
 };
 void backup_former_encode(const struct backup_former *former,
                           unsigned char ret_head[BACKUP_FORMER_BYTES]);
-/* Sets all but the pointers. *ret_exists: whether there was such a key. */
+/* Decodes the header of a former key. Sets all fields except the pointers `key` and `value`.
+ * *ret_exists tells whether the key existed. */
 void backup_former_decode(const unsigned char head[BACKUP_FORMER_BYTES],
                           struct backup_former *ret_former, bool *ret_exists);
 
 struct backup_head {
     uint64_t id; /* Random; tells backups apart. Never 0 */
     uint64_t cluster_id;
-    uint64_t index, revision; /* Position of the state */
+    uint64_t index, revision; /* Log index and revision of the saved state */
     uint64_t time_ms;         /* Unix time */
-    uint64_t as_of;           /* Earlier revision; 0: there are no former keys behind the state */
-    bool has_history;         /* Never with as_of */
-    bool
-        may_lack_values; /* Lost values are left out. `tierkv backup` clears it if there were none */
-    bool lacks_hidden;   /* So are unknown keys, or records of the node: its index was damaged */
-    bool lacks_versions;     /* The history that it has was damaged */
-    uint64_t expected_bytes; /* About as many plain bytes will follow */
-    char version[33];        /* Of the program that made it */
+    /* The earlier revision that a restore returns to; 0 if no former keys follow the state. */
+    uint64_t as_of;
+    bool has_history; /* The history follows the state. Never set together with as_of */
+    /* Lost values were left out. `tierkv backup` clears this flag if nothing was lost. */
+    bool may_lack_values;
+    /* The node's index was damaged, so unknown keys or internal records are missing. */
+    bool lacks_hidden;
+    bool lacks_versions;     /* The history was damaged, so some earlier versions are missing */
+    uint64_t expected_bytes; /* Estimate of the uncompressed bytes that follow */
+    char version[33];        /* Version of the program that made the backup */
     char node[65];
 };
 
 void backup_head_encode(const struct backup_head *head, unsigned char ret_bytes[BACKUP_HEAD_BYTES]);
-/* NULL, or what is wrong: "is …" or "was …", to follow the name of the file. */
+/* Decodes and verifies the file header. Returns NULL, or an error text ("is …" or "was …") to print
+ * after the name of the file. */
 const char *backup_head_decode(const unsigned char bytes[BACKUP_HEAD_BYTES],
                                struct backup_head *ret_head);
 
@@ -75,10 +85,11 @@ struct backup_part_head {
 };
 void backup_part_encode(uint64_t id, uint32_t number, size_t plain_bytes, const void *stored,
                         size_t stored_bytes, unsigned char ret_head[BACKUP_PART_HEAD_BYTES]);
-/* False: it is damaged, or not the part of that number. */
+/* Decodes the header of a part. Returns false if the header is damaged, or if the part does not
+ * have the expected `number`. */
 bool backup_part_decode(const unsigned char head[BACKUP_PART_HEAD_BYTES], uint32_t number,
                         struct backup_part_head *ret_head);
-/* Whether the stored bytes are those of the head. */
+/* Whether the stored bytes of a part match the checksum in its header. */
 bool backup_part_holds(uint64_t id, const struct backup_part_head *head, const void *stored);
 
 #endif

@@ -1,11 +1,12 @@
-/* See packer.h. */
+/* Cuts the contents of a backup into parts, compresses each part, and passes it to a callback. */
 #include "state/backup/packer.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <zstd.h>
 
-/* Most values are compressed already, and level 3 takes twice as long to find that out. */
+/* Use a fast level. Most values are compressed already, and zstd's level 3 takes twice as long on
+ * such data. */
 #define LEVEL_ZSTD 1
 
 int backup_packer_open(struct backup_packer *packer, uint64_t id, uint32_t number,
@@ -26,6 +27,8 @@ void backup_packer_close(struct backup_packer *packer)
     ZSTD_freeCCtx(packer->compressor);
 }
 
+/* Compresses the buffered bytes into one part, and passes it to the callback. An empty buffer
+ * yields the empty part that marks the end. */
 static int part_give(struct backup_packer *packer)
 {
     size_t room = ZSTD_compressBound(packer->n), stored = 0;

@@ -1,4 +1,5 @@
-/* Makes the parts of a backup out of its plain bytes. One thread; no I/O. */
+/* Turns the uncompressed contents of a backup into compressed parts (see format.h). A packer
+ * belongs to one thread, and does no I/O. */
 #ifndef TIERKV_STATE_BACKUP_PACKER_H
 #define TIERKV_STATE_BACKUP_PACKER_H
 
@@ -6,12 +7,13 @@
 
 #define BACKUP_PACKER_NO_MEMORY -1001
 
-/* Takes over a part, which comes from malloc. 0, or a negative code that ends the packing. */
+/* Callback that receives a finished part, and must free() it. Returns 0, or a negative code that
+ * stops the packing. */
 typedef int (*backup_packer_give)(void *context, unsigned char *bytes, size_t n);
 
 struct backup_packer {
     uint64_t id;
-    uint32_t number; /* Of the next part */
+    uint32_t number; /* Number of the next part */
     backup_packer_give give;
     void *context;
     unsigned char *plain;
@@ -19,13 +21,15 @@ struct backup_packer {
     struct ZSTD_CCtx_s *compressor;
 };
 
-/* Begins with this part. 0 or BACKUP_PACKER_NO_MEMORY. Call backup_packer_close in any case. */
+/* Initialises a packer whose first part gets `number`. Returns 0 or BACKUP_PACKER_NO_MEMORY. Call
+ * backup_packer_close even after a failure. */
 int backup_packer_open(struct backup_packer *packer, uint64_t id, uint32_t number,
                        backup_packer_give give, void *context);
 void backup_packer_close(struct backup_packer *packer);
-/* `context` is the packer. 0, the code of `give`, or BACKUP_PACKER_NO_MEMORY. */
+/* Appends bytes, and passes each full part to `give`. `context` is the packer. Returns 0, the error
+ * of `give`, or BACKUP_PACKER_NO_MEMORY. */
 int backup_packer_put(void *context, const void *bytes, size_t n);
-/* Gives the rest, and the end. */
+/* Passes the remaining bytes to `give`, and then the empty part that marks the end. */
 int backup_packer_end(struct backup_packer *packer);
 
 #endif

@@ -1,4 +1,4 @@
-/* See reader.h. */
+/* Reads a backup sequentially, and verifies and decompresses each of its parts. */
 #include "state/backup/reader.h"
 
 #include "base/file.h"

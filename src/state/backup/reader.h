@@ -1,4 +1,4 @@
-/* Reads a backup from anywhere, part by part, and checks each one. One thread. */
+/* Reads a backup from a file or a pipe, and verifies each part. A reader belongs to one thread. */
 #ifndef TIERKV_STATE_BACKUP_READER_H
 #define TIERKV_STATE_BACKUP_READER_H
 
@@ -8,31 +8,37 @@
 
 struct backup_reader {
     struct backup_head head;
-    uint32_t parts;       /* Read so far */
-    uint64_t bytes;       /* Of the file: up to the end of the last whole part */
-    uint64_t plain_bytes; /* Of all parts so far */
-    bool ended; /* The state is complete; after backup_reader_appendix, the whole backup */
-    /* Why the last call failed, to follow the name of the file: "is …" or "cannot …" */
+    uint32_t parts;       /* Number of parts read so far */
+    uint64_t bytes;       /* File offset of the end of the last complete part */
+    uint64_t plain_bytes; /* Uncompressed size of all parts read so far */
+    /* The end of the state was read; or, after backup_reader_appendix, the end of the backup. */
+    bool ended;
+    /* Why the last call failed: "is …" or "cannot …", to print after the name of the file. */
     char error_text[160];
 
-    int fd;                /* Borrowed */
-    unsigned char *memory; /* Stored bytes, then plain ones */
+    int fd;                /* The input. The caller closes it */
+    unsigned char *memory; /* Buffer for one part: compressed bytes, then uncompressed bytes */
     const unsigned char *plain;
-    size_t n, at; /* Of the part in memory */
+    size_t n, at; /* Size of `plain`, and the read offset in it */
     struct ZSTD_DCtx_s *decompressor;
 };
 
-/* Reads the head. 0, or -1: see error_text. Call backup_reader_close in any case. */
+/* Initialises the reader, and reads the file header. Returns 0, or -1 with error_text set. Call
+ * backup_reader_close even after a failure. */
 int backup_reader_open(struct backup_reader *reader, int fd);
 void backup_reader_close(struct backup_reader *reader);
 
-/* Reads the next part. 1; 0: the backup has ended; -1: see error_text. */
+/* Reads the next part. Returns 1 on success, 0 at the end marker, or -1 with error_text set. */
 int backup_reader_next(struct backup_reader *reader);
-/* Once the state has ended: goes on with the former keys or the history, if the head says that they follow. */
+/* Lets the reader continue after the end of the state. Call it if the file header says that an
+ * appendix follows: earlier versions of keys, or the history. */
 void backup_reader_appendix(struct backup_reader *reader);
-/* Once the backup has ended: 0 if the file ends there, too; or -1: see error_text. */
+/* Checks that the file has no bytes after the end of the backup. Returns 0, or -1 with error_text
+ * set. */
 int backup_reader_finish(struct backup_reader *reader);
-/* For tiers_checkpoint_install. `context` is the reader. 0, or BACKUP_READER_FAILED: see error_text. */
+/* backup_reader_source reads exactly `n` uncompressed bytes. It is a callback for
+ * tiers_checkpoint_install, and `context` is the reader. Returns 0, or BACKUP_READER_FAILED with
+ * error_text set. */
 #define BACKUP_READER_FAILED -1000
 int backup_reader_source(void *context, void *bytes, size_t n);
 

@@ -1,7 +1,9 @@
-/* The bytes of commands and entries; command.h has the format. Pure functions, any thread.
+/* Encodes and decodes commands and log entries; command.h has the format. The functions are pure,
+ * and any thread may call them.
  *
  * command_size checks the input of the encoder once. The decoder checks every fixed byte, and
- * compares every length with the remaining bytes. So it finds damage before anything is applied. */
+ * compares every length with the remaining bytes. So it finds damage before anything is applied.
+ */
 #include "state/command/codec.h"
 
 #include "base/bytes.h"
@@ -37,7 +39,7 @@ bool command_padding_valid(const unsigned char *bytes, size_t n)
     return true;
 }
 
-/* ---- Rules: encoder and decoder use the same ---- */
+/* ---- Validation, shared by the encoder and the decoder ---- */
 
 static bool op_plain(const struct command_op *op)
 {
@@ -54,7 +56,8 @@ static bool op_of_write(const struct command_op *op)
     return op->type == COMMAND_OP_PUT ? op_plain(op) : op->type == COMMAND_OP_DELETE && op_bare(op);
 }
 
-/* Commands about an id. */
+/* Whether the operation is valid in a command whose key is an id of 8 bytes, such as the id of a
+ * member or a lease. */
 static bool op_of_id(enum command_type type, const struct command_op *op)
 {
     bool deletes =
@@ -161,7 +164,7 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_WRITE:
         return op_of_write(op);
     case COMMAND_TXN:
-    case COMMAND_ERASE: /* order_goes_on allows fewer */
+    case COMMAND_ERASE: /* order_goes_on restricts the operations of ERASE further */
         return op_of_txn(op);
     case COMMAND_NAMING:
     case COMMAND_GRANT:
@@ -200,12 +203,14 @@ static enum rank op_rank(const struct command_op *op)
     }
 }
 
-/* Checks the order, for operations that are valid. */
+/* Progress of the check that a command's operations are in the right order. */
 struct order {
     enum rank rank;
-    size_t n; /* Operations of that rank */
+    size_t n; /* Number of operations seen with `rank` */
 };
 
+/* Whether `op` may come next in a command of this type. Updates `order`. The operation must have
+ * passed op_valid. */
 static bool order_goes_on(struct order *order, enum command_type type, const struct command_op *op,
                           bool is_last)
 {
@@ -352,7 +357,8 @@ void command_entry_end(struct command_entry_writer *writer)
 
 /* ---- Decoding ---- */
 
-/* Guards use the whole byte of options for what they compare. */
+/* Whether a lease follows the header of this encoded operation. A guard never has a lease: it uses
+ * the whole options byte for its comparison. */
 static bool has_lease(const unsigned char *op)
 {
     return (op[1] & COMMAND_HAS_LEASE) != 0 && op[0] != COMMAND_OP_GUARD;
@@ -379,7 +385,8 @@ void command_view_next(struct command_view *view, struct command_op *ret_op)
     view->next_op = (const unsigned char *)ret_op->value + ret_op->value_len;
 }
 
-/* The head of a command that has at least a head and its signature. */
+/* Parses the header of a command without checking it. `size` must cover at least the header and the
+ * signature. */
 static struct command_view view_of(const unsigned char *command, size_t size)
 {
     return (struct command_view){.type = (enum command_type)command[0],

@@ -14,29 +14,33 @@ struct command_view {
     enum command_type type;
     size_t n_ops;
     uint64_t time_ms;
-    const unsigned char *signature; /* See signature.h */
+    const unsigned char *signature; /* The client's address and user: see signature.h */
     size_t signature_bytes;
-    const unsigned char *next_op; /* command_view_next moves it on */
+    const unsigned char *next_op; /* The next operation; command_view_next advances this pointer */
 };
 
-/* 0, or TIERS_CORRUPT: the bytes are not exactly one valid command of a known type. Does not check
- * a member's JSON text. */
+/* Validates a command, and makes a view of it. Returns 0, or TIERS_CORRUPT if the bytes are not
+ * exactly one valid command of a known type. Does not check a member's JSON text. */
 int command_decode(const void *bytes, size_t size, struct command_view *ret_view);
-/* The same without a check, for a command that is valid. */
+/* Makes a view of a command that is known to be valid. Checks nothing. */
 struct command_view command_view_of(const void *bytes, size_t size);
 /* Returns the next operation. Call it n_ops times at most. */
 void command_view_next(struct command_view *view, struct command_op *ret_op);
 
-/* Gives a valid command another time_ms. The times to live of its keys then count from `start_ms`. */
+/* Replaces the time_ms of a valid encoded command. In a transaction it also shifts the expiry
+ * times, so that the TTLs of the keys count from `start_ms`. */
 void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
-/* The expires_ms of a put whose value the history has erased. The log has no such put. */
+/* This expires_ms marks a put whose value was erased from the history. It never occurs in the Raft
+ * log. */
 #define COMMAND_ERASED UINT64_MAX
-/* Fills the value of a put, a lock or an unlock with zeros, and marks it so. `op` is where next_op had been. */
+/* Overwrites the value of an encoded put, lock or unlock with zeros, and marks the operation with
+ * COMMAND_ERASED. `op` points to the operation's first byte, as command_view.next_op does. */
 void command_op_erase(unsigned char *op);
 /* Whether the operation sets a user key, in a WRITE or a TXN. */
 bool command_op_puts(const struct command_op *op);
-/* Whether it takes a lock or stands in an election. Clients of etcd do both by a put with a lease. That has no value, or a
- * guard precedes it in its command. */
+/* Whether the operation acquires a lock or campaigns in an election. Clients of etcd do both by a
+ * put with a lease. Their put either has an empty value, or follows a guard in its command
+ * (`is_guarded`). */
 static inline bool command_op_acquires(const struct command_op *op, bool is_guarded)
 {
     return op->type == COMMAND_OP_LOCK ||
@@ -47,19 +51,20 @@ bool command_notes_or_keeps(const void *command, size_t bytes);
 
 struct command_entry_view {
     size_t count;              /* Number of commands */
-    const unsigned char *next; /* command_entry_view_next moves it on */
+    const unsigned char *next; /* The next command; command_entry_view_next advances this pointer */
 };
 
-/* 0, or TIERS_CORRUPT: the bytes are not exactly one entry of valid commands. */
+/* Validates a log entry, and makes a view of it. Returns 0, or TIERS_CORRUPT if the bytes are not
+ * exactly one entry of valid commands. */
 int command_entry_decode(const void *entry, size_t bytes, struct command_entry_view *ret_view);
 /* Returns the next command. Call it `count` times at most. */
 void command_entry_view_next(struct command_entry_view *view, struct command_view *ret_command);
 
-/* Whether user keys may need more room after this entry: it puts a user key, is compressed, or is
- * damaged. Reads no value. */
+/* Whether applying this entry may need more space for user keys. Returns true if the entry puts a
+ * user key, is compressed, or is damaged. Reads no value. */
 bool command_entry_puts_keys(const void *entry, size_t bytes);
 
-/* Whether all bytes are zero, as after a command or a compressed entry. */
+/* Whether all bytes are zero, as the padding after a command or a compressed entry must be. */
 bool command_padding_valid(const unsigned char *bytes, size_t n);
 
 void command_id_encode(uint64_t id, unsigned char ret_key[static COMMAND_ID_BYTES]);

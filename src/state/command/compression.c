@@ -1,4 +1,4 @@
-/* See compression.h. */
+/* Compresses and decompresses whole log entries with zstd. compression.h has the format. */
 #include "state/command/compression.h"
 
 #include "base/bytes.h"
@@ -11,14 +11,16 @@
 #define HEAD_BYTES       16
 #define ALIGNMENT        8
 
-/* Negative levels are zstd's fast ones. This level shrinks JSON to a quarter. It takes a third of
- * the time that the smaller checksums save. Level 1 shrinks JSON to a sixth, but takes twice as
- * long. */
+/* The zstd level; negative levels are the fast ones. Level -3 shrinks JSON to a quarter, and costs
+ * a third of the time that it saves on checksums. Level 1 shrinks JSON to a sixth, but takes twice
+ * as long. */
 #define LEVEL (-3)
-/* Smaller savings cost more processor time than they save elsewhere. Random values of 256 bytes, for
- * example, save a sixth by what surrounds them. */
+/* An entry must shrink by a quarter, or it stays uncompressed. A smaller saving costs more
+ * processor time than it gains elsewhere. For example, entries with random values of 256 bytes
+ * shrink by a sixth, only through their headers and keys. */
 #define SAVING_DIVISOR 4
-/* The most entries that are skipped after some that did not shrink. */
+/* After an entry that did not shrink, the compressor backs off: it skips up to this many entries.
+ */
 #define SKIPPED_MAX 64u
 
 struct command_compressor {
@@ -109,6 +111,7 @@ void command_compressor_resume(struct command_compressor *compressor)
     compressor->n_skip = 0;
 }
 
+/* Backs off after an entry that did not shrink: doubles the number of entries to skip. */
 static void note_in_vain(struct command_compressor *compressor)
 {
     unsigned n = compressor->n_skipped > 0 ? 2 * compressor->n_skipped : 1;

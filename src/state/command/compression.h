@@ -18,36 +18,38 @@
 
 #include <stddef.h>
 
-/* Smaller entries fit into one block of the disk anyway. Larger ones would delay the loop. */
+/* Only entries between these sizes are compressed. Smaller entries fit into one disk block anyway,
+ * and larger ones would delay the Raft loop. */
 #define COMMAND_COMPRESS_BYTES_MIN 4096u
 #define COMMAND_COMPRESS_BYTES_MAX (1u << 20)
 
 struct command_compressor;
 struct command_decompressor;
 
-/* NULL: out of memory. Both `free` functions accept NULL. */
+/* The `new` functions return NULL if memory runs out. The `free` functions accept NULL. */
 struct command_compressor *command_compressor_new(void);
 void command_compressor_free(struct command_compressor *compressor);
 struct command_decompressor *command_decompressor_new(void);
 void command_decompressor_free(struct command_decompressor *decompressor);
 
-/* Returns the size of the compressed entry. 0: use the original entry. It is too small or too
- * large, it would not shrink by a quarter, or memory is short. After entries that did not shrink,
- * the next ones are not tried for a while. */
+/* Compresses an entry, and returns the compressed size. Returns 0 if the caller should use the
+ * original: the entry is too small or too large, would not shrink by a quarter, or memory is short.
+ * After entries that did not shrink, the compressor backs off, and skips the next entries. */
 size_t command_entry_compress(struct command_compressor *compressor, const void *entry,
                               size_t bytes, const void **ret_compressed);
-/* Ends such a while. */
+/* Ends the back-off, so that command_entry_compress tries the next entry. */
 void command_compressor_resume(struct command_compressor *compressor);
 
-/* The size of the entry inside, as its header says, or `bytes` if the entry is not compressed.
- * Pure. */
+/* Returns the uncompressed size of an entry according to its header, or `bytes` if the entry is not
+ * compressed. Has no side effects. */
 size_t command_entry_bytes(const void *entry, size_t bytes);
 
-/* Returns the entry inside, or the same entry, unchecked, if it is not compressed. 0.
- * TIERS_CORRUPT: the bytes are not exactly one compressed entry. TIERS_NO_MEMORY. */
+/* Decompresses an entry. An uncompressed entry is passed through unchecked. Returns 0,
+ * TIERS_NO_MEMORY, or TIERS_CORRUPT if the bytes are not exactly one compressed entry. */
 int command_entry_decompress(struct command_decompressor *decompressor, const void *entry,
                              size_t bytes, const void **ret_entry, size_t *ret_bytes);
-/* The same, into memory that the caller frees. NULL: it fails, or the entry is not compressed. */
+/* Decompresses an entry into new memory, which the caller frees. Returns NULL on failure, or if the
+ * entry is not compressed. */
 void *command_entry_expand(struct command_decompressor *decompressor, const void *entry,
                            size_t bytes);
 

@@ -1,7 +1,9 @@
-/* The commands about members and the cluster, and their JSON texts. See member.h.
+/* Builds the commands that change members and the cluster, and converts members and the cluster id
+ * to and from JSON.
  *
- * JSON has ids as hexadecimal text, because its integers end at 2^63. Unknown fields are ignored: a
- * later version may add some. */
+ * Ids are hexadecimal strings in JSON, because the library's integers end at 2^63. Unknown fields
+ * are ignored, so that a later release may add some.
+ */
 #include "state/command/member.h"
 
 #include "state/command/codec.h"
@@ -24,7 +26,8 @@ bool command_member_equal(const struct command_member *a, const struct command_m
 
 /* ---- JSON ---- */
 
-/* Accepts exactly 16 lower-case digits, so that each id has one text. */
+/* Parses a hexadecimal id. Accepts only 16 lower-case digits, so that each id has exactly one
+ * spelling. */
 static bool hex_parse(const char *text, size_t length, uint64_t *ret_value)
 {
     if (length != HEX_DIGITS) {
@@ -52,7 +55,8 @@ static bool text_valid(const char *text, size_t bytes_max)
     return length >= 1 && length <= bytes_max;
 }
 
-/* Leaves an empty text out. */
+/* Adds a string field to the object, unless `text` is empty. Returns false if the string is
+ * invalid, or if memory runs out. */
 static bool optional_set(json_t *object, const char *name, const char *text, size_t bytes_max)
 {
     return *text == '\0' || (text_valid(text, bytes_max) &&
@@ -68,7 +72,7 @@ char *command_member_encode(const struct command_member *member)
     }
     char incarnation[HEX_DIGITS + 1];
     snprintf(incarnation, sizeof(incarnation), "%016" PRIx64, member->incarnation);
-    /* Fails for texts that are not UTF-8, because JSON cannot hold them. */
+    /* json_pack fails for strings that are not UTF-8, because JSON cannot hold them. */
     json_t *object =
         json_pack("{s:s, s:s, s:s, s:s}", "name", member->name, "http", member->http_address,
                   "raft", member->raft_address, "incarnation", incarnation);
@@ -85,7 +89,7 @@ char *command_member_encode(const struct command_member *member)
     return text;
 }
 
-/* 0; TIERS_CORRUPT; TIERS_NO_MEMORY. */
+/* Parses a JSON object, which the caller releases. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
 static int object_load(const void *text, size_t bytes, json_t **ret_object)
 {
     json_error_t error;
@@ -129,7 +133,7 @@ int command_member_decode(uint64_t raft_id, const void *text, size_t bytes,
         return error;
     }
     struct command_member member = {.raft_id = raft_id};
-    /* Rows of earlier programs have no version. */
+    /* The field "version" is optional, because earlier releases did not write it. */
     bool version_valid = json_object_get(object, "version") == NULL ||
                          text_get(object, "version", member.version, COMMAND_VERSION_BYTES_MAX);
     bool etcd_valid = json_object_get(object, "etcd") == NULL ||

@@ -1,4 +1,5 @@
-/* See outcome.h. */
+/* Encodes and decodes outcomes, which record how a log entry has changed user keys. outcome.h has
+ * the format. */
 #include "state/command/outcome.h"
 
 #include "base/array.h"
@@ -7,7 +8,7 @@
 
 #define HEAD_BYTES   8
 #define CHANGE_BYTES 14
-#define PUT_BYTES    (7 * VARINT_BYTES_MAX) /* At most */
+#define PUT_BYTES    (7 * VARINT_BYTES_MAX) /* The largest encoding of a put's metadata */
 
 bool outcome_is_needed(struct command_entry_view entry)
 {

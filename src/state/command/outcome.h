@@ -1,80 +1,93 @@
-/* What an entry has done to user keys, where its bytes do not tell: which revisions the keys have, how
- * often they were set, whether a transaction's guards held, and which keys a range had. The state
- * machine writes outcomes, and the history keeps them beside the entries.
+/* An *outcome* records the effects of a log entry on user keys that the entry itself does not show.
+ * Examples are the keys' revisions and versions, whether a transaction's guards held, and which
+ * keys a deleted range contained. The state machine writes outcomes, and the history stores them
+ * beside the entries.
  *
- * An entry of puts alone can do without: each of its commands takes one revision. Only the fields of
- * struct outcome_put are then not known.
+ * For an entry that has only plain puts, the outcome is optional, because each command takes
+ * exactly one revision. Without it, only the fields of struct outcome_put are unknown.
  *
- * An outcome is a u64: the store's revision after the entry, and OUTCOME_PUTS if the fields of struct
- * outcome_put follow. Then for each change of a user key, in their order (integers little-endian):
+ * Integers are little-endian. An outcome begins with a u64: the store's revision after the entry,
+ * plus OUTCOME_PUTS. Then follows, for each change of a user key in order:
  *
  *   u64      revision
- *   u32      number of the command in the entry, from 0, times 2; plus 1 if the key was deleted
- *   u16      key_len, plus OUTCOME_EXPIRES; then the key
- *   varints  of a put: revision - created; version times 2; plus 1 if these follow: flags, lease,
- *            holder, lock_index, lock_token
- *   varint   with OUTCOME_EXPIRES: expires_ms
+ *   u32      index of the command in the entry, times 2; plus 1 if the key was deleted
+ *   u16      key_len, plus OUTCOME_EXPIRES if expires_ms follows
+ *            the key
+ *   then, only for a put:
+ *   varint   revision - created
+ *   varint   version times 2; plus 1 if the next five varints follow
+ *   varints  flags, lease, holder, lock_index, lock_token
+ *   varint   expires_ms, only with OUTCOME_EXPIRES
  *
- * If the entry has puts alone, there are only the varints of the puts. */
+ * If the entry has only plain puts, each change consists of the varints alone.
+ */
 #ifndef TIERKV_STATE_COMMAND_OUTCOME_H
 #define TIERKV_STATE_COMMAND_OUTCOME_H
 
 #include "base/bytes.h"
 #include "state/command/codec.h"
 
-#define OUTCOME_PUTS    (UINT64_C(1) << 63) /* Outcomes of earlier builds are without */
+/* Flag: each put has the fields of struct outcome_put. Earlier builds wrote outcomes without them.
+ */
+#define OUTCOME_PUTS    (UINT64_C(1) << 63)
 #define OUTCOME_EXPIRES 0x8000u
 
-/* What a key is after a put, beside what the command says. */
+/* The metadata of a key after a put, which the command alone does not tell. */
 struct outcome_put {
-    uint64_t created, version; /* 0: nothing is known */
+    uint64_t created, version; /* Create revision and version; 0 if the metadata is unknown */
     uint64_t flags;
-    uint64_t expires_ms; /* See outcome_add */
+    uint64_t expires_ms; /* Only recorded if outcome_add was called with `with_expiry` */
     struct tiers_claims claims;
 };
 
 struct outcome_change {
     uint64_t revision;
     uint32_t command;
-    bool deleted; /* Then `put` is 0 */
+    bool deleted; /* The key was deleted, and `put` is all zeros */
     const void *key;
     size_t key_len;
     struct outcome_put put;
 };
 
-/* Begins as zeros, and belongs to one thread. The memory is kept for the next entry. */
+/* The buffer in which one thread builds an outcome. Initialise it with zeros. Its memory is reused
+ * for the next entry. */
 struct outcome {
-    unsigned char *bytes; /* From malloc */
+    unsigned char *bytes; /* Allocated with malloc; the owner frees it */
     size_t n, capacity;
-    bool failed; /* There was no memory for a change */
+    bool failed; /* An allocation failed, so the outcome is incomplete */
 };
 
-/* Whether the history needs the outcome of the entry: it is not of puts alone. */
+/* Whether the history needs the outcome of the entry: true unless the entry has only plain puts. */
 bool outcome_is_needed(struct command_entry_view entry);
 
 void outcome_begin(struct outcome *outcome);
-/* The command with that number has made this version of a user key, or its tombstone. `with_expiry` is
- * needed for COMMAND_KEEP_EXPIRY, but release 0.2 cannot read it. */
+/* Appends a change. `record` is the new version of a user key, or its tombstone. `command` is the
+ * index of the command in the entry. `with_expiry` also stores the expiry time, which
+ * COMMAND_KEEP_EXPIRY needs, but release 0.2 cannot read. */
 void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_record *record,
                  bool with_expiry);
-/* The same for an entry of puts alone. `claims` may be NULL. Version 0: nothing is known. */
+/* Appends a put to the outcome of an entry that has only plain puts. `claims` (the key's lease and
+ * lock) may be NULL. A version of 0 in `meta` means that the metadata is unknown. */
 void outcome_add_put(struct outcome *outcome, const struct tiers_meta *meta,
                      const struct tiers_claims *claims);
-/* False: out of memory. */
+/* Completes the outcome with the store's revision after the entry. Returns false if memory ran out
+ * since outcome_begin. */
 bool outcome_end(struct outcome *outcome, uint64_t revision);
 
-/* A place in an outcome. */
+/* A cursor over an encoded outcome. */
 struct outcome_reader {
     struct bytes_reader rest;
-    uint64_t revision; /* The store's after the entry */
+    uint64_t revision; /* The store's revision after the entry */
     bool has_puts;
 };
 
-/* 0, or TIERS_CORRUPT. */
+/* Starts reading an encoded outcome. Returns 0 or TIERS_CORRUPT. */
 int outcome_open(const void *bytes, size_t n, struct outcome_reader *ret_reader);
-/* The next change. 0; TIERS_NOT_FOUND: there is none; TIERS_CORRUPT. The key lies in the bytes. */
+/* Reads the next change, whose key points into the encoded outcome. Returns 0, TIERS_NOT_FOUND at
+ * the end, or TIERS_CORRUPT. */
 int outcome_next(struct outcome_reader *reader, struct outcome_change *ret_change);
-/* The same for an entry of puts alone. The put has made that revision. */
+/* Like outcome_next, for an entry that has only plain puts. `revision` is the revision that the put
+ * took. */
 int outcome_next_put(struct outcome_reader *reader, uint64_t revision, struct outcome_put *ret_put);
 
 #endif

@@ -1,4 +1,5 @@
-/* See outline.h. */
+/* Builds the outline of a log entry: a summary of its keys and times, from which the history
+ * indexes the entry. */
 #include "state/command/outline.h"
 
 #include "base/array.h"
@@ -7,9 +8,12 @@
 
 #include <stdlib.h>
 
-/* One large entry must not hold memory for ever. */
+/* A larger buffer is freed at the next call, so that one large entry does not hold memory for ever.
+ */
 #define KEPT_BYTES_MAX (256u << 10)
 
+/* Appends the items of one command, and updates the outline's flags. `number` is the index of the
+ * command in the entry. Returns false if memory runs out. */
 static bool command_add(struct outline_buffer *buffer, struct outline *outline,
                         struct command_view *command, uint32_t number)
 {
@@ -22,7 +26,9 @@ static bool command_add(struct outline_buffer *buffer, struct outline *outline,
         command_view_next(command, &op);
         outline->needs_outcome |= command->type != COMMAND_WRITE || op.type != COMMAND_OP_PUT;
         outline->has_names |= op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE;
-        /* Each version on a shelf puts its key twice. One item is enough. */
+        /* Skip keys that the entry's outcome lists anyway. Also skip a key that repeats the
+         * previous one: the history stores its oldest versions (its "shelves") as two puts of the
+         * same key. */
         if ((outline->needs_outcome && !has_id) ||
             key_compare(op.key, op.key_len, before, before_len) == 0) {
             continue;

@@ -1,5 +1,6 @@
-/* What the history needs to index an entry. The state machine makes it while it has the entry decoded, so the history
- * neither decompresses nor decodes that entry again. Only in memory. Pure functions. */
+/* An *outline* is a summary of a log entry, with all that the history needs to index the entry. The
+ * state machine builds it from the decoded entry, so that the history need not decompress and
+ * decode the entry again. Outlines are never stored on disk. The functions use no shared state. */
 #ifndef TIERKV_STATE_COMMAND_OUTLINE_H
 #define TIERKV_STATE_COMMAND_OUTLINE_H
 
@@ -7,31 +8,33 @@
 
 #include <stddef.h>
 
-/* One piece of memory, which may be copied. */
+/* The header of an outline. The items follow in the same block of memory, which may be copied with
+ * memcpy. */
 struct outline {
-    size_t bytes;       /* With its items */
-    size_t entry_bytes; /* Of the commands, decompressed */
+    size_t bytes;       /* Size of the outline, including its items */
+    size_t entry_bytes; /* Uncompressed size of the entry's commands */
     size_t n_commands;
-    uint64_t first_ms, last_ms; /* Their first and their latest time; 0: none has one */
-    bool needs_outcome;         /* See outcome_is_needed */
+    uint64_t first_ms, last_ms; /* First and latest time of the commands; 0 if none has a time */
+    bool needs_outcome;         /* The entry has more than plain puts: see outcome_is_needed */
     bool has_names;             /* A command has an author or a note */
 };
 
-/* A put of a COMMAND_WRITE, or the id of a COMMAND_CLUSTER_INIT or COMMAND_CLUSTER_RESET. With needs_outcome, puts
- * may be missing. */
+/* The key of a put in a COMMAND_WRITE, or the cluster id of a COMMAND_CLUSTER_INIT or
+ * COMMAND_CLUSTER_RESET. If needs_outcome is set, the items for puts may be missing. */
 struct outline_item {
-    uint32_t command; /* Its number in the entry, from 0 */
+    uint32_t command; /* Index of the command in the entry */
     uint16_t type, key_len;
     unsigned char key[];
 };
 
-/* Begins as zeros. The owner frees `bytes`. */
+/* Reusable memory for outline_make. Initialise it with zeros. The owner frees `bytes`. */
 struct outline_buffer {
     unsigned char *bytes;
     size_t capacity;
 };
 
-/* The result is valid until the next call with that buffer. NULL: out of memory. */
+/* Builds the outline of an entry. The result is valid until the next call with the same buffer.
+ * Returns NULL if memory runs out. */
 const struct outline *outline_make(struct outline_buffer *buffer, struct command_entry_view entry);
 
 static inline size_t outline_item_bytes(size_t key_len)
@@ -39,7 +42,7 @@ static inline size_t outline_item_bytes(size_t key_len)
     return sizeof(struct outline_item) + (key_len + 3) / 4 * 4;
 }
 
-/* The item after `item`, or the first one after NULL. NULL: there is none. */
+/* Returns the item after `item`, or the first item if `item` is NULL. Returns NULL at the end. */
 static inline const struct outline_item *outline_next(const struct outline *outline,
                                                       const struct outline_item *item)
 {

@@ -1,5 +1,8 @@
-/* See request.h. Puts and deletes have the same bytes in COMMAND_WRITE and in COMMAND_TXN, so that
- * they are copied as they are. */
+/* Reads, adds and edits the request id of an encoded command.
+ *
+ * Adding an id turns a COMMAND_WRITE into a COMMAND_TXN. Both encode puts and deletes in the same
+ * way, so the operations are copied unchanged.
+ */
 #include "state/command/request.h"
 
 #include "base/bytes.h"
@@ -9,9 +12,9 @@
 #include <string.h>
 
 #define HEAD_BYTES    16
-#define OPS_AT        2 /* Where the head has the number of operations */
+#define OPS_AT        2 /* Offset of the number of operations in a command's header */
 #define OP_HEAD_BYTES 24
-#define OPTIONS_AT    1 /* In the head of an operation */
+#define OPTIONS_AT    1 /* This offset and the next two are in an operation's header */
 #define FLAGS_AT      8
 #define EXPIRES_AT    16
 

@@ -1,37 +1,44 @@
-/* Request ids of encoded commands. A transaction that carries one is carried out once, however often
- * it is in the log: see state/machine/once.h. From cluster version 3 on, the id's operation has two numbers:
+/* Request ids of encoded commands. A command with an id is executed only once, even if the log
+ * contains it several times: see state/machine/once.h. The id is the key of the command's first
+ * operation. From cluster version 3 on, that operation also carries two numbers:
  *
- *   flags        0 for a client's id. For a forwarding node's: a log index that was committed before the first try
- *   expires_ms   the time since the last id of this term that had one, by the leader's monotonic clock; or 0
+ *   flags        0 if a client chose the id. If a forwarding node chose it: a log index that
+ *                was committed before the first attempt
+ *   expires_ms   the time that has elapsed since the leader last set this field in its term,
+ *                by its monotonic clock; or 0
  *
- * Pure except for memory; any thread. */
+ * The functions have no side effects except allocation, and any thread may call them.
+ */
 #ifndef TIERKV_STATE_COMMAND_REQUEST_H
 #define TIERKV_STATE_COMMAND_REQUEST_H
 
 #include "state/command/command.h"
 
 #define COMMAND_VERSION_OF_STRICT_IDS 3
-/* The leader lets this much time gather before it reports it. */
+/* The leader reports elapsed time in a request only once at least this much has passed. */
 #define COMMAND_ELAPSED_MS_MIN 1000
 
-/* Whether the command carries an id. It must be valid. */
+/* Whether a valid command carries a request id. */
 bool command_has_request(const void *command);
-/* Whether it carries the id of the other command, which has one. */
+/* Whether `command` carries the same request id as `other`, which must have an id. */
 bool command_shares_request(const void *command, const void *other);
-/* Whether command_with_request can add an id: the command writes user keys, names or grants. */
+/* Whether command_with_request can add an id. True if the command has no id yet, and changes user
+ * keys, the catalog, users and roles, or rules, or erases versions. */
 bool command_takes_request(const void *command);
-/* The same for a client's id, which the beginning and the end of a lease take, too. */
+/* Like command_takes_request, for an id that a client chose. Commands that create or end a lease
+ * accept such an id, too. */
 bool command_takes_client_request(const void *command);
-/* The number of operations. */
+/* Returns the number of operations in an encoded command. */
 size_t command_ops(const void *command);
-/* A command that does the same, and carries the id. Its other operations follow
- * that of the id, in their order. From malloc; NULL: out of memory. */
+/* Returns a copy of the command with the request id inserted as its first operation. The caller
+ * frees the copy. Returns NULL if memory runs out. */
 void *command_with_request(const void *command, size_t bytes,
                            const unsigned char id[COMMAND_REQUEST_BYTES], size_t *ret_bytes);
-/* Set the two numbers, in a command that carries an id. */
+/* Set the log index and the elapsed time that the top of this file describes. The command must
+ * carry a request id. */
 void command_request_since_set(void *command, uint64_t index);
 void command_request_elapsed_set(void *command, uint64_t elapsed_ms);
-/* Sets COMMAND_REQUEST_WAITS there. */
+/* Sets the option COMMAND_REQUEST_WAITS in a command that carries a request id. */
 void command_request_waits_set(void *command);
 
 #endif

@@ -1,10 +1,10 @@
-/* See signature.h. */
+/* Adds, removes and reads the signature of a command: the client's address and user name. */
 #include "state/command/signature.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define SIZE_AT 1 /* Where the head has the size of the signature */
+#define SIZE_AT 1 /* Offset of the signature's size in a command's header */
 
 size_t command_sign(void *command, size_t bytes, const struct command_signature *signature)
 {

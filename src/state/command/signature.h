@@ -1,5 +1,6 @@
-/* Who has asked for a command, as the node that took the request has found: see command.h. Pure; any
- * thread. */
+/* The *signature* of a command is the client's address and user name, as seen by the node that
+ * received the request. It is not cryptographic. command.h has the format. Any thread may call
+ * these functions. */
 #ifndef TIERKV_STATE_COMMAND_SIGNATURE_H
 #define TIERKV_STATE_COMMAND_SIGNATURE_H
 
@@ -9,8 +10,8 @@
 #define COMMAND_USER_BYTES_MAX 128
 
 struct command_signature {
-    const unsigned char *address; /* IPv6; those of IPv4 are mapped */
-    const char *user;             /* Does not end with a NUL */
+    const unsigned char *address; /* An IPv6 address, or an IPv4-mapped one */
+    const char *user;             /* The user's name, not NUL-terminated */
     size_t user_len;              /* 0: the client had no identity */
 };
 
@@ -19,7 +20,8 @@ struct command_signature {
 size_t command_sign(void *command, size_t bytes, const struct command_signature *signature);
 /* Takes the signature away, if there is one. Returns the command's new size. */
 size_t command_unsign(void *command, size_t bytes);
-/* The view may be at any operation. False: there is none. */
+/* Reads the signature of a command, wherever the view's cursor is. Returns false if the command has
+ * no signature. */
 bool command_signature_read(const struct command_view *view,
                             struct command_signature *ret_signature);
 

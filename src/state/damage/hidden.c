@@ -1,10 +1,11 @@
-/* See hidden.h. */
+/* Checks whether a command depends on user keys that damage in the index has made unreadable. */
 #include "state/damage/hidden.h"
 
 #include "state/machine/ranges.h"
 #include "tiers/repair.h"
 
-/* A range with more live keys is refused. The index may still have as many deleted ones. */
+/* The most index entries to check for one range. A range with more than COMMAND_RANGE_KEYS_MAX live
+ * keys is refused anyway. The factor 2 allows for deleted keys that are still in the index. */
 #define RANGE_KEYS_MAX (2 * COMMAND_RANGE_KEYS_MAX)
 
 bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t bytes)

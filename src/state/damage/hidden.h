@@ -1,6 +1,7 @@
-/* Whether a command has a condition or a range that needs a user key which damage in the index hides (tiers/repair.h).
- * A replay could not tell its result, so it should get into the log only to fetch a saved one. Any thread. It waits for
- * the SSD only while the index is damaged. */
+/* Detects commands that depend on *hidden* keys: user keys that damage in the index has made
+ * unreadable (tiers/repair.h). A replay of the log could not determine the result of such a
+ * command. So the command should be proposed only to fetch the saved result of an earlier attempt.
+ */
 #ifndef TIERKV_STATE_DAMAGE_HIDDEN_H
 #define TIERKV_STATE_DAMAGE_HIDDEN_H
 
@@ -9,7 +10,8 @@
 
 struct tiers;
 
-/* The command must be valid. */
+/* Whether a guard, lock, unlock or range of a valid command touches a hidden key. Any thread may
+ * call this. Waits for the SSD only while the index is damaged. */
 bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t bytes);
 
 #endif

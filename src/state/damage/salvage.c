@@ -1,4 +1,5 @@
-/* See salvage.h. */
+/* Classifies the rows of the system space for a salvage, which drops the unreadable keys of a
+ * damaged index. One table says whether each kind of row may be lost, and what reports call it. */
 #include "state/damage/salvage.h"
 
 #include "base/bytes.h"
@@ -15,7 +16,7 @@ static const struct kind {
     char head[3];
     enum tiers_salvage_role role;
     const char *name;
-    bool is_numbered; /* A number follows the head: a lease, a time or a revision */
+    bool is_numbered; /* A number follows the key's prefix `head`: a lease, a time or a revision */
 } kinds[] = {
     {{STORE_ROW_ACCESS, GRANTS_ROW_USER}, TIERS_SALVAGE_SPARE, "user", false},
     {{STORE_ROW_ACCESS, GRANTS_ROW_ROLE}, TIERS_SALVAGE_SPARE, "role", false},
@@ -49,7 +50,8 @@ enum tiers_salvage_role salvage_role(const void *key, size_t key_len)
     return kind_of(key, key_len)->role;
 }
 
-/* The last kind has all keys from the small letters on. */
+/* Whether a lost range of keys may have contained rows of this kind. The kind with the empty prefix
+ * covers all keys from "a" on. */
 static bool range_may_have(const struct tiers_loss *range, const struct kind *kind)
 {
     const size_t n = strlen(kind->head);
@@ -59,7 +61,8 @@ static bool range_may_have(const struct tiers_loss *range, const struct kind *ki
             key_compare(first, strlen(first), range->before.bytes, range->before.len) < 0);
 }
 
-/* An unknown key gets no stand-in. */
+/* Whether all rows that a lost range may have contained can be dropped. A row that needs a
+ * replacement counts as vital here, because it cannot be replaced without knowing its key. */
 bool salvage_range_is_spare(const struct tiers_loss *range)
 {
     for (const struct kind *kind = kinds; kind < KINDS_END; kind++) {

@@ -1,4 +1,10 @@
-/* See authorize.h. An identity has the roles of its user, and those of the user anonymous. */
+/* Checks the rights of a client. A client has the roles of its user, plus the roles of the user
+ * "anonymous".
+ *
+ * A *grant* gives a role rights on a range of keys or service names. To check a range, the code
+ * finds a grant that contains its start, and then follows adjacent or overlapping grants of all the
+ * client's roles. The check fails if there is a gap before the end of the range.
+ */
 #include "state/grants/authorize.h"
 
 #include "base/key.h"
@@ -80,7 +86,8 @@ static bool is_before_end(const void *name, size_t n, const void *end, size_t en
     return end_len == 0 || key_compare(name, n, end, end_len) < 0;
 }
 
-/* Among the grants of these rights that end behind the scope's `from`, the one that begins first. */
+/* Returns the grant with the lowest start among those that give one of `rights` and end after
+ * scope->from. Returns NULL if there is no such grant. */
 static const struct grant *grant_next(const struct held_rights *held, unsigned rights,
                                       const struct scope *scope)
 {
@@ -96,13 +103,14 @@ static const struct grant *grant_next(const struct held_rights *held, unsigned r
                 key_compare(grant->from, grant->from_len, first->from, first->from_len) < 0) {
                 first = grant;
             }
-            break; /* The role's others begin later */
+            break; /* A role's grants are sorted, so the remaining ones start later */
         }
     }
     return first;
 }
 
-/* No name is empty, so that a grant from "\0" on leaves none out. */
+/* Whether the grant starts at or before the scope. Names are never empty, so a scope without a
+ * lower bound counts as starting at "\0". */
 static bool begins_by(const struct grant *grant, const struct scope *scope)
 {
     return grant != NULL &&
@@ -110,8 +118,8 @@ static bool begins_by(const struct grant *grant, const struct scope *scope)
                        scope->from_len > 0 ? scope->from_len : 1) <= 0;
 }
 
-/* Follows grants that touch each other, from one that has the scope's `from`. Returns the last one that
- * is needed for the scope. */
+/* Follows adjacent or overlapping grants, starting with `grant`, which contains scope.from. Returns
+ * the grant that reaches the end of the scope, or the last grant before a gap. */
 static const struct grant *grant_last(const struct held_rights *held, unsigned rights,
                                       struct scope scope, const struct grant *grant)
 {

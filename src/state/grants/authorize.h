@@ -1,4 +1,5 @@
-/* The one place that decides who may do what: for all APIs, DNS and peers. Pure; any thread. */
+/* Authorization: the one place that decides who may do what, for all APIs, DNS and peers. `grants`
+ * is a snapshot of all users and roles. The functions are pure, and any thread may call them. */
 #ifndef TIERKV_STATE_GRANTS_AUTHORIZE_H
 #define TIERKV_STATE_GRANTS_AUTHORIZE_H
 
@@ -6,18 +7,19 @@
 
 enum identity_kind {
     IDENTITY_NONE,
-    IDENTITY_WRONG, /* It has shown credentials that are not valid */
+    IDENTITY_WRONG, /* The client sent invalid credentials */
     IDENTITY_CERTIFICATE,
     IDENTITY_TOKEN,
-    IDENTITY_PASSWORD, /* Or a login with it */
-    IDENTITY_NODE,     /* By its certificate. It may monitor, and join under its own name */
+    IDENTITY_PASSWORD, /* A password, or a session token obtained with a password */
+    IDENTITY_NODE,     /* A node's certificate. The node may monitor, and join under its own name */
 };
 
-/* Who asks. It holds only as long as its user, and its token or password: so keep it, and ask again. */
+/* The authenticated sender of a request. An identity becomes invalid when its user, token or
+ * password is removed. So cache the identity, not a verdict, and authorize each use again. */
 struct client_identity {
     enum identity_kind kind;
-    /* Until rights are checked for everybody, it may do everything: it is on this machine, or the node
-     * is open to all */
+    /* The client may do everything while access control is disabled: it connects from this machine,
+     * or the node is open to all. */
     bool trusted;
     uint64_t proof; /* The id of the token, or the user's password_id */
     char name[GRANTS_NAME_BYTES_MAX + 1];
@@ -25,10 +27,10 @@ struct client_identity {
 
 enum scope_shape {
     SCOPE_CLUSTER,
-    SCOPE_ONE,   /* The name `from` */
-    SCOPE_RANGE, /* All from `from` on and before `to`. to_len 0: there is no end */
-    SCOPE_SOME,  /* At least one name, whichever */
-    SCOPE_NODE,  /* The cluster, for the node named `from` */
+    SCOPE_ONE,   /* The single key or service name `from` */
+    SCOPE_RANGE, /* All names in [from, to). With to_len 0 there is no upper bound */
+    SCOPE_SOME,  /* A right on any one name is enough */
+    SCOPE_NODE,  /* An action on the cluster that concerns the node named `from` */
 };
 
 struct scope {
@@ -56,17 +58,17 @@ static inline struct scope scope_service(const char *name, size_t n)
 
 enum verdict {
     VERDICT_ALLOWED,
-    VERDICT_UNKNOWN, /* There is no identity, or it no longer holds: 401 */
-    VERDICT_DENIED,  /* 403 */
+    VERDICT_UNKNOWN, /* The credentials are missing or no longer valid: HTTP 401 */
+    VERDICT_DENIED,  /* The client is known, but lacks the right: HTTP 403 */
 };
 
 /* Whether the identity has one of these rights on everything in the scope. */
 enum verdict authorize(const struct grants *grants, const struct client_identity *identity,
                        unsigned rights, struct scope scope);
 
-/* For lists: narrows a SCOPE_RANGE to its first part on which the identity has one of these rights. The
- * next part lies behind that one's end. The bounds then point into the old ones or into `grants`. False:
- * there is no such part. */
+/* Narrows a SCOPE_RANGE to its first contiguous part on which the identity has one of `rights`. To
+ * list all permitted keys, call it again from the end of that part. The new bounds point into the
+ * old bounds or into `grants`. Returns false if no part is permitted. */
 bool authorize_part(const struct grants *grants, const struct client_identity *identity,
                     unsigned rights, struct scope *scope);
 
@@ -77,20 +79,21 @@ static inline bool identity_is_checked(const struct grants *grants,
     return grants->enabled || !identity->trusted;
 }
 
-/* Whether its user, and its token or password, are still there. */
+/* Whether the identity is still valid: its token or password still belongs to its user. */
 bool identity_holds(const struct grants *grants, const struct client_identity *identity);
-/* A certificate for the name root has all rights until there is such a user, or until rights are checked
- * for everybody. So the first user can be added from another machine. If a salvage has left no administrator, that
+/* Whether the identity has all rights so that it can create the first administrator, even from
+ * another machine. This applies to a certificate for the name "root", until the user root exists or
+ * access control is enabled. If a salvage of damaged data has left no administrator, the
  * certificate has all rights again, but only from a trusted address. */
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity);
 
 struct held_rights {
-    unsigned rights; /* On the cluster */
+    unsigned rights; /* Cluster-wide rights; the rights on ranges are in `roles` */
     size_t n;
     const struct grants_role *roles[2 * GRANTS_USER_ROLES_MAX];
 };
 
-/* All that the identity may do. False: it does not hold. */
+/* Collects all rights and roles of the identity. Returns false if its credentials are not valid. */
 bool identity_rights(const struct grants *grants, const struct client_identity *identity,
                      struct held_rights *ret_held);
 

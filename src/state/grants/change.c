@@ -1,5 +1,16 @@
-/* See change.h. A change is a JSON object with the members of struct grants_change; grants and tokens look
- * as in rows.h. It edits the JSON of a row. The draft then reads that row, and so checks it. */
+/* Encodes, decodes and applies changes of users and roles ("grants").
+ *
+ * A change is a JSON object with the fields of struct grants_change. Its grants and tokens have the
+ * format of rows.h. Applying a change takes these steps:
+ *
+ * 1. Make a *draft*: a private copy of all users and roles.
+ * 2. Edit the *row* of the user or role, which is its stored JSON.
+ * 3. Put the row into the draft, which parses and validates it.
+ * 4. Check the whole draft: the limits, that tokens are unique, and that an administrator remains
+ *    if access control is enabled.
+ *
+ * If a step fails, the draft is discarded.
+ */
 #include "state/grants/change.h"
 
 #include "state/grants/rows.h"
@@ -54,12 +65,13 @@ char *grants_change_encode(const struct grants_change *change)
 
 /* ---- Decoding ---- */
 
-/* Borrows from the JSON of the change. */
+/* A parsed change, and the draft that it applies to. The name and the JSON values are borrowed from
+ * the change's JSON. */
 struct edit {
     struct grants *draft;
     enum grants_verb verb;
     const char *name;
-    json_t *roles, *password, *token, *grants; /* Only `grants` is always there */
+    json_t *roles, *password, *token, *grants; /* All except `grants` may be NULL */
     int rights, enables, adds_root;
 };
 
@@ -87,11 +99,13 @@ struct decoded {
     struct grants_token token;
     const char *roles[GRANTS_USER_ROLES_MAX];
     struct grant grants[GRANTS_ROLE_GRANTS_MAX];
-    unsigned char
-        room[]; /* As large as the encoded change, which has more than its texts and bounds */
+    /* Storage for the strings and range bounds. It has the size of the encoded change, which is
+     * always enough. */
+    unsigned char room[];
 };
 
-/* The text goes to *room, which moves on. NULL stays NULL. */
+/* Copies a string to *room, advances *room, and returns the copy. Returns NULL if `text` is NULL.
+ */
 static const char *text_keep(const char *text, unsigned char **room)
 {
     if (text == NULL) {
@@ -102,6 +116,8 @@ static const char *text_keep(const char *text, unsigned char **room)
     return kept;
 }
 
+/* Copies a parsed change into `decoded`, so that it no longer depends on the JSON. Returns false if
+ * the change is invalid. */
 static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
 {
     unsigned char *room = decoded->room;
@@ -151,7 +167,8 @@ struct grants_change *grants_change_decode(const char *text, size_t bytes)
 #define USER_ROOT  "{\"roles\":[\"" GRANTS_ROOT "\"],\"password\":\"\",\"tokens\":[]}"
 #define ROLE_EMPTY "{\"rights\":0,\"grants\":[]}"
 
-/* Returns what a change returns. */
+/* Callback that modifies the JSON of one row. Returns GRANTS_ACCEPTED, another enum grants_refusal,
+ * or GRANTS_NO_MEMORY. */
 typedef int (*row_editor)(const struct edit *edit, json_t *row);
 
 static int result_of(int error)
@@ -164,6 +181,8 @@ static int done(int jansson_result)
     return jansson_result == 0 ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
 }
 
+/* Parses the row `before`, lets `editor` modify it, checks its limits, and puts the new row into
+ * the draft. */
 static int row_edit(const struct edit *edit, enum grants_kind kind, const char *name,
                     const char *before, row_editor editor)
 {
@@ -186,7 +205,7 @@ static int row_edit(const struct edit *edit, enum grants_kind kind, const char *
     return result;
 }
 
-/* Removes the elements for which `same` holds. Returns whether there was one. */
+/* Removes each element for which same(element, like) is true. Returns whether any was removed. */
 static bool array_drop(json_t *array, const json_t *like,
                        int (*same)(const json_t *, const json_t *))
 {
@@ -320,6 +339,7 @@ static int grants_remove(const struct edit *edit, json_t *row)
     return had ? GRANTS_ACCEPTED : GRANTS_NO_GRANT;
 }
 
+/* Revokes the role from all users who have it, and then removes the role. */
 static int role_remove(const struct edit *edit)
 {
     const struct edit revoke = {.draft = edit->draft, .roles = json_pack("[s]", edit->name)};
@@ -384,6 +404,8 @@ static bool has_a_token_twice(const struct grants *grants)
     return false;
 }
 
+/* Applies the change to the draft, validates the draft as a whole, and decides whether access
+ * control is enabled afterwards. */
 static int edit_apply(const struct edit *edit, const struct grants *before)
 {
     struct grants *draft = edit->draft;

@@ -1,26 +1,30 @@
-/* Changes of users and roles. A front loop encodes one, and each node applies it to its grants.
+/* Changes of users and roles. The thread that serves the client encodes a change for the log. Each
+ * node then applies the change to its `struct grants`, the snapshot of all users and roles.
  *
- * While rights are checked, no change may remove the last administrator. Pure except for memory. */
+ * While access control is enabled, no change may remove the last administrator. The functions have
+ * no side effects except allocation.
+ */
 #ifndef TIERKV_STATE_GRANTS_CHANGE_H
 #define TIERKV_STATE_GRANTS_CHANGE_H
 
 #include "state/grants/draft.h"
 
-/* X(identifier, name in the log and the audit trail). Comments name the members of the change. */
+/* The kinds of changes, as X(identifier, name in the log and the audit trail). Each comment says
+ * which fields of struct grants_change the kind uses. */
 #define GRANTS_VERBS(X)                                                                            \
-    X(GRANTS_USER_ADD, "user_add")         /* name; roles, password */                             \
-    X(GRANTS_USER_SET, "user_set")         /* The same, and the user may exist */                  \
-    X(GRANTS_USER_UPDATE, "user_update")   /* The same, and the user must exist */                 \
-    X(GRANTS_USER_REMOVE, "user_remove")   /* name */                                              \
-    X(GRANTS_USER_GRANT, "user_grant")     /* name, one of roles */                                \
-    X(GRANTS_USER_REVOKE, "user_revoke")   /* The same */                                          \
-    X(GRANTS_TOKEN_ADD, "token_add")       /* name, token */                                       \
-    X(GRANTS_TOKEN_REMOVE, "token_remove") /* The same */                                          \
-    X(GRANTS_ROLE_ADD, "role_add")         /* name; rights, grants */                              \
-    X(GRANTS_ROLE_SET, "role_set")         /* The same, and the role may exist */                  \
-    X(GRANTS_ROLE_REMOVE, "role_remove")   /* name. Its users lose it */                           \
-    X(GRANTS_ROLE_GRANT, "role_grant")     /* name; rights, grants: replace those of a range */    \
-    X(GRANTS_ROLE_REVOKE, "role_revoke")   /* name; rights, grants: by their ranges */             \
+    X(GRANTS_USER_ADD, "user_add")         /* Adds user `name` with `roles`, `password` */         \
+    X(GRANTS_USER_SET, "user_set")         /* Like user_add, but the user may exist */             \
+    X(GRANTS_USER_UPDATE, "user_update")   /* Like user_add, but the user must exist */            \
+    X(GRANTS_USER_REMOVE, "user_remove")   /* Removes user `name` */                               \
+    X(GRANTS_USER_GRANT, "user_grant")     /* Gives `roles` to user `name` */                      \
+    X(GRANTS_USER_REVOKE, "user_revoke")   /* Takes roles[0] from user `name` */                   \
+    X(GRANTS_TOKEN_ADD, "token_add")       /* Gives `token` to user `name` */                      \
+    X(GRANTS_TOKEN_REMOVE, "token_remove") /* Takes `token` from user `name` */                    \
+    X(GRANTS_ROLE_ADD, "role_add")         /* Adds role `name` with `rights`, `grants` */          \
+    X(GRANTS_ROLE_SET, "role_set")         /* Like role_add, but may replace the role */           \
+    X(GRANTS_ROLE_REMOVE, "role_remove")   /* Removes role `name`, also from its users */          \
+    X(GRANTS_ROLE_GRANT, "role_grant")     /* Adds `rights`, `grants`; replaces equal ranges */    \
+    X(GRANTS_ROLE_REVOKE, "role_revoke")   /* Removes `rights`, and `grants` by their ranges */    \
     X(GRANTS_ENABLE, "enable")                                                                     \
     X(GRANTS_DISABLE, "disable")
 
@@ -31,7 +35,7 @@ enum grants_verb {
         GRANTS_VERBS_N
 };
 
-/* X(identifier, sentence) */
+/* The results of a change, as X(identifier, message for the client). */
 #define GRANTS_REFUSALS(X)                                                                         \
     X(GRANTS_ACCEPTED, "the change is made")                                                       \
     X(GRANTS_INVALID, "the change is not valid")                                                   \
@@ -58,32 +62,37 @@ const char *grants_refusal_text(enum grants_refusal refusal);
 
 struct grants_change {
     enum grants_verb verb;
-    const char *name;         /* Of the user or the role */
-    const char *const *roles; /* NULL: they stay */
+    const char *name;         /* Name of the user or the role */
+    const char *const *roles; /* NULL keeps the user's roles */
     size_t n_roles;
-    const char *password; /* Its hash; empty: there is none; NULL: it stays */
+    const char *password; /* The password's hash. "" removes the password; NULL keeps it */
     const struct grants_token *token;
-    unsigned rights; /* On the cluster */
+    unsigned rights; /* Cluster-wide rights, as bits of enum right */
     const struct grant *grants;
     size_t n_grants;
-    /* If the change makes the first administrator, rights are checked from then on */
+    /* Enables access control if this change creates the first administrator. */
     bool enables;
-    /* Also adds the user root with the role root, unless there is one: see identity_is_founder() */
+    /* Also adds the user root with the role root, unless that user exists: see
+     * identity_is_founder(). */
     bool adds_root;
 };
 
-/* A text from malloc. NULL: out of memory, a text is not UTF-8, or a bound is too long. */
+/* Encodes a change as JSON, which the caller frees. Returns NULL if memory runs out, a string is
+ * not UTF-8, or a range bound is too long. */
 char *grants_change_encode(const struct grants_change *change);
 
-/* One block from malloc, with all that the change points to. NULL: it is not valid, or out of memory. */
+/* Decodes a change. The result and all that it points to are one allocation, which the caller
+ * frees. Returns NULL if the input is invalid, or if memory runs out. */
 struct grants_change *grants_change_decode(const char *text, size_t bytes);
 const char *grants_verb_name(enum grants_verb verb);
 
-/* Whether a user other than anonymous is an administrator. While RBAC is on, no change removes the last one. */
+/* Whether a user other than anonymous is an administrator. While access control is enabled, no
+ * change may remove the last administrator. */
 bool grants_has_admin(const struct grants *grants);
 
-/* Takes any bytes. Returns an enum grants_refusal, or GRANTS_NO_MEMORY. If it is accepted, the caller has
- * a reference to *ret_after. */
+/* Applies an encoded change to a copy of `before`. The input is validated, so it may be arbitrary
+ * bytes. Returns an enum grants_refusal, or GRANTS_NO_MEMORY. After GRANTS_ACCEPTED the caller must
+ * release *ret_after. */
 int grants_change_apply(const struct grants *before, const char *text, size_t bytes,
                         struct grants **ret_after);
 

@@ -1,4 +1,5 @@
-/* See grants.h and draft.h. */
+/* Immutable snapshots of all users and roles: look-ups and reference counting (grants.h), and the
+ * drafts from which new snapshots are built (draft.h). */
 #include "state/grants/grants.h"
 
 #include "base/array.h"
@@ -47,7 +48,7 @@ bool grants_name_valid(const char *name, size_t n)
     return is_utf8;
 }
 
-/* Where the name stands, or would. */
+/* Returns the index of `name` in the sorted items, or the index at which it would be inserted. */
 static size_t item_place(const struct grants_items *items, const char *name, bool *ret_found)
 {
     size_t low = 0, high = items->n;
@@ -85,7 +86,8 @@ static int token_order(const void *a, const void *b)
                   ((const struct grants_token_place *)b)->token->digest, GRANTS_DIGEST_BYTES);
 }
 
-/* The time of this search tells something about digests, which does not help to find a secret. */
+/* Finds a token by the digest of its secret. The search is not constant-time, but its timing
+ * reveals only something about digests, which does not help to find a secret. */
 const struct grants_token_place *grants_token(const struct grants *grants,
                                               const unsigned char digest[GRANTS_DIGEST_BYTES])
 {
@@ -177,6 +179,7 @@ struct grants *grants_draft(const struct grants *grants)
     return draft;
 }
 
+/* Loads the "switch" row into the draft: whether access control is enabled, and the version. */
 static int switch_set(struct grants *draft, const char *row, size_t bytes)
 {
     json_t *json = NULL;
@@ -243,7 +246,8 @@ int grants_draft_end(struct grants *draft)
     return 0;
 }
 
-/* Items that have not changed are the same objects. */
+/* Walks two sorted lists, and calls `visit` for each item that was added, changed or removed.
+ * Snapshots share unchanged items, so comparing pointers is enough. */
 static int items_differences(enum grants_kind kind, const struct grants_items *before,
                              const struct grants_items *after, grants_row_visit visit,
                              void *context)

@@ -1,7 +1,9 @@
-/* Users, roles and what they may do, as of one moment. A struct grants never changes: a change makes a new
- * one, which shares the other users and roles. Any thread may read it, and count references.
+/* A `struct grants` is an immutable snapshot of all users, roles and their rights. A change makes a
+ * new snapshot, which shares the unchanged users and roles with the old one. Any thread may read,
+ * retain and release a snapshot.
  *
- * Each user and role is also a row of the replicated state. rows.h has their format. */
+ * Each user and role is also stored as a row of the replicated state. rows.h has the format.
+ */
 #ifndef TIERKV_STATE_GRANTS_GRANTS_H
 #define TIERKV_STATE_GRANTS_GRANTS_H
 
@@ -10,9 +12,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GRANTS_NAME_BYTES_MAX     128  /* Of a user, a role, and the label of a token */
-#define GRANTS_BOUND_BYTES_MAX    2049 /* The longest key, and a NUL behind it */
-#define GRANTS_PASSWORD_BYTES_MAX 127  /* Of its hash, as text */
+#define GRANTS_NAME_BYTES_MAX     128  /* Longest user name, role name or token label */
+#define GRANTS_BOUND_BYTES_MAX    2049 /* Longest range bound: the longest key plus a NUL */
+#define GRANTS_PASSWORD_BYTES_MAX 127  /* Longest password hash, as a string */
 #define GRANTS_DIGEST_BYTES       32
 #define GRANTS_USERS_MAX          4096
 #define GRANTS_ROLES_MAX          1024
@@ -20,33 +22,33 @@
 #define GRANTS_USER_TOKENS_MAX    16
 #define GRANTS_ROLE_GRANTS_MAX    256
 
-/* The role that has all rights, whether it was added or not. */
+/* The built-in role that has all rights, even if nobody has created it. */
 #define GRANTS_ROOT "root"
-/* The user whose roles hold for everybody, with or without an identity. */
+/* The user whose roles apply to every client, authenticated or not. */
 #define GRANTS_ANONYMOUS "anonymous"
 
 enum right {
-    /* On keys. Services know the first two */
+    /* Rights on keys. Only READ and WRITE also apply to services. */
     RIGHT_READ = 1,
     RIGHT_WRITE = 2,
     RIGHT_WATCH = 4,
     RIGHT_LOCK = 8,
-    /* On the cluster */
-    RIGHT_MONITOR = 16, /* Status, members, metrics */
+    /* Cluster-wide rights */
+    RIGHT_MONITOR = 16, /* Read the status, the members and the metrics */
     RIGHT_JOIN = 32,    /* Add a node, which then gets all data */
-    RIGHT_ADMIN = 64,   /* Everything */
-    /* Whoever has an identity has this right. No role grants it */
+    RIGHT_ADMIN = 64,   /* Includes all other rights */
+    /* Every authenticated client has this right. No role can grant it. */
     RIGHT_SELF = 128,
 };
 #define RIGHTS_ON_KEYS    (RIGHT_READ | RIGHT_WRITE | RIGHT_WATCH | RIGHT_LOCK)
 #define RIGHTS_ON_CLUSTER (RIGHT_MONITOR | RIGHT_JOIN | RIGHT_ADMIN)
 
-/* The name of the lowest of these rights, such as "read". */
+/* Returns the name of the lowest bit set in `rights`, such as "read". */
 const char *right_name(unsigned rights);
 
 enum grant_space { GRANT_KEYS, GRANT_SERVICES };
 
-/* Rights on the names from `from` on and before `to`. to_len 0: there is no end. */
+/* Rights on the keys or service names in [from, to). With to_len 0 there is no upper bound. */
 struct grant {
     enum grant_space space;
     unsigned rights;
@@ -54,38 +56,38 @@ struct grant {
     size_t from_len, to_len;
 };
 
-/* What users and roles begin with. */
+/* The common first member of struct grants_user and struct grants_role. */
 struct grants_item {
     atomic_uint references;
     char *name;
-    char *row; /* As it is stored; ends with a NUL */
+    char *row; /* The stored JSON, NUL-terminated */
 };
 
 struct grants_role {
-    struct grants_item item; /* First */
-    unsigned rights;         /* On the cluster */
+    struct grants_item item; /* Must be first, because pointers to it are cast to the role */
+    unsigned rights;         /* Cluster-wide rights, as bits of enum right */
     size_t n_grants;
-    struct grant *grants; /* By space and `from` */
+    struct grant *grants; /* Sorted by `space`, then by `from` */
 };
 
 struct grants_token {
-    unsigned char
-        digest[GRANTS_DIGEST_BYTES]; /* SHA-256 of the secret. It begins with the token's id */
+    /* SHA-256 of the token's secret. Its first 8 bytes are the token's id. */
+    unsigned char digest[GRANTS_DIGEST_BYTES];
     char label[GRANTS_NAME_BYTES_MAX + 1];
 };
 
 struct grants_user {
-    struct grants_item item;                      /* First */
-    char password[GRANTS_PASSWORD_BYTES_MAX + 1]; /* Its hash; empty: there is none */
-    uint64_t password_id; /* Another one after each change of the password */
+    struct grants_item item; /* Must be first, because pointers to it are cast to the user */
+    char password[GRANTS_PASSWORD_BYTES_MAX + 1]; /* The password's hash; empty if none */
+    uint64_t password_id;                         /* Changes whenever the password is set */
     size_t n_roles, n_tokens;
-    char (*roles)[GRANTS_NAME_BYTES_MAX + 1]; /* Sorted */
+    char (*roles)[GRANTS_NAME_BYTES_MAX + 1]; /* Role names, sorted */
     struct grants_token *tokens;
 };
 
 struct grants_items {
     size_t n;
-    struct grants_item **items; /* By name */
+    struct grants_item **items; /* Sorted by name */
 };
 
 struct grants_token_place {
@@ -95,21 +97,23 @@ struct grants_token_place {
 
 struct grants {
     atomic_uint references;
-    uint64_t version; /* Counts the changes; 0: there was none */
-    bool
-        enabled; /* Rights are checked for everybody. Else only for strangers: see struct identity */
+    uint64_t version; /* Number of changes so far */
+    /* Access control is enabled for all clients. Otherwise only untrusted clients are checked: see
+     * struct client_identity. */
+    bool enabled;
     struct grants_items users, roles;
     size_t n_tokens;
-    struct grants_token_place *tokens; /* By digest */
+    struct grants_token_place *tokens; /* The tokens of all users, sorted by digest */
 };
 
-/* Without users and roles. It needs no memory, and its references do not count. */
+/* Returns a static snapshot without users and roles. Retaining or releasing it has no effect. */
 struct grants *grants_empty(void);
 struct grants *grants_retain(struct grants *grants);
-/* `grants` may be NULL. */
+/* Drops a reference, and frees the snapshot if it was the last. `grants` may be NULL. */
 void grants_release(struct grants *grants);
 
-/* These return NULL if there is none. Results are valid as long as `grants`. */
+/* Look up a user, a role or a token. The result is NULL if it does not exist, and otherwise valid
+ * as long as `grants`. */
 const struct grants_user *grants_user(const struct grants *grants, const char *name);
 const struct grants_role *grants_role(const struct grants *grants, const char *name);
 const struct grants_token_place *grants_token(const struct grants *grants,
@@ -128,10 +132,11 @@ static inline const struct grants_role *grants_role_at(const struct grants *gran
 uint64_t grants_token_id(const struct grants_token *token);
 /* Whether one of the user's own roles has RIGHT_ADMIN. */
 bool grants_is_admin(const struct grants *grants, const struct grants_user *user);
-/* 1 to GRANTS_NAME_BYTES_MAX bytes of UTF-8 without control characters. */
+/* Whether `name` consists of 1 to GRANTS_NAME_BYTES_MAX bytes of UTF-8 without control characters.
+ */
 bool grants_name_valid(const char *name, size_t n);
-/* Writes the end of the keys with this prefix, which is not longer. Returns its length; 0: there is no
- * end. */
+/* Writes the exclusive upper bound of the keys with this prefix to `ret_end`. Returns the bound's
+ * length, which is at most `n`, or 0 if there is no upper bound. */
 size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end);
 
 #endif

@@ -1,4 +1,5 @@
-/* See registry.h. */
+/* Publishes the current snapshot of users and roles to other threads. This is a typed wrapper
+ * around base/published.h. */
 #include "state/grants/registry.h"
 
 #include "base/published.h"

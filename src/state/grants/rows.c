@@ -1,4 +1,5 @@
-/* See rows.h. Rows come from disk and from the network, so everything is checked. */
+/* Converts users and roles from and to their stored JSON ("rows"); rows.h has the format. Rows come
+ * from disk and from the network, so every field is validated. */
 #include "state/grants/rows.h"
 
 #include "base/key.h"
@@ -38,7 +39,8 @@ json_t *row_token(const struct grants_token *token)
 
 /* ---- Reading ---- */
 
-/* False: it is no hexadecimal text of at most bytes_max bytes. */
+/* Decodes a hexadecimal string. Returns false if it is malformed, or holds more than bytes_max
+ * bytes. */
 static bool bytes_read(const char *text, size_t bytes_max, unsigned char *ret_bytes, size_t *ret_n)
 {
     const size_t length = strlen(text);
@@ -76,7 +78,8 @@ static int names_compare(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* FNV-1a. The hash of a password has a random salt, so that this differs each time. */
+/* Derives an id from a password's hash with FNV-1a. The hash has a random salt, so the id changes
+ * even if the same password is set again. */
 static uint64_t password_id(const char *hash)
 {
     uint64_t id = UINT64_C(0xcbf29ce484222325);
@@ -158,7 +161,8 @@ static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)
     }
     role->rights = (unsigned)rights;
     role->n_grants = json_array_size(grants);
-    /* The bounds follow the array. The row has two digits for each of their bytes. */
+    /* Allocate the range bounds behind the array. The row has two hex digits for each of their
+     * bytes, so half of its size is enough. */
     role->grants = malloc(role->n_grants * sizeof(*role->grants) + row_bytes / 2);
     if (role->grants == NULL) {
         return GRANTS_NO_MEMORY;
@@ -177,7 +181,7 @@ int row_parse(const char *row, size_t bytes, json_t **ret_json)
 {
     json_error_t error;
     json_t *json = json_loadb(row, bytes, 0, &error);
-    if (json == NULL) { /* Some failures of memory leave no text */
+    if (json == NULL) { /* After some allocation failures, jansson leaves the error text empty */
         return error.text[0] == '\0' || json_error_code(&error) == json_error_out_of_memory
                    ? GRANTS_NO_MEMORY
                    : GRANTS_DAMAGED;

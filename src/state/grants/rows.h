@@ -1,10 +1,12 @@
-/* Users and roles as JSON, which is how the state and the log hold them. Bytes are hexadecimal.
+/* The JSON format of users and roles in the state and in the log. Each is one *row*. The row
+ * "switch" says whether access control is enabled. BYTES is a hexadecimal string.
  *
  *   user     {"roles":[NAME…],"password":HASH,"tokens":[{"digest":BYTES,"label":TEXT}…]}
  *   role     {"rights":N,"grants":[{"space":N,"rights":N,"from":BYTES,"to":BYTES}…]}
  *   switch   {"enabled":BOOLEAN,"version":N}
  *
- * Pure except for memory. Only src/state/grants uses this. */
+ * The functions have no side effects except allocation. Only src/state/grants uses them.
+ */
 #ifndef TIERKV_STATE_GRANTS_ROWS_H
 #define TIERKV_STATE_GRANTS_ROWS_H
 
@@ -12,17 +14,20 @@
 
 #include <jansson.h>
 
-/* A user or a role with one reference. 0 or a GRANTS_ code. */
+/* Parses a row into a new user or role, which the caller releases with row_release. Returns 0 or an
+ * enum grants_error. */
 int grants_row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
                     struct grants_item **ret_item);
 void row_release(enum grants_kind kind, struct grants_item *item);
-/* 0 or a GRANTS_ code. */
+/* Parses JSON into *ret_json, which the caller releases. Returns 0 or an enum grants_error. */
 int row_parse(const char *row, size_t bytes, json_t **ret_json);
 
-/* NULL: out of memory. */
+/* Convert a grant or a token to JSON. The result is NULL if memory runs out, a bound is too long,
+ * or the label is not UTF-8. */
 json_t *row_grant(const struct grant *grant);
 json_t *row_token(const struct grants_token *token);
-/* False: it is not valid. The bounds of the grant go to *room, which moves on. */
+/* Read a grant or a token from JSON, and return false if it is invalid. row_grant_read stores the
+ * range bounds at *room, and advances *room. */
 bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant);
 bool row_token_read(json_t *json, struct grants_token *ret_token);
 

@@ -1,4 +1,5 @@
-/* See access.h. */
+/* Loads users and roles from the engine, applies their changes, and publishes the result to other
+ * threads. */
 #include "state/machine/access.h"
 
 #include "state/grants/change.h"
@@ -63,11 +64,13 @@ int access_apply(struct access *access, struct command_view command,
                  struct state_result *ret_result)
 {
     struct command_op op = {0};
-    for (size_t i = 0; i < command.n_ops; i++) { /* The change is the last one */
+    for (size_t i = 0; i < command.n_ops; i++) {
+        /* Skip to the last operation, which holds the change. */
         command_view_next(&command, &op);
     }
     struct grants *after;
-    access->store->entry_work += access->grants->users.n / 4; /* A change copies all of them */
+    /* A change copies the list of all users, so its cost grows with their number. */
+    access->store->entry_work += access->grants->users.n / 4;
     const int refusal = grants_change_apply(access->grants, op.value, op.value_len, &after);
     if (refusal == GRANTS_NO_MEMORY) {
         return TIERS_NO_MEMORY;

@@ -1,8 +1,9 @@
-/* Users and roles as a part of the replicated state. src/state/grants has their rules; this file stores what
- * those change. Each row of grants/draft.h is one in TIERS_SPACE_SYSTEM, whose key is "A", the kind and
- * the name. A change takes no revision.
+/* Stores users and roles in the replicated state. src/state/grants decides what a change does; this
+ * module writes the changed rows (grants/draft.h) to TIERS_SPACE_SYSTEM. A row's key is "A", the
+ * kind and the name. A change takes no revision.
  *
- * Functions return 0 or a TIERS_ code, which is fatal. Raft loop. */
+ * Functions return 0 or a TIERS_ code, which is fatal. They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_ACCESS_H
 #define TIERKV_STATE_MACHINE_ACCESS_H
 
@@ -13,16 +14,17 @@
 
 struct access {
     struct store *store;
-    struct grants *grants; /* Others may read these two */
+    /* The current users and roles. Other modules may read this field and `registry`. */
+    struct grants *grants;
     struct grants_registry *registry;
 };
 
-/* Reads the rows. `store` is borrowed. access_close() follows a failure, too. */
+/* Loads all users and roles. `store` is borrowed. Call access_close() even after a failure. */
 int access_open(struct access *access, struct store *store);
 void access_close(struct access *access);
 
-/* COMMAND_GRANT. Other threads see the change before any later command. If it is refused, `present` of the
- * result is an enum grants_refusal. */
+/* Applies a COMMAND_GRANT. Other threads see the change before any later command is applied. If the
+ * change is refused, ret_result->present holds an enum grants_refusal. */
 int access_apply(struct access *access, struct command_view command,
                  struct state_result *ret_result);
 

@@ -1,12 +1,21 @@
-/* Applies committed entries to the engine. Raft loop only.
+/* Applies committed log entries to the engine. Runs only on the Raft loop.
  *
- * An entry is checked to its last byte before its group begins, so a damaged entry changes nothing.
- * After that only the engine can fail, which is fatal. The group then stays open, and an open group
- * never becomes durable.
+ * For each entry:
+ *
+ * 1. Decompress and validate the whole entry, so that a damaged entry changes nothing.
+ * 2. Begin a *group* in the engine: a set of changes that become durable together.
+ * 3. Apply each command. A command that repeats a request id gets the saved result instead.
+ * 4. End the group, report the entry's effects, and publish the catalog of services.
+ *
+ * An error in step 3 is fatal. The group then stays open, and an open group never becomes durable.
  *
  * The result depends only on the state and the entry: not on a clock, on random numbers, or on the
- * tier of a key. A command that changes nothing takes no revision. At cluster version 0, where nodes of
- * release 0.1 apply the same entries, every write takes one. */
+ * tier of a key. A command that changes nothing takes no revision. The exception is cluster version
+ * 0, where every write takes a revision, because nodes of release 0.1 apply the same entries.
+ *
+ * To *preload* is to read index pages in the background, so that applying does not wait for the
+ * SSD.
+ */
 #include "state/command/codec.h"
 #include "state/command/compression.h"
 #include "state/command/request.h"
@@ -33,28 +42,35 @@
 
 #define CLUSTER_VERSION_KEY "level"
 #define COMPACTED_KEY       "compacted"
-/* Revisions that a reset of the cluster leaves out if it names none, as those of release 0.2 */
+/* Number of revisions that a reset of the cluster skips if the command gives no target, as in
+ * release 0.2. */
 #define RESET_BUMP        1000000
 #define VERSION_OF_LIMITS 2
 #define VERSION_OF_KEEP   2
-/* Before it, a member may need a state transfer, or a downgrade, without compressed values. */
+/* The cluster version from which the warm tier compresses values. Below it, a member may need
+ * uncompressed values for a state transfer or a downgrade. */
 #define VERSION_OF_COMPRESSION 2
-/* The same for the warm tier's sorted runs. */
+/* The cluster version from which the warm tier uses sorted runs, which older members cannot read.
+ */
 #define VERSION_OF_RUNS 3
 
 struct state {
     struct store store;
     struct command_decompressor *decompressor;
     uint64_t cluster_version;
-    uint64_t compacted;    /* See COMMAND_COMPACT */
-    uint64_t salvaged;     /* See state_salvaged. UINT64_MAX: the state is yet to be reconciled */
-    uint64_t erasures;     /* The serial of the last one */
-    uint64_t index;        /* Of the current entry */
-    uint64_t skipped_last; /* Of the current COMMAND_CLUSTER_RESET */
-    bool is_applying;      /* An entry: hooks must not call what needs the state between entries */
-    bool members_changed;  /* The current entry has changed the cluster */
-    bool is_repeated;      /* The current command has got the result of an earlier one */
-    bool import_changed;   /* The current entry has begun or ended an import */
+    uint64_t compacted; /* Versions before this revision count as compacted */
+    /* Log index of the last salvage: see state_salvaged. UINT64_MAX means that reconcile_run must
+     * still run. */
+    uint64_t salvaged;
+    uint64_t erasures;     /* Serial number of the last erasure */
+    uint64_t index;        /* Log index of the current entry */
+    uint64_t skipped_last; /* The last revision that the current COMMAND_CLUSTER_RESET skips */
+    /* An entry is being applied. Hooks must not call the functions that are only allowed between
+     * entries. */
+    bool is_applying;
+    bool members_changed; /* The current entry has changed members, cluster id or version */
+    bool is_repeated;     /* The current command was not executed because of its request id */
+    bool import_changed;  /* The current entry has begun or ended an import */
     struct state_import import;
     struct state_copies copies;
     struct cluster cluster;
@@ -64,15 +80,16 @@ struct state {
     struct once once;
     struct effects effects;
     struct state_hooks hooks;
-    struct preload preload; /* For entries up to `preloaded` */
+    struct preload preload; /* Preloads for the entries up to the log index `preloaded` */
     uint64_t preloaded;
-    /* That entry, if it is still decoded; else NULL. So most entries are decoded once */
+    /* The bytes of the entry at index `preloaded` while `decoded` is its view; otherwise NULL. This
+     * cache saves decoding most entries twice. */
     const void *decoded_entry;
     struct command_entry_view decoded;
-    struct preload leases;      /* For state_leases_preload */
-    uint64_t leases_id;         /* For which it was begun, if it has ranges */
-    struct preload expiring;    /* For state_expiring */
-    uint64_t expiring_until_ms; /* The time for which it was begun; 0: it was not */
+    struct preload leases; /* Used by state_leases_preload */
+    uint64_t leases_id;    /* The lease that `leases` is preloading, if leases.has_ranges is set */
+    struct preload expiring;    /* Preloads the rows that state_expiring reads */
+    uint64_t expiring_until_ms; /* The time up to which `expiring` preloads; 0 if it is idle */
     struct preload readers[STATE_READERS];
 };
 
@@ -83,6 +100,8 @@ static bool row_has_key(const struct tiers_row *row, const char *key)
     return row->key_len == strlen(key) && memcmp(row->key, key, row->key_len) == 0;
 }
 
+/* Scan callback at start-up: loads one of the cluster's own rows, whose keys begin with a
+ * lower-case letter. */
 static int row_load(void *context, const struct tiers_row *row)
 {
     struct state *state = context;
@@ -112,6 +131,7 @@ static int row_load(void *context, const struct tiers_row *row)
     return cluster_load(&state->cluster, row->key, row->key_len, row->value, row->value_len);
 }
 
+/* Enables the features that the current cluster version allows. */
 static void cluster_version_follow(struct state *state)
 {
     state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
@@ -127,7 +147,9 @@ static void cluster_version_follow(struct state *state)
     }
 }
 
-/* With others, a member must reach their results, so it stops at damage and gets their state. */
+/* Allows writes over a damaged index only while this node is the sole member. In a larger cluster
+ * all members must compute the same results, so a node stops at damage, and rebuilds its state from
+ * a peer. */
 static void members_follow(struct state *state)
 {
     state->store.is_only_state = state->cluster.members.n == 1;
@@ -290,7 +312,7 @@ uint64_t state_cluster_id_before(const struct state *state)
 
 /* ---- Single commands ---- */
 
-/* Announces the keys of the command's next operations, from the i-th on. */
+/* Prefetches the keys of the command's next operations. `i` is the index of the first of them. */
 static void prefetch_ops(const struct state *state, struct command_view command, size_t i)
 {
     struct tiers_key keys[TIERS_PREFETCH_MAX];
@@ -303,7 +325,8 @@ static void prefetch_ops(const struct state *state, struct command_view command,
     tiers_prefetch(state->store.tiers, TIERS_SPACE_USER, keys, n);
 }
 
-/* Announces the keys of the entry's next commands, from the i-th on, if they write one key each. */
+/* Prefetches one key for each small write among the entry's next commands. `i` is the index of the
+ * first of these commands. */
 static void prefetch_commands(const struct state *state, struct command_entry_view entry, size_t i)
 {
     struct tiers_key keys[TIERS_PREFETCH_MAX];
@@ -315,7 +338,8 @@ static void prefetch_commands(const struct state *state, struct command_entry_vi
         if ((command.type != COMMAND_WRITE && command.type != COMMAND_TXN) || command.n_ops > 4) {
             continue;
         }
-        for (size_t k = 0; k < command.n_ops; k++) { /* The last operation is a change */
+        for (size_t k = 0; k < command.n_ops; k++) {
+            /* Skip to the last operation, which names the changed key. */
             command_view_next(&command, &op);
         }
         keys[n++] = (struct tiers_key){.bytes = op.key, .len = op.key_len};
@@ -345,6 +369,8 @@ static int apply_write(struct state *state, struct command_view *command)
     return 0;
 }
 
+/* Applies LEASE_SET, LEASE_LEFT or LEASE_END, and reports each changed lease to the hook and to the
+ * catalog. */
 static int apply_lease(struct state *state, struct command_view command, int *ret_status)
 {
     struct state_lease lease = {0};
@@ -373,6 +399,7 @@ static int apply_lease(struct state *state, struct command_view command, int *re
     return error;
 }
 
+/* Executes a command that apply_once has found not to be a repetition. */
 static int apply_new(struct state *state, const struct command_view *command,
                      struct state_result *ret_result)
 {
@@ -394,7 +421,8 @@ static int apply_new(struct state *state, const struct command_view *command,
                                             : apply_lease(state, *command, &ret_result->status);
 }
 
-/* A repetition of a client's request needs these to give the first answer. */
+/* Adds the details to a successful result that are needed to give a client's retry the same
+ * response: see struct state_result. */
 static void marks_add(const struct state *state, enum command_type type,
                       struct state_result *result)
 {
@@ -405,6 +433,8 @@ static void marks_add(const struct state *state, enum command_type type,
     }
 }
 
+/* Applies a command that may carry a request id. If the id is known, returns the saved result.
+ * Otherwise executes the command, and saves its result under the id. */
 static int apply_once(struct state *state, const struct command_view *command,
                       struct state_result *ret_result)
 {
@@ -432,8 +462,9 @@ static int apply_once(struct state *state, const struct command_view *command,
     return once_save(&state->once, state->index, command, ret_result);
 }
 
-/* The cluster goes on without writes that its other members had. Clients may know their revisions. If they
- * were given again, a watch after such a revision would miss changes, and an old ETag could match. */
+/* Skips revisions at a reset of the cluster. The reset loses writes that only the other members
+ * had, but clients may know their revisions. If those revisions were reused, a watch could miss
+ * changes, and an old ETag could match. */
 static void reset_bump_revision(struct state *state)
 {
     const uint64_t fixed = state->cluster_version > 0 ? state->store.revision + RESET_BUMP : 0;
@@ -462,7 +493,8 @@ static int cluster_change(void *context, const char *key, const void *value, siz
     struct state *state = context;
     struct store *store = &state->store;
     state->members_changed = true;
-    store_command(store); /* Each of these changes takes a revision */
+    /* Count each changed row as a new command, so that it takes its own revision. */
+    store_command(store);
     (void)store_revision(store);
     int error = value != NULL ? store_row_put(store, key, strlen(key), value, bytes)
                               : store_row_delete(store, key, strlen(key));
@@ -520,8 +552,9 @@ static int apply_compact(struct state *state, struct command_view *command, int 
     return compacted_set(state, revision);
 }
 
-/* Clients of etcd must not take this cluster's past for that of the source. Watchers ask the history after a step,
- * and so learn of the floor. */
+/* Applies one step of an import, and marks all revisions below import->floor as compacted.
+ * Otherwise etcd clients could mistake this cluster's history for that of the source. Setting
+ * changes_lost makes watchers query the history, where they learn of the floor. */
 static int apply_import(struct state *state, const struct command_view *command,
                         struct state_result *ret_result)
 {
@@ -541,8 +574,9 @@ static bool writes_keys(enum command_type type)
     return type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_ERASE;
 }
 
-/* 0, or why the command is not even tried. The history stops and begins between entries, so no key changes in the
- * rest of an entry that begins or ends an import. */
+/* Returns the enum state_status with which a command of this type is refused without being tried,
+ * or 0. The history pauses during an import, and can only pause or resume between entries. So after
+ * a command that begins or ends an import, the entry's remaining changes of keys are postponed. */
 static int command_refusal(const struct state *state, enum command_type type)
 {
     if ((type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
@@ -594,7 +628,8 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_NAMING:
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
-    case COMMAND_TXN: /* A repeated one has the revision of the first */
+    case COMMAND_TXN:
+        /* Return directly, because a repeated command keeps the revision of its saved result. */
         return apply_once(state, command, ret_result);
     case COMMAND_LEASE_LEFT:
         error = apply_lease(state, *command, &ret_result->status);
@@ -652,7 +687,7 @@ static int check_members(struct command_entry_view entry)
     return 0;
 }
 
-/* The view is valid until the next call. */
+/* Decompresses and validates an entry. The view is valid until the next call. */
 static int entry_decode(struct state *state, const void *entry, size_t bytes,
                         struct command_entry_view *ret_view)
 {
@@ -705,7 +740,8 @@ bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void *context)
 {
     struct preload *preload = &state->readers[reader];
-    /* The first time, the engine may only find out that pages are missing. */
+    /* Announce up to twice: in the first round the engine may only find out that pages are not in
+     * memory. */
     for (int i = 0; i < 2 && !preload->has_ranges; i++) {
         preload->has_ranges = tiers_preload_is_needed(preload->engine);
         announce(context, preload->engine);
@@ -770,8 +806,8 @@ static int apply_commands(struct state *state, struct command_entry_view view,
             state->hooks.carried_out(state->hooks.context, state->index, (uint32_t)i, &whole,
                                      result.revision);
         }
-        assert(error != 0 || result.status != STATE_POSTPONED ||
-               !state->store.taken); /* It comes again */
+        /* A postponed command is proposed again, so it must not have taken a revision. */
+        assert(error != 0 || result.status != STATE_POSTPONED || !state->store.taken);
         effects_order(&state->effects);
         if (error == 0 && results != NULL && i < n_results) {
             results[i] = result;

@@ -1,4 +1,4 @@
-/* See cluster.h. */
+/* Loads the member table and the cluster id, and applies the commands that change them. */
 #include "state/machine/cluster.h"
 
 #include <assert.h>
@@ -86,7 +86,8 @@ static int cluster_init(struct change *change, uint64_t id)
     return id_put(change, CLUSTER_KEY, id);
 }
 
-/* Keeps the former id, so that data written under it, such as a snapshot of the log, still fits. */
+/* Gives the cluster a new id, and removes all members except `survivor`. Remembers the previous id,
+ * so that data written under it, such as a snapshot of the log, is still accepted. */
 static int cluster_reset(struct change *change, uint64_t id, uint64_t survivor)
 {
     struct cluster *cluster = change->cluster;

@@ -1,34 +1,36 @@
-/* The cluster's own part of the replicated state: its members and its id. It depends only on the
- * commands, so whoever reads the log can follow it without an engine. Pure except for memory. */
+/* The cluster's own part of the replicated state: its members and its id. This part depends only on
+ * the commands, so any reader of the log can track it without an engine. The functions do no I/O.
+ */
 #ifndef TIERKV_STATE_MACHINE_CLUSTER_H
 #define TIERKV_STATE_MACHINE_CLUSTER_H
 
 #include "state/command/codec.h"
 #include "state/machine/member_table.h"
 
-/* Its keys in TIERS_SPACE_SYSTEM, beside those of the members: the cluster's id, and the one before the last
- * reset. A reset sets the latter first. */
+/* The keys in TIERS_SPACE_SYSTEM that hold the cluster's id, and its id before the last reset. A
+ * reset writes CLUSTER_KEY_BEFORE first. */
 #define CLUSTER_KEY        "cluster"
 #define CLUSTER_KEY_BEFORE "cluster/before"
 
 struct cluster {
-    uint64_t id;        /* 0: none yet */
-    uint64_t id_before; /* Before the last reset; 0: there was none */
+    uint64_t id;        /* 0 until the cluster is initialised */
+    uint64_t id_before; /* The id before the last reset; 0 if there was no reset */
     struct member_table members;
-    size_t members_max; /* For cluster_apply; set by its caller */
+    size_t members_max; /* Limit on the number of members. The caller of cluster_apply sets it */
 };
 
-/* A key in TIERS_SPACE_SYSTEM gets another value, or is deleted (`value` is NULL). Each such change
- * takes a revision. 0, or a TIERS_ code. */
+/* Callback that stores a new value for a key in TIERS_SPACE_SYSTEM, or deletes the key if `value`
+ * is NULL. Each such change takes a revision. Returns 0 or a TIERS_ code. */
 typedef int (*cluster_changed)(void *context, const char *key, const void *value, size_t bytes);
 
-/* Takes over a key and its value as `changed` received them. 0, or a TIERS_ code. TIERS_VERSION: the
- * key is unknown. */
+/* Loads a key and value that a cluster_changed callback has stored earlier. Returns 0 or a TIERS_
+ * code, which is TIERS_VERSION for an unknown key. */
 int cluster_load(struct cluster *cluster, const void *key, size_t key_len, const void *value,
                  size_t bytes);
 
-/* Carries out a command other than COMMAND_WRITE. *ret_status: 0, or TIERS_BUSY: the member table is
- * full. Returns 0, what `changed` returned, TIERS_CORRUPT or TIERS_NO_MEMORY. */
+/* Applies MEMBER_SET, MEMBER_REMOVE, CLUSTER_INIT or CLUSTER_RESET. Sets *ret_status to 0, or to
+ * TIERS_BUSY if the member table is full. Returns 0, the error of `changed`, TIERS_CORRUPT or
+ * TIERS_NO_MEMORY. */
 int cluster_apply(struct cluster *cluster, struct command_view *command, cluster_changed changed,
                   void *context, int *ret_status);
 

@@ -1,4 +1,8 @@
-/* See copies.h. For each copy the row has its numbers and the length of its name, little-endian, and then the name. */
+/* Stores the list of finished imports and exports ("copies") in one row.
+ *
+ * For each copy, the row has four little-endian u64: revision, other_revision, time_ms and the
+ * length of the name. The name follows.
+ */
 #include "state/machine/copies.h"
 
 #include "base/bytes.h"

@@ -1,7 +1,10 @@
-/* The last finished copies between this cluster and other stores. With them `tierkv import` and `export` tell what
- * others have written since. The names are theirs, and mean nothing here.
+/* Remembers the most recent finished copies of keys between this cluster and other stores. `tierkv
+ * import` and `tierkv export` use the list to detect what other clients have written since a copy.
+ * These commands choose the name of each copy; the server does not interpret it.
  *
- * All of it is one row in TIERS_SPACE_SYSTEM. Functions return 0 or a TIERS_ code, which is fatal. Raft loop. */
+ * The list is one row in TIERS_SPACE_SYSTEM. Functions return 0 or a TIERS_ code, which is fatal.
+ * They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_COPIES_H
 #define TIERKV_STATE_MACHINE_COPIES_H
 
@@ -10,9 +13,10 @@
 
 #define COPIES_KEY "copies"
 
-/* Reads the value of that row. */
+/* Loads the list from the row COPIES_KEY. */
 int copies_load(struct state_copies *copies, const struct tiers_row *row);
-/* Replaces the copy of the same name. If there is no room, the oldest one goes. It takes no revision. */
+/* Records a finished copy, replacing any with the same name. If the list is full, the oldest copy
+ * is dropped. Takes no revision. */
 int copies_note(struct state_copies *copies, struct store *store, const struct state_copy *copy);
 
 #endif

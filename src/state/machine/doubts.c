@@ -1,4 +1,5 @@
-/* See doubts.h. */
+/* Tracks which revisions are uncertain while a single node replays its log over a damaged index.
+ * doubts.h explains why they are. */
 #include "state/machine/doubts.h"
 
 #include "base/array.h"

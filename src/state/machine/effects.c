@@ -1,4 +1,5 @@
-/* See effects.h. */
+/* Collects the changes of user keys while a log entry is applied, for the history and for watchers.
+ */
 #include "state/machine/effects.h"
 
 #include "base/array.h"
@@ -10,7 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A larger buffer is not kept for the next entry: one large delete must not hold memory for ever. */
+/* An outcome buffer above this size is freed after its entry, so that one large delete does not
+ * hold memory for ever. */
 #define OUTCOME_KEPT_BYTES_MAX (1u << 20)
 #define FORMERS_BYTES_MAX      (256u << 10)
 
@@ -24,6 +26,8 @@ static void change_keep(struct effects *effects, const struct tiers_record *reco
     effects->changes[effects->n_changes++] = record;
 }
 
+/* Engine callback for each changed key. Adds the change to the outcome and to the list of changes,
+ * and calls the key_changed hook, as far as each is wanted. */
 static void changed(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;
@@ -34,7 +38,9 @@ static void changed(void *context, const struct tiers_record *record)
         effects->changes_lost = true;
         return;
     }
-    /* It has replaced an unreadable version, which only the history can have. */
+    /* Detect a put over an unreadable key: the engine gives it version 2 and a new create revision.
+     * Only the history can still have the replaced version, so mark the list of changes as
+     * incomplete. */
     const struct tiers_meta *meta = tiers_record_meta(record);
     effects->changes_lost |= meta->version == 2 && meta->create_revision == meta->mod_revision &&
                              !tiers_apply_former(effects->tiers, &(struct tiers_former){0});
@@ -52,6 +58,8 @@ static void changed(void *context, const struct tiers_record *record)
     }
 }
 
+/* Engine callback for the version that a change replaces. Reports it to the hook, and retains it
+ * while the limits allow. */
 static void former_keep(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;

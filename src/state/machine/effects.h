@@ -1,5 +1,6 @@
-/* Collects what an entry changes, while it is applied: see struct state_effects. The engine reports
- * each change of a key. Costs nothing while nobody wants to know. Raft loop. */
+/* Collects the changes of a log entry while it is applied: see struct state_effects. The engine
+ * reports each changed key through a callback, which is installed only if the hooks ask for
+ * changes. Runs on the Raft loop. */
 #ifndef TIERKV_STATE_MACHINE_EFFECTS_H
 #define TIERKV_STATE_MACHINE_EFFECTS_H
 
@@ -9,23 +10,23 @@
 
 #define EFFECTS_FORMERS_MAX 256
 
-/* Begins as zeros. */
+/* The changes collected for the current entry. Initialise it with zeros. */
 struct effects {
     struct tiers *tiers;
-    bool observes; /* The engine reports changes */
+    bool observes; /* The callback for changed keys is installed in the engine */
     struct state_hooks wanted;
-    bool with_expiry;  /* See outcome_add */
+    bool with_expiry;  /* Outcomes include the expiry times of keys: see outcome_add */
     bool needed;       /* The history needs the outcome of the present entry */
-    bool is_muted;     /* The present command's changes belong to an import */
-    uint32_t command;  /* The present one */
-    uint64_t time_ms;  /* Of that command */
-    bool is_unordered; /* See state_hooks.key_changed */
+    bool is_muted;     /* Changes are ignored, because they belong to an import */
+    uint32_t command;  /* Index of the current command in its entry */
+    uint64_t time_ms;  /* Time of the current command, by the cluster's clock */
+    bool is_unordered; /* The current command does not list the keys that it changes */
     struct outcome outcome;
     struct outline_buffer outline_buffer;
     const struct outline *outline;
     const struct tiers_record **changes;
     size_t n_changes, capacity;
-    size_t n_before; /* Changes of earlier commands */
+    size_t n_before; /* Number of `changes` made by earlier commands of the entry */
     bool changes_lost;
     const struct tiers_record *formers[EFFECTS_FORMERS_MAX];
     size_t n_formers, formers_bytes;
@@ -35,7 +36,7 @@ void effects_want(struct effects *effects, struct tiers *tiers, const struct sta
 void effects_free(struct effects *effects);
 
 void effects_begin(struct effects *effects, struct command_entry_view entry);
-/* The next changes are those of this command, from 0. */
+/* Attributes the following changes to the command with index `command` in the entry. */
 static inline void effects_command(struct effects *effects, size_t command, enum command_type type,
                                    uint64_t time_ms)
 {
@@ -44,10 +45,11 @@ static inline void effects_command(struct effects *effects, size_t command, enum
     effects->command = (uint32_t)command;
     effects->n_before = effects->n_changes;
 }
-/* After a command: its changes get the order in which the history tells them. */
+/* Sorts the changes of the last command by key if is_unordered is set, because the history reports
+ * them in that order. Call it after each command. */
 void effects_order(struct effects *effects);
 void effects_end(struct effects *effects, uint64_t revision, struct state_effects *ret_effects);
-/* Frees what effects_end() has lent out. */
+/* Releases the records and buffers that the result of effects_end() points to. */
 void effects_release(struct effects *effects);
 
 #endif

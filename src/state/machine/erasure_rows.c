@@ -1,4 +1,8 @@
-/* See erasure_rows.h. A row's value (little-endian): u64 revision, u16 from_len, then `from` and `to`. */
+/* Stores and reads the requests to erase earlier versions of keys.
+ *
+ * A row's value is (little-endian): u64 revision, u16 from_len, then the range bounds `from` and
+ * `to`.
+ */
 #include "state/machine/erasure_rows.h"
 
 #include "base/bytes.h"
@@ -51,7 +55,8 @@ int erasure_rows_each(struct store *store, state_erasure_visit visit, void *cont
     return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &first, 1, &end, 1, row_visit, &visitor);
 }
 
-/* One key ends before the same key with a zero byte. Returns the size. */
+/* Encodes the value of an erasure's row, and returns its size. A single key becomes the range [key,
+ * key + "\0"). */
 static size_t row_encode(const struct command_op *op, uint64_t revision, unsigned char *ret_value)
 {
     little_endian_put(ret_value, revision, 8);
@@ -79,7 +84,7 @@ int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_vers
     unsigned char value[HEAD_BYTES + 2 * TIERS_LONG_KEY_BYTES_MAX + 1];
     struct command_op op;
     struct state_erasure erasure;
-    do { /* The keys come last */
+    do { /* Skip to the last operation, which names the keys */
         command_view_next(&command, &op);
     } while (op.type != COMMAND_OP_DELETE && op.type != COMMAND_OP_DELETE_RANGE);
 

@@ -1,7 +1,12 @@
-/* See forgotten.h. A row's value (little-endian): u64 age_ms, then the XXH3-64 of each id.
+/* A first-in, first-out hash set of the request ids whose saved results were evicted. Ids are added
+ * and removed in blocks. Each block is stored as a row, whose value is (little-endian): u64 age_ms,
+ * then the XXH3-64 of each id.
  *
- * The low bits of a hash choose its bucket. Its slot in the ring has the high bits, and the distance to the
- * previous slot of that bucket. A chain ends at a slot that has left the ring, so a removal touches no chain. */
+ * In memory, each hash has one slot in a ring buffer. The low bits of the hash choose a bucket,
+ * which points to its newest slot. A slot holds the high bits of the hash, and the distance to the
+ * previous slot of the same bucket. A look-up follows this chain until it reaches a slot that has
+ * left the ring. So removing old slots needs no update of any chain.
+ */
 #include "state/machine/forgotten.h"
 
 #include "base/bytes.h"
@@ -13,7 +18,7 @@
 
 #define BUCKETS       (1u << 19)
 #define DISTANCE_MASK ((uint64_t)FORGOTTEN_CHUNKS * FORGOTTEN_CHUNK_IDS - 1)
-/* Blocks that one entry removes. An entry adds at most one. */
+/* The most blocks that expire with one log entry. An entry adds at most one block. */
 #define EXPIRED_MAX 32
 
 struct forgotten_block {
@@ -61,7 +66,7 @@ static int hash_add(struct forgotten *forgotten, uint64_t hash)
     return 0;
 }
 
-/* Takes the value of a row into memory. */
+/* Adds the `n` hashes in a row's value to the set in memory, as one block. */
 static int block_add(struct forgotten *forgotten, uint64_t index, const unsigned char *value,
                      size_t n)
 {

@@ -1,4 +1,8 @@
-/* See import.h. The row's value is the numbers of struct state_import, little-endian, and then the source. */
+/* Applies the steps of a migration from another store, which import.h lists.
+ *
+ * The progress is stored in one row. Its value has six little-endian u64 (flags, run, number,
+ * ended, floor, began_ms), and then the name of the source.
+ */
 #include "state/machine/import.h"
 
 #include "base/bytes.h"
@@ -81,7 +85,8 @@ static int keys_check(struct store *store, struct command_view keys, uint64_t *r
     return error;
 }
 
-/* The engine tells the versions of a key apart by their revisions. So a put of the present revision is left out. */
+/* Puts an imported key with the source's revisions and version. Does nothing if the key already has
+ * that mod_revision, because the engine tells the versions of a key apart by their revisions. */
 static int key_put(struct store *store, struct command_op op)
 {
     const struct tiers_meta meta = {.create_revision = op.expires_ms,
@@ -117,7 +122,9 @@ static int keys_apply(struct store *store, struct command_view keys, int *ret_st
 
 /* ---- Steps ---- */
 
-/* It takes a revision even below the store's, so that all watchers learn of the floor. */
+/* Applies RAISE: moves the store's revision past `above`, and sets import->floor, the oldest
+ * revision that watchers may resume from. Takes a revision even if the store is already past
+ * `above`, so that all watchers learn of the new floor. */
 static int raise_apply(struct state_import *import, struct store *store, uint64_t above,
                        struct state_result *result)
 {
@@ -140,6 +147,9 @@ static int key_found(void *context, const struct tiers_row *row)
     return 1;
 }
 
+/* Applies BEGIN. The store must have no user keys, unless the import continues an earlier one from
+ * the same source. That earlier import must still be running, or have been aborted at the current
+ * revision. */
 static int begin_apply(struct state_import *import, struct store *store,
                        const struct command_op *head, uint64_t time_ms, struct state_result *result)
 {
@@ -182,7 +192,7 @@ static int end_apply(struct state_import *import, struct store *store, uint64_t 
     return row_write(import, store);
 }
 
-/* Run 0: whichever it is. */
+/* Applies ABORT to the import with the id `run`, or to any running import if `run` is 0. */
 static int abort_apply(struct state_import *import, struct store *store, uint64_t run,
                        struct state_result *result)
 {
@@ -193,7 +203,8 @@ static int abort_apply(struct state_import *import, struct store *store, uint64_
                                           : refuse(result, COMMAND_IMPORT_OVERTAKEN);
 }
 
-/* KEYS and END. */
+/* Applies KEYS or END, which must have the next step number of the current run. A repetition of the
+ * last step succeeds without effect. */
 static int numbered_apply(struct state_import *import, struct store *store,
                           const struct command_op *head, struct command_view keys,
                           struct state_result *result)

@@ -1,18 +1,23 @@
-/* COMMAND_IMPORT: a move from another store whose clients keep running. They know that store's revisions.
+/* COMMAND_IMPORT migrates keys from another store, the *source*, whose clients keep running. The
+ * keys keep their revisions, because those clients know them. A *run* is one attempt at an import,
+ * and numbers its steps.
  *
- *   step    when                          what it does
- *   RAISE   no import runs                raises the revision above the given one
- *   BEGIN   no user key, or the same      closes the cluster to other writers. Another run takes over from the
- *           source goes on                earlier one
- *   KEYS    the run's next number         puts keys with the source's revisions, and deletes keys
- *   END     the run's next number         raises the revision to the given one, and opens the cluster
- *   ABORT   an import runs                opens the cluster with the keys that it has
- *   NOTE    always                        remembers a finished copy: see copies.h
+ *   step    precondition               effect
+ *   RAISE   no import is running       raises the store's revision above the given one
+ *   BEGIN   no user key exists, or     blocks other writers; a new run replaces the earlier run
+ *           the same source continues
+ *   KEYS    the run's next number      puts keys with the source's revisions, and deletes keys
+ *   END     the run's next number      raises the revision to the given one; unblocks writers
+ *   ABORT   an import is running       unblocks writers, and keeps the keys imported so far
+ *   NOTE    none                       records a finished copy: see copies.h
  *
- * Each KEYS takes a revision that is new, and no lower than those of its keys. So a revision still names one state,
- * and no key is newer than the store. A repetition of the last step changes nothing, and an older step is refused.
+ * Each KEYS takes a new revision that is no lower than the revisions of its keys. So a revision
+ * still names one state, and no key is newer than the store. A repetition of the last step changes
+ * nothing, and an older step is refused.
  *
- * All of it is one row in TIERS_SPACE_SYSTEM. Functions return 0 or a TIERS_ code, which is fatal. Raft loop. */
+ * The progress is one row in TIERS_SPACE_SYSTEM. Functions return 0 or a TIERS_ code, which is
+ * fatal. They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_IMPORT_H
 #define TIERKV_STATE_MACHINE_IMPORT_H
 
@@ -21,9 +26,10 @@
 
 #define IMPORT_KEY "import"
 
-/* Reads the value of that row. */
+/* Loads the progress of the import from the row IMPORT_KEY. */
 int import_load(struct state_import *import, const struct tiers_row *row);
-/* With STATE_REFUSED, `present` of the result is an enum command_import_refusal. */
+/* Applies one step. If the status is STATE_REFUSED, ret_result->present holds an enum
+ * command_import_refusal. */
 int import_apply(struct state_import *import, struct state_copies *copies, struct store *store,
                  struct command_view command, struct state_result *ret_result);
 

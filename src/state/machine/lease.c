@@ -1,4 +1,16 @@
-/* See lease.h. */
+/* Creates and ends leases, and deletes expired keys. Rows in the system space list the keys of each
+ * lease, and the keys by expiry time (see store.h).
+ *
+ * Ending a lease takes these steps:
+ *
+ * 1. Collect its keys, up to the limits of one command.
+ * 2. Delete or unlock each key.
+ * 3. Delete the lease. If keys remain, mark the lease with STATE_LEASE_ENDS instead. The leader
+ *    then repeats the command for the next *part* of the keys.
+ *
+ * Damaged data is fatal, except on the sole member of a cluster. That node skips the rows and keys
+ * that are *hidden*, which means unreadable because of damage.
+ */
 #include "state/machine/lease.h"
 
 #include "base/bytes.h"
@@ -8,14 +20,16 @@
 #include <assert.h>
 #include <string.h>
 
-/* u64 ttl_ms, u64 left_ms, u64 enum command_lease; little-endian. */
+/* Size of the fixed part of a lease's row: u64 ttl_ms, u64 left_ms, u64 enum command_lease, all
+ * little-endian. */
 #define ROW_BYTES 24
 
 struct row_key {
     unsigned char bytes[1 + sizeof(uint64_t)];
 };
 
-/* The key of a lease's row, or what the rows of its keys begin with. */
+/* Builds a system key from a row type and a number. The result is the whole key of a lease's row,
+ * or the prefix of the rows that list user keys. */
 static struct row_key row_key(enum store_row row, uint64_t number)
 {
     struct row_key key = {{(unsigned char)row}};
@@ -28,7 +42,8 @@ static uint64_t row_number(const void *key)
     return big_endian_get((const char *)key + 1, 8);
 }
 
-/* Calls `visit` for the rows with numbers from `first` on and before `end`; end 0: there is none. */
+/* Calls `visit` for the rows of one type whose numbers are in [first, end). An `end` of 0 means no
+ * upper bound. */
 static int rows_scan(struct store *store, enum store_row row, uint64_t first, uint64_t end,
                      int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
@@ -39,9 +54,9 @@ static int rows_scan(struct store *store, enum store_row row, uint64_t first, ui
 }
 
 struct key_rows {
-    int (*visit)(void *context, const struct tiers_row *row); /* NULL: it only passes one row */
+    int (*visit)(void *context, const struct tiers_row *row); /* NULL: skip one row, then stop */
     void *context;
-    unsigned char from[STORE_ROW_KEY_BYTES + 1]; /* Behind the last row */
+    unsigned char from[STORE_ROW_KEY_BYTES + 1]; /* Where to resume: just after the last row seen */
     size_t from_len;
 };
 
@@ -54,7 +69,8 @@ static int key_row_visit(void *context, const struct tiers_row *row)
     return scan->visit != NULL ? scan->visit(scan->context, row) : 1;
 }
 
-/* As rows_scan, for rows that name a key. A sole member passes those whose value is damaged, so their keys stay. */
+/* Like rows_scan, for rows whose value is a user key. A sole member skips rows with a damaged
+ * value, so their user keys are not deleted. *ret_has_passed tells whether a row was skipped. */
 static int key_rows_scan(struct store *store, enum store_row row, uint64_t first, uint64_t end,
                          int (*visit)(void *context, const struct tiers_row *row), void *context,
                          bool *ret_has_passed)
@@ -123,7 +139,8 @@ static int row_write(struct store *store, const struct state_lease *lease)
     return store_row_put(store, key.bytes, sizeof(key.bytes), value, ROW_BYTES + lease->text_len);
 }
 
-/* A row's text is gone after the scan. */
+/* Where visit_one copies a lease and its text. The row's own memory is valid only during the scan.
+ */
 struct copy {
     struct state_lease *lease;
     unsigned char *text;
@@ -209,7 +226,7 @@ int lease_left(struct store *store, const struct command_op *op, struct state_le
     return error;
 }
 
-/* ---- Their keys ---- */
+/* ---- The keys of a lease ---- */
 
 struct key_each {
     state_key_visit visit;
@@ -229,10 +246,12 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
                      &(struct key_each){.visit = visit, .context = context});
 }
 
-/* From cluster version 2 on: of the keys in one part, if a lease cannot end at once. A part has keys from
- * everywhere, and the engine holds a page for each of them until it has flushed the entry. */
+/* Limit on the total length of the keys in one part, if a lease is too large to end in one command.
+ * Applies from cluster version 2 on. The keys of a part are scattered over the index, and the
+ * engine holds a page for each of them until it has flushed the entry. */
 #define PART_BYTES (1u << 20)
-/* Keys that are longer on average end at once only if they fit into four parts. */
+/* If the keys of a lease are on average longer than this, the lease ends in one command only if
+ * they fit into four parts. */
 #define LONG_KEY_BYTES (COMMAND_DELETED_BYTES_MAX / COMMAND_RANGE_KEYS_MAX)
 
 struct ending {
@@ -262,12 +281,14 @@ static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max
     const int more = key_rows_scan(store, STORE_ROW_LEASE_KEY, id, id + 1, visit_key,
                                    &(struct key_each){key_collect, ret_ending}, &has_passed);
     if (has_passed) {
-        (void)store_revision_guess(store); /* As the deletion has, if this is a replay */
+        /* If this is a replay, deleting the skipped key originally took a revision. */
+        (void)store_revision_guess(store);
     }
     return more;
 }
 
-/* The keys that the present command ends. 1: the lease has more. */
+/* Collects the keys of the lease that the current command will delete or unlock, and counts them as
+ * work. Returns 0 if these are all its keys, 1 if more remain, or a TIERS_ code. */
 static int keys_collect(struct store *store, const struct state_lease *lease,
                         struct ending *ret_ending)
 {
@@ -288,7 +309,8 @@ static int keys_collect(struct store *store, const struct state_lease *lease,
     return more;
 }
 
-/* Ends what the lease claims of a key. */
+/* Deletes or unlocks one key of a lease that ends. Starts the key's lock delay, if the lease has
+ * one. */
 static int key_end(struct store *store, const struct state_lease *lease, const void *key,
                    size_t key_len)
 {
@@ -296,7 +318,8 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
     struct tiers_claims claims = {0};
     int error = tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims);
     bool holds = claims.holder == lease->id;
-    if (store_endures(store, error)) { /* It may only have been locked, so it stays hidden */
+    if (store_endures(store, error)) {
+        /* The key is unreadable. Do not delete it, because the lease may only have locked it. */
         (void)store_revision_guess(store);
         error = TIERS_NOT_FOUND;
     }
@@ -307,7 +330,8 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
         bool existed;
         return store_delete(store, key, key_len, &existed);
     }
-    /* The key stays. Its holder is over, so the lock is free. */
+    /* The key stays. Its lock counts as free once the lease is gone, but the leader must still
+     * rewrite a key that names an ended session (an "orphan"). */
     if (error == 0 && holds && lease->is_session) {
         error = session_orphan_add(store, lease->id, key, key_len);
     }
@@ -359,16 +383,17 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
     return error;
 }
 
-/* ---- Keys that end at a time ---- */
+/* ---- Keys with an expiry time ---- */
 
-/* For a key that damage hides, or that was overwritten while it was hidden. That has left its row behind. */
+/* Stands for the mod_revision of an expired key that is hidden, or that was overwritten while it
+ * was hidden. Such an overwrite leaves an outdated expiry row behind. */
 #define REVISION_UNKNOWN UINT64_MAX
 
 struct expiring {
-    struct store_keys keys; /* By twos: the time, then the key */
+    struct store_keys keys; /* Pairs of elements: the expiry time, then the key */
     size_t n_max;
     uint64_t until_ms;
-    uint64_t first_ms; /* Of the first key, whether it ends by then or not */
+    uint64_t first_ms; /* The earliest expiry time of any key, even if it is after until_ms */
 };
 
 static int visit_expiring(void *context, const struct tiers_row *row)
@@ -435,7 +460,7 @@ int lease_expire(struct store *store, struct command_view *command)
         if (is_hidden || is_shifted || (error == 0 && meta.mod_revision == op.flags)) {
             error = store_delete(store, op.key, op.key_len, &existed);
         }
-        /* Else it was written again, and has another end. */
+        /* A missing key is no error. A key with another revision was rewritten, so it stays. */
         error = error == TIERS_NOT_FOUND ? 0 : error;
         if (error == 0 &&
             (is_hidden || (op.flags == REVISION_UNKNOWN && meta.expires_ms != op.expires_ms))) {

@@ -1,4 +1,5 @@
-/* See member_table.h. */
+/* The sorted table of cluster members in memory, and the keys under which the engine stores them.
+ */
 #include "state/machine/member_table.h"
 
 #include <assert.h>
@@ -62,7 +63,7 @@ bool member_table_key_parse(const void *key, size_t key_len, uint64_t *ret_raft_
     char text[MEMBER_KEY_BYTES + 1] = "";
     memcpy(text, key, key_len);
     uint64_t raft_id = strtoull(text + sizeof(KEY_PREFIX) - 1, NULL, 16);
-    /* Each id has exactly one key. */
+    /* Format the id again and compare, to accept only the canonical spelling of the key. */
     char expected[MEMBER_KEY_BYTES + 1];
     member_table_key(raft_id, expected);
     if (memcmp(key, expected, key_len) != 0) {

@@ -4,22 +4,22 @@
 
 #include "state/machine/state.h"
 
-/* Sorted by raft_id. */
+/* The members of the cluster, sorted by raft_id. */
 struct member_table {
     size_t n;
     struct command_member rows[STATE_MEMBERS_MAX];
 };
 
 const struct command_member *member_table_find(const struct member_table *table, uint64_t raft_id);
-/* Adds or replaces a member. False: the table is full. */
+/* Adds or replaces a member. Returns false if the table is full. */
 bool member_table_set(struct member_table *table, const struct command_member *member);
-/* False: there is no such member. */
+/* Removes a member. Returns false if there is no such member. */
 bool member_table_remove(struct member_table *table, uint64_t raft_id);
 
-/* Keys in TIERS_SPACE_SYSTEM. */
+/* member_table_key writes the key of a member's row in TIERS_SPACE_SYSTEM. */
 #define MEMBER_KEY_BYTES 23 /* "member/" and 16 hexadecimal digits */
 void member_table_key(uint64_t raft_id, char ret_key[static MEMBER_KEY_BYTES + 1]);
-/* False: this is not a member's key. */
+/* Extracts the Raft id from the key of a member's row. Returns false for any other key. */
 bool member_table_key_parse(const void *key, size_t key_len, uint64_t *ret_raft_id);
 
 #endif

@@ -1,4 +1,13 @@
-/* See names.h. */
+/* Applies changes to the catalog of nodes, services and health checks, and stores them.
+ *
+ * 1. Run the command's steps on a copy of the catalog (naming/catalog_txn.h). If a step is refused,
+ *    discard the copy.
+ * 2. For each changed item, write its row, and start or end its lease. The *timer* of a check is a
+ *    lease.
+ * 3. *Touch* the topics of each changed item: mark the queries whose results may have changed.
+ * 4. At the end of the log entry, add the cluster's members, and publish the catalog to other
+ *    threads.
+ */
 #include "state/machine/names.h"
 
 #include "state/machine/lease.h"
@@ -87,8 +96,9 @@ void names_close(struct names *names)
 
 /* ---- Leases ---- */
 
-/* The ids of an entry begin far from those of others. A leader may propose the end of a timer twice, so
- * an id must not come again soon. */
+/* Derives the first timer id of an entry from a hash of its log index, so that different entries
+ * use ids far apart. An id must not be reused soon, because a leader may propose the end of a timer
+ * twice. */
 uint64_t names_first_timer(uint64_t index)
 {
     return NAMING_TIMER_FIRST + (index * UINT64_C(0x9e3779b97f4a7c15) >> 24);
@@ -99,6 +109,7 @@ void names_begin(struct names *names, uint64_t index)
     names->timer = names_first_timer(index) - NAMING_TIMER_FIRST;
 }
 
+/* Returns an unused lease id for the timer of a check, or 0 if a look-up fails. */
 static uint64_t timer_new(void *context)
 {
     struct names *names = context;
@@ -141,7 +152,7 @@ static int timer_start(struct names *names, const struct naming_item *check)
     return error;
 }
 
-/* Ends a timer or a session, unless it is over. */
+/* Ends a timer or a session, unless it has already ended. */
 static int lease_stop(struct names *names, uint64_t id)
 {
     struct state_lease lease;
@@ -161,7 +172,8 @@ static void topic_touch(void *context, uint32_t topic)
     naming_registry_touch(context, topic);
 }
 
-/* The item may hide a member's item with another name. */
+/* Touches the topics of `item`, which may be NULL. If the item overrides a built-in item of a
+ * cluster member, also touches the topics of that item, whose name may differ. */
 static void item_touch(struct names *names, const struct naming_item *item)
 {
     const struct naming_item *both[] = {item, item != NULL ? naming_find_same(&names->members, item)
@@ -172,6 +184,8 @@ static void item_touch(struct names *names, const struct naming_item *item)
     }
 }
 
+/* Stores one change of the catalog: writes or deletes the item's row, ends its previous lease, and
+ * starts its new timer. Takes a revision only if clients can see the change. */
 static int change_store(struct names *names, const struct naming_change *change)
 {
     const struct naming_item *before = change->before, *after = change->after;
@@ -220,13 +234,15 @@ static int catalog_store(struct names *names, struct catalog_txn *txn)
     return error;
 }
 
+/* Decodes one step of a COMMAND_NAMING, and runs it in `txn`. A refusal is reported in `result`. */
 static int step_apply(struct names *names, struct catalog_txn *txn, const struct command_op *op,
                       struct state_result *result)
 {
     struct naming_item item;
     enum naming_refusal refusal = NAMING_INVALID;
     const enum naming_verb verb = *(const unsigned char *)op->key;
-    /* A member of release 0.2 refuses the later verbs, so all members must. */
+    /* Refuse the newer verbs below cluster version 2 (has_limits). A member of release 0.2 refuses
+     * them, and all members must agree. */
     const bool is_known = verb < NAMING_PROBE || names->store->has_limits;
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {
@@ -261,7 +277,8 @@ int names_apply(struct names *names, struct command_view command, struct state_r
         ret_result->refused_at = ret_result->status != 0 ? i : 0;
     }
     if (error == 0 && ret_result->status == 0) {
-        txn.changes_max = 0; /* What follows removes at most one node for each change */
+        /* Lift the limit: ending the transaction removes at most one node for each change. */
+        txn.changes_max = 0;
         error = catalog_store(names, &txn);
     }
     assert(ret_result->status == 0 || !names->store->taken); /* A refusal changes nothing */
@@ -286,7 +303,8 @@ int names_lease_changed(struct names *names, const struct state_lease *lease)
 
 /* ---- Members ---- */
 
-/* As a server of Consul: a node with a check, and an instance of the service "consul". */
+/* Adds a cluster member to names->members in the form of a Consul server: a node with a check, and
+ * an instance of the service "consul". */
 static int member_add(struct names *names, const struct command_member *member)
 {
     char key[MEMBER_KEY_BYTES + 1], host[sizeof(member->raft_address)], id[NAMING_UUID_BYTES];
@@ -347,7 +365,8 @@ int names_members_changed(struct names *names, const struct member_table *member
     return 0;
 }
 
-/* What clients have registered under a member's name comes first. */
+/* Adds the items of the cluster's members to `shown`, except where a client has registered the same
+ * item. Returns false if memory runs out. */
 static bool members_show(const struct names *names, struct naming_catalog *shown)
 {
     for (enum naming_index index = NAMING_NODES; index <= NAMING_CHECKS; index++) {

@@ -1,11 +1,13 @@
-/* The naming service as a part of the replicated state. src/state/naming has its rules; this file stores what
- * they change, keeps the timers of checks as leases, and ends the sessions of checks that fail.
+/* The catalog of services as a part of the replicated state. src/state/naming decides what a
+ * command changes. This module stores those changes, keeps the timers of health checks as leases,
+ * and ends the sessions that depend on a failed check.
  *
- * The catalog is in memory, and each item is a row in TIERS_SPACE_SYSTEM. Its key is "N", the kind, the
- * node, a NUL, and the id, in small letters; a session check adds its session. The members of the cluster are
- * shown as nodes, too, but have no rows here.
+ * The catalog is in memory, and each item is also a row in TIERS_SPACE_SYSTEM. The row's key is
+ * "N", the kind, the node, a NUL, and the id; node and id are in lower case. A session check
+ * appends its session's id. The members of the cluster appear as nodes too, but have no such rows.
  *
- * Functions return 0 or a TIERS_ code, which is fatal. Raft loop. */
+ * Functions return 0 or a TIERS_ code, which is fatal. They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_NAMES_H
 #define TIERKV_STATE_MACHINE_NAMES_H
 
@@ -17,13 +19,14 @@
 struct names {
     struct store *store;
     const struct state_hooks *hooks;
-    struct naming_registry *registry; /* Others may read this member */
+    struct naming_registry *registry; /* Publishes the catalog. Other modules may read this field */
     struct naming_catalog stored, members;
-    bool changed;   /* Since the last publication */
-    uint64_t timer; /* From which the id of the next one is made */
+    bool changed;   /* The catalog has changed since the last names_publish */
+    uint64_t timer; /* Counter from which the next timer's lease id is made */
 };
 
-/* Reads the rows. `store` and `hooks` are borrowed. names_close() follows a failure, too. */
+/* Loads the catalog, and publishes it. `store` and `hooks` are borrowed. Call names_close() even
+ * after a failure. */
 int names_open(struct names *names, struct store *store, const struct state_hooks *hooks,
                const struct member_table *members);
 void names_close(struct names *names);
@@ -33,16 +36,17 @@ int names_load(struct store *store, struct naming_catalog *catalog);
 /* Writes the key of the item's row. Returns its length. */
 size_t names_row_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX]);
 
-/* The id that the first new timer of this log entry tries. */
+/* Returns the first lease id that the log entry at `index` tries for a new timer. */
 uint64_t names_first_timer(uint64_t index);
-/* Begins the log entry with this index. */
+/* Prepares the timer ids for the log entry at `index`. Call it before applying the entry. */
 void names_begin(struct names *names, uint64_t index);
-/* COMMAND_NAMING. If it is refused, `present` of the result is an enum naming_refusal. */
+/* Applies a COMMAND_NAMING. If it is refused, ret_result->present holds an enum naming_refusal. */
 int names_apply(struct names *names, struct command_view command, struct state_result *ret_result);
-/* The present command has made or ended a lease, or noted its time. */
+/* Updates the catalog after the current command has created a lease, ended it, or stored its
+ * remaining time. */
 int names_lease_changed(struct names *names, const struct state_lease *lease);
 int names_members_changed(struct names *names, const struct member_table *members);
-/* Ends an entry: other threads then see what it has changed. */
+/* Publishes the catalog to other threads. Call it at the end of each log entry. */
 int names_publish(struct names *names);
 
 #endif

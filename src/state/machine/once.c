@@ -1,4 +1,14 @@
-/* See once.h. */
+/* Deduplicates commands by their request ids. once.h has the rules.
+ *
+ * 1. once_check looks up the id. A repetition gets the saved result, or STATE_FORGOTTEN if that was
+ *    evicted.
+ * 2. once_save keeps the result of a new command.
+ * 3. once_end stores the results of the log entry as one row for each table, and evicts old rows. A
+ *    client's id that is evicted early leaves a *fingerprint*, which is a hash of the id.
+ *
+ * The *age* is a replicated clock in ms. Each row is stamped with it, so a lower age means an older
+ * row.
+ */
 #include "state/machine/once.h"
 
 #include "base/array.h"
@@ -8,7 +18,8 @@
 #include <stdlib.h>
 
 #define AGE_STEP_MS_MAX 60000
-/* A block of fingerprints has at least so many, so that its row and its head weigh little. */
+/* The least number of ids to evict at once, so that the overhead of each block of fingerprints
+ * stays small. */
 #define BLOCK_IDS_MIN 256
 
 int once_load(struct once *once, struct store *store)
@@ -43,7 +54,8 @@ static void age_add(struct once *once, uint64_t step_ms)
     once->clients.age_ms += step_ms < AGE_STEP_MS_MAX ? step_ms : AGE_STEP_MS_MAX;
 }
 
-/* Before cluster version 3. The clocks of nodes may differ by hours, so the latest time of all counts. */
+/* Advances the age by the wall-clock time of a command, as cluster versions below 3 do. The clocks
+ * of nodes may differ by hours, so only a time later than all previous ones counts. */
 static void wall_clock_follow(struct once *once, uint64_t time_ms)
 {
     struct requests *clients = &once->clients;
@@ -53,14 +65,15 @@ static void wall_clock_follow(struct once *once, uint64_t time_ms)
     clients->mark = time_ms > clients->mark ? time_ms : clients->mark;
 }
 
-/* What has a lower age is over. The leader reports time in steps, so a row may seem a step older than it is. */
+/* Returns the lowest age stamp that has not expired. The leader reports elapsed time in steps, so a
+ * row may seem one step older than it is. Rows are therefore kept one step longer. */
 static uint64_t age_kept_ms(const struct once *once)
 {
     const uint64_t span_ms = ONCE_AGE_MS + (once->is_strict ? COMMAND_ELAPSED_MS_MIN : 0);
     return once->clients.age_ms > span_ms ? once->clients.age_ms - span_ms : 0;
 }
 
-/* ---- A repetition ---- */
+/* ---- Repeated commands ---- */
 
 /* The number of operations before the guards: the id, the author and the note. */
 static uint32_t leading_count(struct command_view command)
@@ -89,8 +102,9 @@ static bool has_counts(struct command_view command)
     return false;
 }
 
-/* A result names operations by their places, and a repetition may differ in its author and its note. So the places
- * move. Counts that cannot be those of this command are given to nobody. */
+/* Adapts the saved result `first` to a repeated command. A result refers to operations by index,
+ * and the repetition may add or omit an author or a note, so the indexes are shifted. If the saved
+ * counts cannot belong to this command, the status becomes STATE_FORGOTTEN. */
 static int result_fit(const struct state_result *first, const struct command_view *command,
                       struct state_result *ret_result)
 {
@@ -125,7 +139,8 @@ static int result_fit(const struct state_result *first, const struct command_vie
     return 0;
 }
 
-/* For an id without a saved result. 0: it is new, and there is room for it. */
+/* Returns the status for a request id that has no saved result: STATE_FORGOTTEN,
+ * STATE_TOO_MANY_IDS, or 0 if the id is new and can be remembered. */
 static int absent_status(const struct once *once, const struct command_op *request)
 {
     if (request->flags != 0) {
@@ -155,7 +170,9 @@ int once_check(struct once *once, const struct store *store, uint64_t index,
 {
     const struct command_op request = request_of(*command);
     *ret_is_new = false;
-    if (request.expires_ms != 0) { /* A row stores the age, even if all commands are refused */
+    if (request.expires_ms != 0) {
+        /* The leader reports elapsed time. Open a row to store the new age, even if all commands of
+         * the entry are refused. */
         age_add(once, request.expires_ms);
         const int error = requests_begin(&once->clients, index);
         if (error != 0) {
@@ -178,7 +195,7 @@ int once_save(struct once *once, uint64_t index, const struct command_view *comm
     const struct command_op request = request_of(*command);
     struct requests *table = table_of(once, &request);
     struct state_result saved = *result;
-    assert(result->status != STATE_POSTPONED); /* The command is yet to be carried out */
+    assert(result->status != STATE_POSTPONED); /* A postponed command has no result yet */
     if (result->status == STATE_REFUSED && request.options == COMMAND_REQUEST_WAITS) {
         return 0;
     }
@@ -217,6 +234,8 @@ static int clients_shrink(struct once *once, struct store *store, uint64_t index
     return error;
 }
 
+/* Stores the entry's row of client results, and then evicts rows that have expired or exceed the
+ * size limit. */
 static int clients_end(struct once *once, struct store *store, uint64_t index)
 {
     struct requests *clients = &once->clients;
@@ -233,6 +252,7 @@ static int clients_end(struct once *once, struct store *store, uint64_t index)
                : error;
 }
 
+/* Evicts old rows of forwarded results, and then stores the entry's row with the updated mark. */
 static int forwarded_end(struct once *once, struct store *store)
 {
     struct requests *forwarded = &once->forwarded;

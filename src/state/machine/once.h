@@ -1,18 +1,21 @@
-/* A command with a request id is carried out once, although clients repeat requests and Raft may commit a command
- * twice. A repetition gets the first result, or STATE_FORGOTTEN if that is gone. There are two kinds of ids:
+/* Executes a command with a request id at most once, although clients retry requests and Raft may
+ * commit a command twice. A repetition gets the first result, or STATE_FORGOTTEN if that result was
+ * evicted. Results are kept for ONCE_AGE_MS, in two tables:
  *
- *   made by            kept                                         when the table is full
- *   a client           for ONCE_AGE_MS                              The oldest results go, and their fingerprints
- *                                                                   stay. With ONCE_FORGOTTEN_MAX of those, new ids
- *                                                                   get STATE_TOO_MANY_IDS
- *   a forwarding node  as long, in a table of their own             The oldest go. An id names a log index from before
- *                                                                   its first try. If later rows went, it is forgotten
+ * - Ids chosen by clients. When the table is full, the oldest results are evicted, but hashes of
+ *   their ids (*fingerprints*) stay. Once there are ONCE_FORGOTTEN_MAX fingerprints, new ids get
+ *   STATE_TOO_MANY_IDS.
+ * - Ids chosen by a node that forwards a request. When the table is full, the oldest results are
+ *   evicted. Each id comes with a log index from before its first attempt. If results of later
+ *   entries were evicted, an unknown id gets STATE_FORGOTTEN.
  *
- * Age is the sum of the times that leaders have measured with their monotonic clocks: see command/request.h. It never
- * runs faster than real time.
+ * Time is measured by the *age*: the sum of the intervals that leaders have measured with their
+ * monotonic clocks (see command/request.h). The age never advances faster than real time.
  *
- * Before cluster version 3 all ids are in the first table and leave no fingerprints, and age follows the proposers'
- * wall clocks. Functions return 0 or a TIERS_ code. Raft loop. */
+ * Before cluster version 3 all ids are in the first table and leave no fingerprints, and the age
+ * follows the proposers' wall clocks. Functions return 0 or a TIERS_ code, and run on the Raft
+ * loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_ONCE_H
 #define TIERKV_STATE_MACHINE_ONCE_H
 
@@ -20,26 +23,30 @@
 #include "state/machine/forgotten.h"
 #include "state/machine/requests.h"
 
-/* All nodes must forget the same: other numbers need another cluster version. */
+/* All nodes must evict the same results, so changing these limits needs a new cluster version. */
 #define ONCE_AGE_MS              300000u
 #define ONCE_CLIENTS_BYTES_MAX   (32u << 20)
 #define ONCE_FORWARDED_BYTES_MAX (16u << 20)
 #define ONCE_FORGOTTEN_MAX       8000000u
 
-/* Begins as zeros. */
+/* All remembered request ids. Initialise it with zeros. */
 struct once {
-    struct requests clients;   /* Its age is that of all. Its mark is the latest wall clock */
-    struct requests forwarded; /* Its mark is the index of the last removed row */
+    /* Results for ids of clients. `age_ms` is the clock for both tables, and `mark` is the latest
+     * wall-clock time seen. */
+    struct requests clients;
+    /* Results for ids of forwarding nodes. `mark` is the log index of the last evicted row. */
+    struct requests forwarded;
     struct forgotten forgotten;
     uint64_t clients_bytes_max, forwarded_bytes_max, forgotten_max;
-    bool is_strict; /* The owner sets it from cluster version 3 on */
+    bool is_strict; /* The rules of cluster version 3 apply. The state machine sets this flag */
 };
 
 int once_load(struct once *once, struct store *store);
 void once_free(struct once *once);
 
-/* For a command with an id, in the entry of that index. *ret_is_new: it is to be carried out. Otherwise
- * *ret_result is its result, which fits its operations; the revision is that of `store` unless it was saved. */
+/* Looks up the request id of a command in the log entry at `index`. If *ret_is_new is true, the
+ * caller must execute the command. Otherwise *ret_result is either the saved result, adapted to
+ * this command's operations, or a refusal with the store's current revision. */
 int once_check(struct once *once, const struct store *store, uint64_t index,
                const struct command_view *command, struct state_result *ret_result,
                bool *ret_is_new);

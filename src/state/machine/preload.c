@@ -1,4 +1,14 @@
-/* See preload.h. Errors are ignored: applying meets them again, or only waits for the disk. */
+/* Works out which keys and rows commands will need, and *announces* them to the engine, which then
+ * reads their index pages in the background. There are up to three rounds:
+ *
+ * 1. Announce the keys, ranges and rows that the commands name.
+ * 2. Scan some of these ranges, and announce the keys and rows that they refer to.
+ * 3. Look up the announced user keys, and announce the rows for their leases, locks and expiry
+ *    times.
+ *
+ * Errors are ignored. Applying the command then either meets the same error, or has to wait for the
+ * disk.
+ */
 #include "state/machine/preload.h"
 
 #include "state/machine/copies.h"
@@ -9,9 +19,9 @@
 
 #include <string.h>
 
-/* Operations from which on no further entry is added. */
+/* Once this many operations are announced, no further entry joins the preload. */
 #define OPS_ENOUGH 1024
-/* What a scan counts beside its keys: it may pass many deleted ones. */
+/* The fixed cost of a scan, counted in keys. A scan may have to skip many deleted keys. */
 #define SCAN_KEYS 128
 
 int preload_open(struct preload *preload, struct store *store)
@@ -52,7 +62,7 @@ static void row_add(struct preload *preload, enum store_row row, uint64_t number
     (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, row_key, sizeof(row_key));
 }
 
-/* The rows that belong to a version of a key. */
+/* Announces the system rows for a key's expiry time, lease and lock. */
 static void bonds_add(struct preload *preload, const void *key, size_t key_len, uint64_t expires_ms,
                       const struct tiers_claims *claims)
 {
@@ -69,7 +79,7 @@ static void bonds_add(struct preload *preload, const void *key, size_t key_len, 
     }
 }
 
-/* With `is_followed`, round 2 looks at the keys of the range. */
+/* Announces a range. With `is_followed`, also queues the range for the scan in round 2. */
 static void range_add(struct preload *preload, enum tiers_space space, const void *from,
                       size_t from_len, const void *to, size_t to_len, size_t keys_max,
                       bool is_followed)
@@ -87,7 +97,7 @@ static void range_add(struct preload *preload, enum tiers_space space, const voi
     }
 }
 
-/* The rows with numbers from `first` to `last`. */
+/* Announces the system rows of one type whose numbers are from `first` to `last`, inclusive. */
 static void rows_add(struct preload *preload, enum store_row row, uint64_t first, uint64_t last,
                      size_t keys_max, bool is_followed)
 {
@@ -113,16 +123,17 @@ static void lease_add(struct preload *preload, uint64_t lease)
     numbered_add(preload, STORE_ROW_LEASE, lease);
 }
 
-/* What the end of a lease changes. */
+/* Announces the rows and keys that are needed to end a lease. */
 static void lease_keys_add(struct preload *preload, uint64_t lease)
 {
     rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, COMMAND_RANGE_KEYS_MAX, true);
     rows_add(preload, STORE_ROW_ORPHAN, lease, lease, 1, false);
 }
 
-/* ---- The naming service ---- */
+/* ---- The catalog of services ---- */
 
-/* Its row, its node's row, and its timer or session. */
+/* Announces the row of a catalog item, the row of its node, and its lease (a timer or a session).
+ */
 static void item_add(struct preload *preload, const struct naming_item *item)
 {
     const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
@@ -134,7 +145,8 @@ static void item_add(struct preload *preload, const struct naming_item *item)
     }
 }
 
-/* The sessions that end if this check fails or goes. NULL: all of the node. */
+/* Announces the sessions that end if `check` fails or is removed. If `check` is NULL, announces all
+ * sessions of the node. */
 static void sessions_add(struct preload *preload, const struct names *names, const char *node,
                          const char *check)
 {
@@ -146,7 +158,8 @@ static void sessions_add(struct preload *preload, const struct names *names, con
     }
 }
 
-/* The checks that go with this service, and their timers and sessions. NULL: all of the node. */
+/* Announces the checks of `service`, with their timers and sessions. If `service` is NULL,
+ * announces all checks of the node. */
 static void checks_add(struct preload *preload, const struct names *names, const char *node,
                        const char *service)
 {
@@ -163,7 +176,8 @@ static void checks_add(struct preload *preload, const struct names *names, const
     }
 }
 
-/* What may go with the item: the rows of its node that are of a later kind. */
+/* Announces the rows that may be removed together with the item: all rows of its node with a higher
+ * enum naming_kind. */
 static void dependents_add(struct preload *preload, const struct naming_item *item)
 {
     const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
@@ -177,6 +191,7 @@ static void dependents_add(struct preload *preload, const struct naming_item *it
     }
 }
 
+/* Announces the rows that one step of a COMMAND_NAMING may change. */
 static void step_add(struct preload *preload, const struct names *names,
                      const struct command_op *op)
 {
@@ -222,6 +237,7 @@ static void op_add(struct preload *preload, const struct command_op *op)
     }
 }
 
+/* Announces the rows that LEASE_SET, LEASE_LEFT or LEASE_END needs for one lease. */
 static void lease_op_add(struct preload *preload, const struct names *names,
                          const struct command_view *command, uint64_t lease)
 {
@@ -236,7 +252,9 @@ static void lease_op_add(struct preload *preload, const struct names *names,
         if (item != NULL) {
             item_add(preload, item);
         }
-        if (item != NULL && item->kind == NAMING_CHECK) { /* It fails, or takes its service along */
+        if (item != NULL && item->kind == NAMING_CHECK) {
+            /* The lease is a check's timer. The check will turn critical, or its service will be
+             * removed. */
             const struct naming_item service = {
                 .kind = NAMING_SERVICE, .node = item->node, .id = item->service};
             item_add(preload, &service);
@@ -248,7 +266,7 @@ static void lease_op_add(struct preload *preload, const struct names *names,
 static void import_op_add(struct preload *preload, struct command_op op)
 {
     if (op.type != COMMAND_OP_GUARD) {
-        op.expires_ms = 0; /* It is a revision */
+        op.expires_ms = 0; /* In an import this field holds a revision, not a time */
         op_add(preload, &op);
         return;
     }
@@ -259,10 +277,11 @@ static void import_op_add(struct preload *preload, struct command_op op)
     }
 }
 
+/* Runs round 1 for all commands of the log entry at `index`. */
 static void commands_add(struct preload *preload, const struct names *names, uint64_t index,
                          struct command_entry_view entry)
 {
-    uint64_t ended_ms = 0; /* When a lease last ended */
+    uint64_t ended_ms = 0; /* Time of the entry's last LEASE_END; 0 if it has none */
     bool has_requests = false;
     for (size_t i = 0; i < entry.count; i++) {
         struct command_view command;
@@ -294,7 +313,8 @@ static void commands_add(struct preload *preload, const struct names *names, uin
             const char from = type == COMMAND_GRANT ? STORE_ROW_ACCESS : STORE_ROW_RULE;
             const char to = (char)(from + 1);
             range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
-        } else if (type == COMMAND_ERASE) { /* The oldest rows go, and new ones come last */
+        } else if (type == COMMAND_ERASE) {
+            /* An erasure deletes the oldest erasure row, and appends a new one. */
             rows_add(preload, STORE_ROW_ERASURE, 1, UINT64_MAX, ERASURE_ROWS_EARLY_MAX, false);
             rows_add(preload, STORE_ROW_ERASURE, UINT64_MAX, UINT64_MAX, 1, false);
         }
@@ -304,12 +324,13 @@ static void commands_add(struct preload *preload, const struct names *names, uin
     }
     static const enum store_row of_ids[] = {STORE_ROW_REQUESTS, STORE_ROW_FORWARDED,
                                             STORE_ROW_FORGOTTEN};
-    /* The entry adds the newest rows, and may remove the oldest */
+    /* An entry with request ids appends a row to their tables, and may remove the oldest rows. */
     for (size_t i = 0; has_requests && i < sizeof(of_ids) / sizeof(of_ids[0]); i++) {
         numbered_add(preload, of_ids[i], index);
         numbered_add(preload, of_ids[i], 0);
     }
-    if (ended_ms != 0) { /* See session_delays_sweep */
+    if (ended_ms != 0) {
+        /* Ending a session also removes expired lock delays: see session_delays_sweep. */
         rows_add(preload, STORE_ROW_DELAY, 1, ended_ms, COMMAND_RANGE_KEYS_MAX, false);
     }
 }
@@ -318,20 +339,23 @@ bool preload_entry(struct preload *preload, const struct names *names, uint64_t 
                    struct command_entry_view entry)
 {
     if (!tiers_preload_is_needed(preload->engine)) {
-        commands_add(preload, names, index, entry); /* The engine checks a sample */
+        /* In this first pass the engine only samples whether the pages are in memory. */
+        commands_add(preload, names, index, entry);
         if (!tiers_preload_is_needed(preload->engine)) {
             return false;
         }
     }
     commands_add(preload, names, index, entry);
     preload->scan_keys_max = COMMAND_RANGE_KEYS_MAX + STORE_ENTRY_WORK;
-    /* The limits on ranges are those of one entry. */
+    /* Accept no further entry after one with ranges, because the scan limits are sized for a single
+     * entry. */
     return preload->n_ops < OPS_ENOUGH && !preload->has_ranges;
 }
 
 void preload_leases(struct preload *preload, uint64_t lease, size_t keys_max)
 {
-    /* The first time, the engine may only find out that pages are missing. */
+    /* Announce up to twice: the first time, the engine may only find out that pages are not in
+     * memory. */
     for (int i = 0; i < 2 && !preload->has_ranges; i++) {
         if (lease == 0) {
             rows_add(preload, STORE_ROW_LEASE, 0, UINT64_MAX, UINT32_MAX, false);
@@ -346,7 +370,9 @@ void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
 {
     preload->scan_keys_max = SCAN_KEYS + n_max;
     rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
-    if (!preload->has_ranges) { /* The engine has checked a page, which may have been missing */
+    if (!preload->has_ranges) {
+        /* The engine has only sampled a page. Announce again, in case that page was not in memory.
+         */
         rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
     }
 }
@@ -367,6 +393,7 @@ static int system_row_follow(void *context, const struct tiers_row *row)
     return --preload->scan_keys_max == 0;
 }
 
+/* Runs round 2: scans the queued ranges, up to scan_keys_max keys in total. */
 static void scans_follow(struct preload *preload)
 {
     const struct store_keys *scans = &preload->scans;
@@ -388,6 +415,7 @@ static void scans_follow(struct preload *preload)
     store_keys_free(&preload->scans);
 }
 
+/* Runs round 3: announces the rows for the current version of each queued key. */
 static void keys_follow(struct preload *preload)
 {
     for (size_t i = 0, at = 0; i < preload->keys.n; i++) {

@@ -1,5 +1,14 @@
-/* See ranges.h. A scan also passes the deleted keys that are not flushed yet. Their number differs between nodes,
- * so no limit may count them. That is why no piece is scanned more often than it must be. */
+/* Checks and deletes the key ranges of one transaction.
+ *
+ * 1. ranges_open cuts the key space at all range bounds, into disjoint *pieces*.
+ * 2. ranges_check scans each piece in a range once, and checks the guards and limits. It may refuse
+ *    the transaction.
+ * 3. ranges_delete scans the pieces that may have keys again, and deletes those keys.
+ *
+ * A scan also has to skip deleted keys that are not yet flushed. Their number differs between
+ * nodes, so no limit may count them. To bound that cost, no piece is scanned more often than
+ * necessary.
+ */
 #include "state/machine/ranges.h"
 
 #include "base/key.h"
@@ -12,16 +21,18 @@
 
 #define REFILLS_MAX 64
 
-/* The keys from `key` on and before the next piece. */
+/* An interval of the key space: from `key` up to, but excluding, the `key` of the next piece. */
 struct piece {
     const void *key;
     size_t key_len;
-    size_t n;        /* Its keys before the transaction */
-    size_t bytes;    /* Of those keys */
-    uint64_t newest; /* The last revision that changed one of them */
+    size_t n;        /* Number of keys in the piece before the transaction */
+    size_t bytes;    /* Total length of those keys */
+    uint64_t newest; /* Highest mod_revision among those keys */
     bool is_scanned;
-    bool is_deleted, is_refilled; /* By the operations that are checked so far */
-    bool has_keys;                /* May have some, after the changes so far */
+    /* The operations checked so far delete the piece (is_deleted), and then put a key into it again
+     * (is_refilled). */
+    bool is_deleted, is_refilled;
+    bool has_keys; /* The piece may contain keys after the changes applied so far */
 };
 
 /* ---- Pieces ---- */
@@ -76,7 +87,7 @@ static struct piece *piece_find(const struct ranges *ranges, const void *key, si
     return &ranges->pieces[low];
 }
 
-/* The first piece behind the operation's range. */
+/* Returns the first piece after the operation's range, or the end of the array. */
 static const struct piece *piece_behind(const struct ranges *ranges, const struct command_op *op)
 {
     return op->value_len > 0 ? piece_find(ranges, op->value, op->value_len)
@@ -108,6 +119,9 @@ static int key_count(void *context, const struct tiers_row *row)
     return ++piece->n > COMMAND_RANGE_KEYS_MAX;
 }
 
+/* Counts the keys of a piece, unless that was done before, and adds them to the transaction's
+ * totals. If a replay meets damage, marks the command as doubtful (see doubts.h), and counts only
+ * the readable keys. */
 static int piece_check(struct ranges *ranges, struct store *store, struct piece *piece,
                        bool deletes)
 {
@@ -196,7 +210,7 @@ int ranges_delete(struct ranges *ranges, struct store *store, const struct comma
     int error = 0;
     for (const struct piece *behind = piece_behind(ranges, op); piece < behind && error == 0;
          piece++) {
-        assert(piece->is_scanned && piece->is_deleted); /* ranges_check has counted it */
+        assert(piece->is_scanned && piece->is_deleted); /* ranges_check has seen the piece */
         error = piece->has_keys ? piece_scan(ranges, store, piece, key_collect, &keys) : 0;
         piece->has_keys = false;
     }

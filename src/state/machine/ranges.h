@@ -1,30 +1,36 @@
-/* The ranges of one transaction. Their ends cut the keys into pieces. A piece is scanned once to check it, and
- * once to delete it, however many ranges contain it. Raft loop. */
+/* The key ranges of one transaction. Their bounds cut the key space into disjoint *pieces*. A piece
+ * is scanned once to check it, and once to delete it, however many ranges contain it.
+ *
+ * Functions return 0 or a TIERS_ code, which is fatal. They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_RANGES_H
 #define TIERKV_STATE_MACHINE_RANGES_H
 
 #include "state/command/codec.h"
 #include "state/machine/store.h"
 
-/* Begins as zeros. Borrows from the command. */
+/* The pieces and totals of one transaction. Initialise it with zeros. The pieces point into the
+ * command's bytes. */
 struct ranges {
-    struct piece *pieces; /* In the order of their keys */
+    struct piece *pieces; /* Sorted by key */
     size_t n;
-    size_t n_scanned, n_deleted; /* Keys so far, each counted once */
-    size_t deleted_bytes;        /* Of those keys */
+    size_t n_scanned, n_deleted; /* Keys scanned and keys to delete so far, each counted once */
+    size_t deleted_bytes;        /* Total length of the keys to delete */
     size_t n_refills;            /* How often a piece is deleted again after a put */
 };
 
-/* Functions return 0 or a TIERS_ code, which is fatal. */
+/* Builds the pieces for all ranges of the command. */
 int ranges_open(struct ranges *ranges, struct command_view command);
 void ranges_close(struct ranges *ranges);
 
-/* Checks an operation against the state before the transaction. Call it for each range and each put, in their
- * order. Sets *ret_status to STATE_REFUSED or STATE_TOO_MANY, or leaves it. */
+/* Checks an operation against the state before the transaction. Call it for each range and each
+ * put, in their order. On a refusal it sets *ret_status to STATE_REFUSED or STATE_TOO_MANY, and
+ * otherwise leaves it unchanged. */
 int ranges_check(struct ranges *ranges, struct store *store, const struct command_op *op,
                  int *ret_status);
 
-/* After all checks, in the order of the operations: a key is put; a range is deleted. */
+/* ranges_put notes that a key is put. ranges_delete deletes the keys of a range, and counts them in
+ * *ret_count. Call both after all checks, in the order of the operations. */
 void ranges_put(struct ranges *ranges, const struct command_op *op);
 int ranges_delete(struct ranges *ranges, struct store *store, const struct command_op *op,
                   uint32_t *ret_count);

@@ -1,4 +1,13 @@
-/* See reconcile.h. A scan must not change the store, so each part first collects. */
+/* Makes the state consistent again after a salvage has dropped unreadable rows. reconcile.h lists
+ * the cases.
+ *
+ * 1. For each user key with a lease, a lock or an expiry time, recreate missing leases and rows.
+ * 2. In the catalog, recreate missing timers, and remove items whose parent or session is lost.
+ * 3. Record in the row SALVAGED_KEY that the work is done.
+ *
+ * An error stops the work, which the next start repeats. A scan callback must not change the store,
+ * so steps 1 and 2 first collect, and then change.
+ */
 #include "state/machine/reconcile.h"
 
 #include "state/machine/lease.h"
@@ -9,16 +18,18 @@
 
 #include <string.h>
 
-/* So long that no holder still trusts a lease that has ended. */
+/* The TTL of a recreated lease. It is long enough that no client still relies on the lease when it
+ * expires. */
 #define LEASE_TTL_MS (24 * 3600 * 1000)
 #define BATCH_KEYS   128
 
-/* The text of a session: see core/kv/lease_rule.h. Its holder can renew it, and an operator finds it by its name. */
+/* The description of a recreated session, in the format of core/kv/lease_rule.h. Its holder can
+ * renew the session, and an operator can find it by the name "salvaged". */
 static const char session_text[] =
     ",\"Name\":\"salvaged\",\"Node\":\"\",\"LockDelay\":0,\"Behavior\":\"release\","
     "\"TTL\":\"86400s\",\"NodeChecks\":[],\"ServiceChecks\":null,\"Checks\":[]";
 
-/* Leaves a lease that exists as it is. */
+/* Creates the lease `id`, unless it exists or `id` is 0. */
 static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms, bool is_session)
 {
     unsigned char key[COMMAND_ID_BYTES];
@@ -36,7 +47,8 @@ static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms, bool 
 
 /* ---- Keys ---- */
 
-/* The number 0 has no row. */
+/* Creates the row that lists a user key under `number` (a lease or an expiry time), unless the row
+ * exists or `number` is 0. */
 static int row_supply(struct store *store, enum store_row kind, uint64_t number, const void *key,
                       size_t key_len)
 {
@@ -49,7 +61,9 @@ static int row_supply(struct store *store, enum store_row kind, uint64_t number,
     return error == TIERS_NOT_FOUND ? store_row_put(store, row, sizeof(row), key, key_len) : error;
 }
 
-/* The key names a holder, but has no row of it. Either that row is lost, or the holder is over. */
+/* Handles a locked key that is not listed among the keys of its holder. If the holder's lease is
+ * still alive, the row was lost, and is recreated. Otherwise the key is recorded as an orphan (see
+ * session.h). */
 static int holder_reconcile(struct store *store, uint64_t holder, const void *key, size_t key_len)
 {
     bool lasts = false, is_over = false;
@@ -60,7 +74,9 @@ static int holder_reconcile(struct store *store, uint64_t holder, const void *ke
                               holder, key, key_len);
 }
 
-/* A key may outlive its holder. Only a session then frees it for all to see. */
+/* Recreates the missing leases and rows of one user key. A lock's holder is recreated as a session.
+ * The key may outlive its holder, and only the end of a session releases the lock visibly for all
+ * clients. */
 static int key_reconcile(struct store *store, const void *key, size_t key_len)
 {
     struct store_key found;
@@ -85,7 +101,8 @@ static int key_collect(void *context, const struct tiers_row *row)
     return keys->n == BATCH_KEYS ? 1 : store_keys_add(keys, row->key, row->key_len);
 }
 
-/* A batch begins with the last key of the one before. */
+/* Reconciles all user keys that have a lease, a lock or an expiry time, in batches. Each batch
+ * begins with the last key of the previous batch. */
 static int keys_reconcile(struct store *store)
 {
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX] = {0};
@@ -118,6 +135,8 @@ static bool has_parent(const struct naming_catalog *catalog, const struct naming
     return naming_find(catalog, NAMING_NODES, item->node, NULL) != NULL;
 }
 
+/* Removes a catalog item from `kept` and from the store if its parent or session is lost. Recreates
+ * the missing timer of a check that stays. */
 static int item_reconcile(struct store *store, struct naming_catalog *kept,
                           const struct naming_item *item)
 {
@@ -137,7 +156,8 @@ static int item_reconcile(struct store *store, struct naming_catalog *kept,
                : TIERS_NO_MEMORY;
 }
 
-/* Each kind depends only on those before it. */
+/* Reconciles services, then checks, then session checks. One pass is enough, because each kind of
+ * item depends only on earlier kinds. */
 static int catalog_reconcile(struct store *store)
 {
     struct naming_catalog all = {0}, kept = {0};
@@ -162,7 +182,7 @@ int reconcile_run(struct store *store, uint64_t index)
 {
     unsigned char value[COMMAND_ID_BYTES];
     command_id_encode(index, value);
-    store->taken = true; /* No change takes a new revision */
+    store->taken = true; /* Keeps the changes below from taking a new revision */
     tiers_amend_begin(store->tiers);
     int error = keys_reconcile(store);
     error = error ? error : catalog_reconcile(store);

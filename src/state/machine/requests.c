@@ -1,5 +1,9 @@
-/* See requests.h. A row's value (little-endian): u64 age_ms, u64 mark, then for each request its id, u32 status,
- * u24 refused_at, u8 n_leading, u64 revision, u64 present, u32 n_counts and the counts, u32 each. */
+/* A hash table of the saved results of requests. The results of one log entry are stored, and later
+ * evicted, together as one row.
+ *
+ * A row's value is (little-endian): u64 age_ms, u64 mark, then for each request its id, u32 status,
+ * u24 refused_at, u8 n_leading, u64 revision, u64 present, u32 n_counts and the counts, u32 each.
+ */
 #include "state/machine/requests.h"
 
 #include "base/bytes.h"
@@ -11,8 +15,8 @@
 #define ROW_BYTES     16
 #define RESULT_BYTES  44
 #define BUCKETS_FIRST 1024
-/* What a result counts beside its bytes in a row. All nodes must forget the same ones, so this does
- * not follow the size of a struct. */
+/* The memory overhead charged for a result, on top of its encoded size. It is a constant rather
+ * than a sizeof, because all nodes must evict the same results. */
 #define RESULT_MEMORY_BYTES 96
 
 struct saved {
@@ -27,7 +31,7 @@ struct saved_row {
     uint64_t index;
     uint64_t age_ms;
     struct saved *first, **end;
-    size_t n, bytes; /* Its results, and the size of its value */
+    size_t n, bytes; /* Number of results, and the size of the row's value */
 };
 
 static size_t result_bytes(const struct saved *saved)
@@ -35,7 +39,7 @@ static size_t result_bytes(const struct saved *saved)
     return RESULT_BYTES + 4 * saved->result.n_counts;
 }
 
-/* Ids are random, so they need no hash. */
+/* Returns the bucket for an id. Ids are random, so their first bytes serve as the hash. */
 static struct saved **bucket_of(const struct requests *requests, const void *id)
 {
     uint64_t hash;
@@ -99,7 +103,7 @@ int requests_begin(struct requests *requests, uint64_t index)
     return 0;
 }
 
-/* Takes over the result's counts. */
+/* Adds a result to the hash table and to the open row. On success the table owns result->counts. */
 static int result_add(struct requests *requests, const void *id, const struct state_result *result)
 {
     struct saved_row *row = requests->open;
@@ -140,7 +144,7 @@ int requests_add(struct requests *requests, const void *id, const struct state_r
     return error;
 }
 
-/* ---- Forgetting ---- */
+/* ---- Freeing ---- */
 
 static void saved_free(struct requests *requests, struct saved *saved)
 {

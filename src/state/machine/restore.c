@@ -1,11 +1,13 @@
-/* See restore.h. */
+/* Adjusts a restored state before a new cluster starts on it: skips revisions, rolls keys back to
+ * an earlier revision, and deletes unfinished rollouts. */
 #include "state/machine/restore.h"
 
 #include "base/form/marker.h"
 
 #include <time.h>
 
-/* In the year 2223. JavaScript counts exactly up to 2^53, which leaves 10^15 revisions. */
+/* The latest plausible Unix time, in the year 2223. Its microseconds become a revision, and
+ * JavaScript's integers are exact up to 2^53, which leaves 10^15 revisions. */
 #define SECONDS_MAX INT64_C(8000000000)
 #define BUMP_GUESS  100000000
 
@@ -42,8 +44,10 @@ int rollback_open(struct tiers *tiers, struct store *ret_store)
     return tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, ret_store);
 }
 
-/* Frees the key of a holder that is over. *ret_ends: the key has ended with its lease or its holder. The state
- * does not tell whether an ended session deleted its keys, so a key counts as deleted unless it is still there. */
+/* Checks whether the lease and the lock (`claims`) of an earlier version still exist. Clears the
+ * lock if its holder has ended. Sets *ret_ends if the key must stay absent, because it was deleted
+ * with its lease or its holder. The state does not tell whether an ended session deleted its keys,
+ * so such a key counts as deleted unless it still exists. */
 static int claims_check(struct store *store, const struct rollback_key *earlier,
                         struct tiers_claims *claims, bool *ret_ends)
 {
@@ -78,7 +82,8 @@ static int key_put(struct store *store, const struct rollback_key *earlier,
     return store_put_meta(store, &op, &meta, claims, NULL);
 }
 
-/* The key is deleted first, so that no lease, holder or end of its present version lasts. */
+/* Restores one key. The current version is deleted first, so that its lease, lock and expiry time
+ * do not carry over. */
 int rollback_put(struct store *store, uint64_t index, const struct rollback_key *earlier)
 {
     struct tiers_claims claims = earlier->claims;
@@ -87,7 +92,7 @@ int rollback_put(struct store *store, uint64_t index, const struct rollback_key 
         earlier->meta.create_revision > store->revision) {
         return TIERS_INVALID;
     }
-    store->taken = true; /* No change takes a new revision */
+    store->taken = true; /* Keeps the changes below from taking a new revision */
     tiers_apply_begin(store->tiers, index);
     int error = claims_check(store, earlier, &claims, &ends);
     error = error == 0 ? store_delete(store, earlier->key, earlier->key_len, &existed) : error;

@@ -6,42 +6,53 @@
 
 /* ---- Bumping the revision ----
  *
- * Clients may know revisions that the data lacks: of the old cluster, or of an earlier restore. If such a
- * revision came again, a watch would miss changes, an old ETag could match, and two holders of a lock could
- * have one token. These clusters share nothing but the time. So a new cluster goes on at the Unix time in
- * microseconds. No cluster makes a million changes a second for long, so none overtakes the clock. */
+ * Clients may know revisions that the restored data lacks, from the old cluster or from an earlier
+ * restore. If such a revision were reused, a watch would miss changes, an old ETag could match, and
+ * two holders of a lock could get the same fencing token. The only thing that all these clusters
+ * share is the time. So a new cluster sets its revision to the Unix time in microseconds. No
+ * cluster sustains a million changes a second, so no revision overtakes the clock.
+ */
 
-/* Chooses the last revision to leave out after `revision`. False: the clock is wrong, and the choice is a
- * guess. It reads the clock, so applying must not call it. */
+/* Chooses the last revision to skip for a state that is at `revision`. Returns false if the clock
+ * is implausible; *ret_last is then a guess. Reads the clock, so it must not be called while
+ * applying the log. */
 bool bump_revision_choose(uint64_t revision, uint64_t *ret_last);
 
-/* For a state that no node uses: the next change gets a revision after `last`. Counts as a log entry. */
+/* Advances the revision, so that the next change gets a revision after `last`. Uses up one log
+ * index. No running node may use the state. */
 void bump_revision(struct tiers *tiers, uint64_t last);
 
 /* ---- Rollback ----
  *
- * Puts keys back to what they were at an earlier revision, in a backup that is being restored. They get their
- * old revisions, while the store keeps its own. So no revision that a client has seen comes twice. */
+ * A rollback resets keys to their versions at an earlier revision, while a backup is restored. The
+ * keys get their old revisions, but the store keeps its current revision. So no revision that a
+ * client has seen is reused.
+ */
 
 struct rollback_key {
-    const void *key, *value; /* value NULL: there was no such key */
+    const void *key, *value; /* `value` is NULL if the key did not exist */
     size_t key_len, value_len;
-    struct tiers_meta meta; /* created and version may be 0: not known */
-    /* A key whose lease is over does not come back. A key that has outlived its holder comes back free */
+    struct tiers_meta meta; /* create_revision and version are 0 if unknown */
+    /* The key's lease and lock. If the lease has ended, the key is not restored. If the key has
+     * outlived the holder of its lock, it is restored unlocked. */
     struct tiers_claims claims;
 };
 
-/* The key stays absent, because it has ended with its lease or its holder. */
+/* A result of rollback_put: the key stays absent, because it was deleted with its lease or with the
+ * holder of its lock. */
 #define ROLLBACK_ENDED 1
 
-/* 0 or a TIERS_ code. The engine stays the caller's. */
+/* Prepares *ret_store for rollback_put. The caller still owns the engine. Returns 0 or a TIERS_
+ * code. */
 int rollback_open(struct tiers *tiers, struct store *ret_store);
-/* Applies one key as the log entry `index`. 0; ROLLBACK_ENDED; TIERS_INVALID: a revision is later than the
- * store's, or a size is out of its range; or another TIERS_ code. */
+/* Restores the earlier version of one key, under the log index `index`. Returns 0, ROLLBACK_ENDED,
+ * or a TIERS_ code. TIERS_INVALID means that a revision is later than the store's, or that a size
+ * is out of range. */
 int rollback_put(struct store *store, uint64_t index, const struct rollback_key *earlier);
 
-/* Deletes the plans and candidates of rollouts, which may have been aborted since the backup. Permanent keys in their folder are the
- * user's. Each counts as a log entry. 0 or a TIERS_ code. */
+/* Deletes the plans and candidates of rollouts, which may have been aborted since the backup. Keys
+ * without a lease in the rollouts' folder belong to the user, and stay. Each deletion uses up one
+ * log index. Returns 0 or a TIERS_ code. */
 int rollback_rollouts(struct tiers *tiers);
 
 #endif

@@ -1,4 +1,5 @@
-/* See rule_rows.h. */
+/* Loads the rules for prefixes from the engine, applies their changes, and publishes the result to
+ * other threads. */
 #include "state/machine/rule_rows.h"
 
 #include "base/bytes.h"
@@ -65,6 +66,7 @@ void rule_rows_close(struct rule_rows *rows)
     }
 }
 
+/* Stores the new version of the rule set, and writes or deletes the row of the changed rule. */
 static int change_store(struct store *store, const struct rules_change *change, uint64_t version)
 {
     char key[1 + RULE_NAME_BYTES_MAX] = {STORE_ROW_RULE};
@@ -90,12 +92,14 @@ int rule_rows_apply(struct rule_rows *rows, struct command_view command,
                     struct state_result *ret_result)
 {
     struct command_op op = {0};
-    for (size_t i = 0; i < command.n_ops; i++) { /* The change is the last one */
+    for (size_t i = 0; i < command.n_ops; i++) {
+        /* Skip to the last operation, which holds the change. */
         command_view_next(&command, &op);
     }
     struct rules_change change;
     const struct rules *after = NULL;
-    rows->store->entry_work += rows->rules->n; /* A change sorts all of them */
+    /* A change sorts all rules, so its cost grows with their number. */
+    rows->store->entry_work += rows->rules->n;
     const int refusal = rules_change_decode(op.value, op.value_len, &change)
                             ? rules_change_apply(rows->rules, &change, &after)
                             : RULES_INVALID;

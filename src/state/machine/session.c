@@ -1,12 +1,15 @@
-/* See session.h. */
+/* Keeps the rows that an ended session leaves behind; session.h has their format. An *orphan* is a
+ * key whose record still names the ended session as its lock holder. A *lock delay* is a period in
+ * which nobody may lock a key. */
 #include "state/machine/session.h"
 
 #include "state/command/codec.h"
 
 #include <string.h>
 
-#define ROW_HEAD_BYTES (1 + COMMAND_ID_BYTES) /* The letter and the number */
-/* A delay that ends later than that from now was begun by a wrong clock, and does not count. */
+#define ROW_HEAD_BYTES (1 + COMMAND_ID_BYTES) /* A row key's type letter and number */
+/* A delay that ends further in the future than this is ignored, because it was set by a wrong
+ * clock. */
 #define DELAY_AHEAD_MS_MAX (2 * COMMAND_LEASE_DELAY_MS_MAX)
 
 /* ---- Orphans ---- */
@@ -65,7 +68,8 @@ static int end_note(void *context, const struct tiers_row *row)
     return 0;
 }
 
-/* *ret_end_ms 0: the key has no delay. Most have none, which a look-up tells faster than a scan. */
+/* Gets the time at which a key's lock delay ends, or 0 if it has no delay. Most keys have none, so
+ * a fast look-up comes before the scan that reads the value. */
 static int delay_find(const struct store *store, const void *key, size_t key_len,
                       uint64_t *ret_end_ms)
 {

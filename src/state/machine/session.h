@@ -1,17 +1,22 @@
-/* What a session has beyond other leases: see COMMAND_LEASE_SESSION.
+/* The features that a session (COMMAND_LEASE_SESSION) has beyond a plain lease.
  *
- * A key that outlives the session that held it is free at once, but its record still names the session.
- * Applying reads no value, so it cannot write the key anew. The key becomes an *orphan*, and the leader writes
- * it (replica/lease/session_orphans.h). Any write of the key ends that.
+ * When a session ends, the keys that it has locked are free at once, but their records still name
+ * the session. The state machine reads no user values, so it cannot rewrite these records. It lists
+ * each such key as an *orphan*, and the leader rewrites it later (replica/lease/session_orphans.h).
+ * Any write of the key removes it from that list.
  *
- * Nobody acquires a key during its *lock delay*, whether the key stays or not. The delay is measured by the times
- * in the commands. The rows, as in store.h:
+ * A session may also have a *lock delay*: a period after its end in which nobody can lock its keys,
+ * even if they were deleted. The delay is measured by the times in the commands.
  *
- *   "O", lease, XXH3-128 of the key      an orphan; the value is the key
- *   "D", 0, XXH3-128 of the key          a lock delay; the value is its end
- *   "D", its end, XXH3-128 of the key    the same delay, to remove it when it is over; the value is the key
+ * The rows in TIERS_SPACE_SYSTEM are:
  *
- * Functions return 0 or a TIERS_ code, which is fatal. Raft loop. */
+ *   key                                   value      purpose
+ *   "O", lease, XXH3-128 of the key       the key    an orphan
+ *   "D", 0, XXH3-128 of the key           end time   finds the lock delay of a key
+ *   "D", end time, XXH3-128 of the key    the key    finds the lock delays that have expired
+ *
+ * Functions return 0 or a TIERS_ code, which is fatal. They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_SESSION_H
 #define TIERKV_STATE_MACHINE_SESSION_H
 
@@ -19,7 +24,8 @@
 
 int session_orphan_add(struct store *store, uint64_t lease, const void *key, size_t key_len);
 int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has);
-/* Calls `visit` for the rows of orphans from that row on, as tiers_scan does. NULL: from the first. */
+/* Calls `visit` for the rows of orphans, as tiers_scan does. Starts at the row key `from`, or at
+ * the first row if `from` is NULL. */
 int session_orphan_rows(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
                         int (*visit)(void *context, const struct tiers_row *row), void *context);
 void session_orphan_rows_announce(struct tiers_preload *preload,
@@ -28,7 +34,8 @@ void session_orphan_rows_announce(struct tiers_preload *preload,
 int session_delay_begin(struct store *store, const void *key, size_t key_len, uint64_t delay_ms);
 int session_is_delayed(const struct store *store, const void *key, size_t key_len,
                        bool *ret_delayed);
-/* Removes delays that are over, as many as one command can begin. */
+/* Removes expired lock delays: at most COMMAND_RANGE_KEYS_MAX, which is the most that one command
+ * can create. */
 int session_delays_sweep(struct store *store);
 
 #endif

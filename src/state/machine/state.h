@@ -1,5 +1,9 @@
-/* The replicated state machine: the engine, and the member table in memory. Only this module changes
- * replicated data. A result depends only on the state and the log entry. */
+/* The replicated state machine: applies committed log entries to the storage engine, and keeps
+ * members, users, rules and services in memory. Only this module changes replicated data. A result
+ * depends only on the state and the log entry.
+ *
+ * The *Raft loop* is the one thread that applies entries.
+ */
 #ifndef TIERKV_STATE_MACHINE_STATE_H
 #define TIERKV_STATE_MACHINE_STATE_H
 
@@ -11,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define STATE_MEMBERS_MAX 32 /* While nodes of release 0.1 may be members: 16 */
+#define STATE_MEMBERS_MAX 32 /* The limit is 16 while nodes of release 0.1 may be members */
 
 struct command_view;
 struct grants_registry;
@@ -20,31 +24,34 @@ struct published;
 struct rules;
 struct state;
 
-/* Why a command has changed nothing. The same on every node. */
+/* Why a command was not carried out, or only in part. Every node computes the same status. */
 enum state_status {
     STATE_REFUSED = 1,  /* A guard does not hold, or a lock is not free or not held */
     STATE_NO_LEASE,     /* There is no such lease */
-    STATE_LEASE_EXISTS, /* The id is taken */
-    STATE_TOO_MANY,     /* It would touch too many keys: see COMMAND_RANGE_KEYS_MAX */
-    STATE_MORE,         /* LEASE_END: has ended many keys; the leader repeats it for the others */
-    STATE_TOO_EARLY,    /* Not all members know this command: see COMMAND_CLUSTER_VERSION */
-    STATE_POSTPONED,    /* The entry has done enough work; the leader proposes the command again */
-    STATE_FORGOTTEN,    /* An earlier command with its id may have been carried out: see once.h */
-    STATE_TOO_MANY_IDS, /* Its id could not be remembered */
-    STATE_IMPORTING,    /* Only the import may write keys: see state_import */
-    STATE_HIDDEN,       /* Its condition needs an unreadable key: see state_replay_set */
+    STATE_LEASE_EXISTS, /* A lease with this id exists already */
+    STATE_TOO_MANY,     /* The command would touch too many keys: see COMMAND_RANGE_KEYS_MAX */
+    STATE_MORE,      /* LEASE_END has handled only some keys; the leader repeats it for the rest */
+    STATE_TOO_EARLY, /* Not all members know this command: see COMMAND_CLUSTER_VERSION */
+    STATE_POSTPONED, /* Does not fit into this entry; the leader proposes the command again */
+    STATE_FORGOTTEN, /* The request may have been executed before; its result is gone (once.h) */
+    STATE_TOO_MANY_IDS, /* There is no room to remember the request id */
+    STATE_IMPORTING,    /* An import is running, and blocks other writes: see state_import */
+    STATE_HIDDEN,       /* A condition needs an unreadable key: see state_replay_set */
 };
 
 struct state_result {
-    int status;        /* 0; enum state_status; or TIERS_BUSY: the member table is full */
+    int status;        /* 0, an enum state_status, or TIERS_BUSY if the member table is full */
     uint64_t revision; /* The store's revision after the command */
-    /* Of a transaction that was refused: the operation, from 0, and the mod_revision of its key.
-     * After a success with a client's id: enum command_mark, and `present` as replica_grant_new() says */
+    /* If a transaction was refused, `refused_at` is the index of the operation that failed, and
+     * `present` is the mod_revision of its key. After a success with a client's request id,
+     * `refused_at` holds bits of enum command_mark. Other commands have their own uses for
+     * `present`: see for example replica_grant_new(). */
     uint32_t refused_at;
-    uint32_t n_leading; /* Only of a saved result: operations before the guards; 0: not known */
+    /* In a saved result, the number of operations before the guards; 0 if unknown. */
+    uint32_t n_leading;
     uint64_t present;
-    /* Of a transaction that deletes: for each operation, how many keys it has changed. From malloc;
-     * it belongs to the caller. Else NULL */
+    /* The number of keys that each operation has changed, if the command is a transaction with a
+     * delete; otherwise NULL. The caller frees the array. */
     uint32_t *counts;
     size_t n_counts;
 };
@@ -54,43 +61,51 @@ struct state_result {
 struct state_lease {
     uint64_t id;
     uint64_t ttl_ms;
-    /* When the leader last noted it. 0: the lease is over. STATE_LEASE_ENDS: some of its keys are yet
-     * to end */
+    /* The remaining time, as the leader last recorded it. 0 means that the lease has ended.
+     * STATE_LEASE_ENDS means that it is ending, but still has keys. */
     uint64_t left_ms;
-    bool deletes;      /* The keys that it holds end, too */
-    bool is_session;   /* See COMMAND_LEASE_SESSION */
-    uint64_t delay_ms; /* Its lock delay */
-    const void *text;  /* The owner's; valid during the call */
+    bool deletes;      /* The keys that it has locked are deleted when it ends */
+    bool is_session;   /* The lease is a Consul session: see COMMAND_LEASE_SESSION */
+    uint64_t delay_ms; /* How long its keys cannot be locked after it ends */
+    const void *text;  /* Description set by the lease's owner; valid during the callback */
     size_t text_len;
 };
 
-/* The last note of the clock by which keys end: see replica/lease/expiry_clock.h. Zeros: there is none. */
+/* The last recorded reading of the cluster's clock, by which keys expire: see
+ * replica/lease/expiry_clock.h. All zeros if none was recorded. */
 struct state_clock {
     uint64_t time_ms;
     int64_t unix_ahead_ms;
-    uint64_t machine, machine_ms; /* Where it was written, and that machine's clock then */
+    /* Id of the machine that took the reading, and its own clock at that moment. */
+    uint64_t machine, machine_ms;
 };
 
-/* The versions of the keys from `from` on and before `to` that were replaced or deleted by that revision are to be
- * erased. to_len 0: there is no end. The keys are valid during the call that gets them. The command takes no
- * revision, and `present` of its result is the serial. */
+/* A request to erase earlier versions of the keys in [from, to): all versions that were replaced or
+ * deleted up to `revision`. With to_len 0 there is no upper bound. The bounds are valid only during
+ * the callback. COMMAND_ERASE takes no revision, and returns the serial in state_result.present. */
 struct state_erasure {
-    uint64_t serial; /* From 1 on */
+    uint64_t serial; /* Erasures are numbered from 1 */
     uint64_t revision;
     const void *from, *to;
     size_t from_len, to_len;
 };
 typedef void (*state_erasure_visit)(void *context, const struct state_erasure *erasure);
 
-/* Moves from another store: see import.h. Zeros: there was none. */
+/* The progress of a migration from another store: see import.h. All zeros if there never was one.
+ */
 struct state_import {
-    /* Then other writes of keys are refused, and no change of a key is told to the history or to watchers */
+    /* While an import runs, other writes of keys are refused, and changes of keys are not reported
+     * to the history or to watchers. */
     bool is_running;
     bool is_aborted;
-    uint64_t run, number; /* Of the last step */
-    uint64_t began_ms;    /* A Unix time */
-    uint64_t ended; /* All keys up to this revision came from the source. The history begins here */
-    uint64_t floor; /* A watcher before this revision may know another store's past */
+    uint64_t run, number; /* Id of the current attempt, and the number of its last step */
+    uint64_t began_ms;    /* Unix time at which the import began */
+    /* The revision at which the import ended, and the history begins. All keys up to it came from
+     * the source. */
+    uint64_t ended;
+    /* Watchers must not resume from before this revision, because their revision may come from the
+     * other store. */
+    uint64_t floor;
     char source[COMMAND_IMPORT_SOURCE_BYTES_MAX + 1];
 };
 
@@ -98,170 +113,203 @@ struct state_import {
 
 /* A finished copy from or to another store: see copies.h. */
 struct state_copy {
-    uint64_t revision, other_revision; /* At these the cluster and that store had the same keys */
-    uint64_t time_ms;                  /* A Unix time */
+    /* The revisions at which this cluster and the other store had the same keys. */
+    uint64_t revision, other_revision;
+    uint64_t time_ms; /* Unix time at which the copy was recorded */
     char name[COMMAND_IMPORT_SOURCE_BYTES_MAX + 1];
 };
 
 struct state_copies {
-    uint64_t n_changes; /* In this process */
+    uint64_t n_changes; /* How often the list has changed in this process */
     size_t n;
     struct state_copy list[STATE_COPIES_MAX]; /* The newest first */
 };
 
-/* Loads the member table and the cluster id from the engine, which stays the caller's. 0 or a
- * TIERS_ code. TIERS_VERSION: a later version of the program has stored something that this one
- * does not know. */
+/* Creates the state machine, and loads its state from the engine, which the caller still owns.
+ * Returns 0 or a TIERS_ code. TIERS_VERSION means that a later release has stored something that
+ * this one does not know. */
 int state_open(struct tiers *tiers, struct state **ret_state);
 void state_close(struct state *state);
 
-/* What others want to know of each entry. All may be NULL or false. */
+/* Callbacks and options by which other modules observe applied entries. Each may be NULL or false.
+ */
 struct state_hooks {
     void *context;
-    /* A lease was set, its remaining time was noted, or it ended (left_ms is 0). */
+    /* Called when a lease is created, its remaining time is recorded, or it ends (left_ms is 0). */
     void (*lease)(void *context, const struct state_lease *lease);
-    /* A client has asked to remove earlier versions. None is removed, but those before this revision count
-     * as such for the clients that know compactions. Called at once, too */
+    /* Called when the compacted revision advances, and once by state_hooks_set. Compaction removes
+     * no version, but etcd clients are told that versions before `revision` are gone. */
     void (*compacted)(void *context, uint64_t revision);
-    /* An erasure was noted. state_erasures has earlier ones */
+    /* Called for each new erasure. state_erasures lists the earlier ones. */
     state_erasure_visit erased;
-    /* A command was carried out: the `number`-th of the entry. `revision` is the store's after it */
+    /* Called after a command has succeeded. `number` is its position in the entry at `index`, and
+     * `revision` is the store's revision after it. */
     void (*carried_out)(void *context, uint64_t index, uint32_t number,
                         const struct command_view *command, uint64_t revision);
-    /* A user's key was put or deleted just now, at that time of the cluster's clock. The record is borrowed.
-     * `is_unordered`: no operation names the keys of this revision, so they are told in their own order */
+    /* Called right after a user key is put or deleted. The record is borrowed, and `time_ms` is by
+     * the cluster's clock. `is_unordered` means that the command does not list its keys, so the
+     * changes of this revision are to be reported in key order. */
     void (*key_changed)(void *context, const struct tiers_record *record, uint64_t time_ms,
                         bool is_unordered);
-    /* Just before that, if the version that it replaces is in memory */
+    /* Called just before key_changed with the replaced version, if that version is in memory. */
     void (*key_replaced)(void *context, const struct tiers_record *former);
-    /* With `outcomes`: this entry is about to be applied, and will have `outcome_needed` */
+    /* Called before applying an entry whose effects will have `outcome_needed` set. Requires
+     * `outcomes`. */
     void (*outcome_due)(void *context, uint64_t index);
-    bool outcomes; /* See state_effects */
+    bool outcomes; /* This flag and the next two request optional fields of struct state_effects */
     bool changes, formers;
 };
 void state_hooks_set(struct state *state, const struct state_hooks *hooks);
 
 /* What an entry has done. Valid until the next one is applied. */
 struct state_effects {
-    uint64_t revision;    /* The store's after the entry */
-    bool members_changed; /* The member table, the cluster id or the cluster version */
+    uint64_t revision;    /* The store's revision after the entry */
+    bool members_changed; /* The member table, the cluster id or the cluster version changed */
     bool import_changed;  /* An import has begun or ended */
-    bool is_unknown;      /* A replay could not tell what it had changed: see doubts.h */
-    /* If wanted: see command/outcome.h. NULL: there was no memory */
+    bool is_unknown; /* A replay could not tell what the entry originally changed: see doubts.h */
+    /* The encoded changes for the history (command/outcome.h), if state_hooks.outcomes is set. NULL
+     * if memory ran out. */
     const void *outcome;
     size_t outcome_bytes;
-    bool outcome_needed;           /* The history cannot go on without it */
-    const struct outline *outline; /* With outcomes: see command/outline.h. May be NULL */
-    /* If wanted: the new versions of user keys in the order of the changes, with tombstones */
+    bool outcome_needed; /* The history cannot index this entry without `outcome` */
+    /* A summary of the entry (command/outline.h), if state_hooks.outcomes is set. May be NULL. */
+    const struct outline *outline;
+    /* The new versions and tombstones of user keys in the order of the changes, if
+     * state_hooks.changes is set. */
     const struct tiers_record *const *changes;
     size_t n_changes;
-    bool changes_lost; /* There was no memory for all of them */
-    /* If wanted: some of the versions that they have replaced, as far as those were in memory */
+    /* Do not rely on `changes`: memory ran out, or there was damage, an import or a reset. */
+    bool changes_lost;
+    /* Some of the versions that the changes have replaced, if state_hooks.formers is set. Only
+     * versions that were in memory can be included. */
     const struct tiers_record *const *formers;
     size_t n_formers;
 };
 
-/* Raft loop. Applies one committed entry as one group under `index`. `results` receives one result
- * per command, in order, up to `n_results`; it may be NULL.
+/* Applies one committed entry as one atomic group of the engine, under `index`. `results` receives
+ * one result per command, in order, up to `n_results`; it may be NULL. Runs on the Raft loop.
  *
- * 0, or a TIERS_ code; all are fatal. TIERS_CORRUPT: the entry is damaged or has an unknown
- * command, and nothing was applied. After another code the group may stay open; none of it becomes
- * durable. */
+ * Returns 0 or a TIERS_ code, which is fatal. If the entry is damaged or has an unknown command,
+ * the code is TIERS_CORRUPT, and nothing was applied. After other failures the group may stay open;
+ * none of an open group becomes durable.
+ */
 int state_apply_entry(struct state *state, uint64_t index, const void *entry, size_t bytes,
                       struct state_result *results, size_t n_results,
                       struct state_effects *ret_effects);
-/* Tells whether the next entries may have been answered before a restart.
+/* Sets whether the next entries are a *replay*: clients may have received their results before a
+ * restart.
  *
- * A sole member goes on beside damage in its index: it puts and deletes the unreadable keys, and refuses conditions on
- * them. In a replay such a refusal could take back an acknowledged write, so it goes by doubts.h. */
+ * This matters only to the sole member of a cluster, which keeps serving with a damaged index. It
+ * allows puts and deletes of unreadable keys, and refuses conditions on them. In a replay, such a
+ * refusal could undo an acknowledged write, so the rules of doubts.h apply instead.
+ */
 void state_replay_set(struct state *state, bool replays);
-/* Before a replay on a state from which a salvage has just dropped keys. It then doubts each key that is absent or new. */
+/* Tells the state machine that a salvage has just dropped unreadable keys. Call it before the
+ * replay. The replay then treats each key that is absent, or created since the salvage, as
+ * uncertain. */
 void state_salvage_follow(struct state *state);
-/* The index at which the last salvage has changed the state; 0: none has. The entries up to it lead to another state. */
+/* Returns the log index at which the last salvage dropped unreadable keys, or 0 if there was no
+ * salvage. Applying the log up to that index would give a different state. */
 uint64_t state_salvaged(const struct state *state);
-/* Raft loop, but not while an entry is applied. These keep applying from waiting for the SSD: see preload.h.
- * They change no result.
+/* Preloading reads index pages ahead, so that applying does not wait for the SSD: see preload.h. It
+ * changes no result. Call these functions on the Raft loop, but not while an entry is applied.
  *
- * state_preload_run: true if nothing is being read. False: the engine will call on_ready.
- * state_preloaded: the index of the last announced entry.
- * state_preload_entry: announces a committed entry, whose bytes stay until it is applied; NULL: it has no
- * commands. Only while nothing is being read. True: the entry after it may be announced, too.
- * state_preload_progress: 0 if nothing is being read; otherwise it changes as long as the disk answers. */
+ * - state_preload_run returns true if no read is pending. Otherwise the engine will call on_ready.
+ * - state_preloaded returns the index of the last announced entry.
+ * - state_preload_entry announces a committed entry, whose bytes must stay valid until it is
+ *   applied. Pass NULL for an entry without commands. No read may be pending. Returns true if the
+ *   next entry may be announced, too.
+ * - state_preload_progress returns 0 if no read is pending, or else a number that changes as long
+ *   as the disk answers.
+ */
 bool state_preload_run(struct state *state);
 uint64_t state_preloaded(const struct state *state);
 bool state_preload_entry(struct state *state, uint64_t index, const void *entry, size_t bytes);
 uint64_t state_preload_progress(const struct state *state);
 
-/* For those who read the engine on the Raft loop themselves. `announce` names their ranges, as in tiers/preload.h.
- * True: these are in memory. False: call it again later. */
+/* state_ranges_preload preloads ranges for a module that scans the engine on the Raft loop. The
+ * callback `announce` names the ranges, as in tiers/preload.h. Returns true once they are in
+ * memory; otherwise call it again later. */
 enum state_reader { STATE_READER_LOCKS, STATE_READER_ORPHANS, STATE_READERS };
 bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void (*announce)(void *context, struct tiers_preload *preload),
                           void *context);
 
-/* Raft loop. Ends the last entry's effects before the next entry does, and frees their memory. */
+/* Frees the last entry's state_effects now, rather than when the next entry is applied. Runs on the
+ * Raft loop. */
 void state_effects_release(struct state *state);
 
-/* Raft loop. Moves the applied index past an entry without commands (barrier, configuration). */
+/* Moves the applied index past an entry without commands, such as a Raft barrier or configuration.
+ * Runs on the Raft loop. */
 int state_apply_empty(struct state *state, uint64_t index);
-/* Raft loop, but not while an entry is applied. Whether the entry sets this member's row.
- * *ret_member is the last row that it sets. */
+/* Whether the entry has a COMMAND_MEMBER_SET for `raft_id`. *ret_member gets the member from the
+ * last such command. Call it on the Raft loop, but not while an entry is applied. */
 bool state_entry_member(struct state *state, const void *entry, size_t bytes, uint64_t raft_id,
                         struct command_member *ret_member);
 
-/* Raft loop. Sorted by Raft id. Valid until the next entry is applied. */
+/* Returns the members, sorted by Raft id. The array is valid until the next entry is applied. Only
+ * the Raft loop may use it. */
 const struct command_member *state_members(const struct state *state, size_t *ret_n);
 const struct command_member *state_member_find(const struct state *state, uint64_t raft_id);
-uint64_t state_cluster_id(const struct state *state); /* 0: none yet */
-/* The cluster id before the last reset; 0: there was none. */
+uint64_t state_cluster_id(const struct state *state); /* 0 until the cluster is initialised */
+/* Returns the cluster id before the last reset, or 0 if there was no reset. */
 uint64_t state_cluster_id_before(const struct state *state);
-/* Whether the cluster had given this revision to a write that the last reset has lost, if to any.
- * *ret_oldest is the first revision after the reset. Not while an entry is applied. */
+/* Whether the last reset of the cluster skipped `revision`, so that any write with that revision is
+ * lost. If so, *ret_oldest gets the first revision after the reset. Do not call it while an entry
+ * is applied. */
 bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *ret_oldest);
-/* Of the commands that may be used: see COMMAND_CLUSTER_VERSION. */
+/* Returns the cluster version, which decides which commands may be used: see
+ * COMMAND_CLUSTER_VERSION. */
 unsigned state_cluster_version(const struct state *state);
-/* Raft loop. Valid as long as the state. */
+/* These three getters return pointers that are valid as long as the state. Only the Raft loop may
+ * use them. */
 const struct state_clock *state_clock(const struct state *state);
-/* The same. */
 const struct state_import *state_import(const struct state *state);
 const struct state_copies *state_copies(const struct state *state);
-/* Raft loop. For a command with an id: whether it repeats one that is remembered, and so changes nothing. */
+/* Whether the command's request id is already remembered, so that applying the command would change
+ * nothing. The command must have an id. Runs on the Raft loop. */
 bool state_is_repetition(struct state *state, const struct command_view *command);
-/* How many members the table takes at this cluster version. */
+/* Returns the most members that the current cluster version allows. */
 size_t state_members_max(const struct state *state);
 
-/* Visits the last erasures, the oldest first. May wait for the disk. 0 or a TIERS_ code. */
+/* Calls `visit` for the most recent erasures, the oldest first. May wait for the disk. Returns 0 or
+ * a TIERS_ code. */
 int state_erasures(struct state *state, state_erasure_visit visit, void *context);
 
-/* Raft loop. Counts the changes of users, roles and rules. */
+/* Returns a counter that grows with each change of users, roles or rules. Runs on the Raft loop. */
 uint64_t state_policy_version(const struct state *state);
-/* Raft loop. Valid until the next entry is applied. */
+/* Returns the current rules, which are valid until the next entry is applied. Runs on the Raft
+ * loop. */
 const struct rules *state_rules(const struct state *state);
-/* Users and roles, rules (for rules_renew), and services, for any thread. Valid as long as the state. */
+/* Return the handles through which any thread reads users and roles, rules (with rules_renew), and
+ * services. The handles are valid as long as the state. */
 struct grants_registry *state_grants(const struct state *state);
 struct published *state_rules_published(struct state *state);
 struct naming_registry *state_naming(const struct state *state);
 
-/* Leases and keys that end, for the leader. Raft loop, but not while an entry is applied. A `visit`
- * returns 0 to go on. The functions return what it returned, or a TIERS_ code. */
+/* The functions below let the leader list leases and expiring keys. Call them on the Raft loop, but
+ * not while an entry is applied. A `visit` callback returns 0 to continue. The functions return the
+ * last result of `visit`, or a TIERS_ code. */
 typedef int (*state_lease_visit)(void *context, const struct state_lease *lease);
 typedef int (*state_key_visit)(void *context, const void *key, size_t key_len);
 typedef int (*state_expiring_visit)(void *context, const void *key, size_t key_len,
                                     uint64_t mod_revision, uint64_t expires_ms);
 int state_leases(struct state *state, state_lease_visit visit, void *context);
-/* The same for one lease. TIERS_NOT_FOUND: there is none. */
+/* Calls `visit` for one lease. Returns TIERS_NOT_FOUND if the lease does not exist. */
 int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visit, void *context);
-/* The keys that end with the lease or that it holds. */
+/* Calls `visit` for each key that is attached to the lease or locked by it. */
 int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context);
-/* Reads what the last two need for that many keys, or with 0 what state_leases needs. False: call it again after the
- * engine's on_ready. */
+/* Preloads the rows for state_lease_find, and for state_lease_keys up to `keys_max` keys. If
+ * `lease` is 0, preloads for state_leases. If it returns false, call it again after the engine's
+ * on_ready. */
 bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max);
-/* No key ends before that time. */
+/* Returns a lower bound of the expiry times of all keys. */
 uint64_t state_expires_first_ms(const struct state *state);
-/* Reads what state_expiring needs. False: call it again after the engine's on_ready. Lowers *until_ms to the
- * time of the first call. */
+/* Preloads the rows for state_expiring. If it returns false, call it again after the engine's
+ * on_ready. A repeated call lowers *until_ms to the value of the first call. */
 bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max);
-/* The first keys that end up to that time, at most n_max. For COMMAND_EXPIRE. */
+/* Calls `visit` for at most `n_max` keys that expire by `until_ms`, the earliest first. The leader
+ * builds a COMMAND_EXPIRE from them. */
 int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
                    void *context);
 

@@ -1,4 +1,9 @@
-/* See store.h. */
+/* Reads and writes keys in the engine on behalf of commands. Each write of a user key also updates
+ * the system rows that list keys by lease and by expiry time (see store.h).
+ *
+ * A *hidden* key is unreadable because of damage. A *doubtful* command is one whose original result
+ * a replay cannot determine; it hides its keys instead of changing them (see doubts.h).
+ */
 #include "state/machine/store.h"
 
 #include "base/array.h"
@@ -12,7 +17,7 @@
 #include <xxhash.h>
 
 #define BOUND_KEY "bound"
-/* Its value is the four numbers of struct state_clock, little-endian. */
+/* The row that stores struct state_clock, as four little-endian u64. */
 #define CLOCK_KEY   "clock"
 #define CLOCK_BYTES 32
 
@@ -101,7 +106,8 @@ void store_row_key(enum store_row row, uint64_t number, const void *key, size_t 
     memcpy(ret_key + 1 + 8, &hash, sizeof(hash));
 }
 
-/* Adds or removes the row by which a key is found. Number 0 has none. */
+/* Adds or removes the row that lists a user key under `number`, a lease or an expiry time. Does
+ * nothing if `number` is 0. */
 static int row_set(struct store *store, enum store_row row, uint64_t number, const void *key,
                    size_t key_len, bool exists)
 {
@@ -114,6 +120,7 @@ static int row_set(struct store *store, enum store_row row, uint64_t number, con
                   : store_row_delete(store, row_key, sizeof(row_key));
 }
 
+/* The properties of a user key under which system rows list it. 0 means none. */
 struct bonds {
     uint64_t expires_ms, lease, holder, former_holder;
 };
@@ -126,7 +133,8 @@ static struct bonds bonds_of(const struct store_key *key)
                           .former_holder = key->former_holder};
 }
 
-/* A key is found by its lease and by its holder, with one row if they are the same. */
+/* Updates the system rows of a user key whose expiry time, lease or lock changes from `old` to
+ * `new`. If the key's lease also holds its lock, one row serves both. */
 static int rows_change(struct store *store, const void *key, size_t key_len,
                        const struct bonds *old, const struct bonds *new)
 {
@@ -166,8 +174,8 @@ int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists)
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-/* Whether the lease still claims the key. A lease that has ended does not, even if another one has got
- * its id. */
+/* Whether the key is still listed among the keys of the lease. This is false after the lease has
+ * ended, even if a new lease has the same id. */
 static int key_is_claimed(struct store *store, uint64_t lease, const void *key, size_t key_len,
                           bool *ret_claimed)
 {
@@ -199,6 +207,7 @@ int store_look(struct store *store, const void *key, size_t key_len, struct stor
     return error == TIERS_NOT_FOUND || found.is_hidden ? 0 : error;
 }
 
+/* Updates the system rows for the expiry time, lease and lock that a put gives to its key. */
 static int key_bind(struct store *store, const struct command_op *op, const struct bonds *old,
                     uint64_t expires_ms, const struct tiers_claims *claims)
 {
@@ -208,7 +217,8 @@ static int key_bind(struct store *store, const struct command_op *op, const stru
     return error != 0 ? error : rows_change(store, op->key, op->key_len, old, &new);
 }
 
-/* Whether a row of STORE_ROW_LEASE_KEY is of the same key as the one in `context`. */
+/* Scan callback: whether a STORE_ROW_LEASE_KEY row is for the same user key as the row key in
+ * `context`, whatever its lease. */
 static int row_matches(void *context, const struct tiers_row *row)
 {
     return row->key_len == STORE_ROW_KEY_BYTES &&
@@ -216,7 +226,9 @@ static int row_matches(void *context, const struct tiers_row *row)
                   STORE_ROW_KEY_BYTES - 1 - 8) == 0;
 }
 
-/* A replay has put a hidden key. The first time, that may have kept a lock or more, so the key then stays hidden. */
+/* Finishes a replayed put of a hidden key. If the original put may have kept the key's lock, lease,
+ * flags or expiry time, hides the key again, because these are now unknown. Otherwise only records
+ * that its create revision and version are unknown. */
 static int put_doubt(struct store *store, const struct command_op *op)
 {
     static const unsigned char from = STORE_ROW_LEASE_KEY, to = STORE_ROW_LEASE_KEY + 1;
@@ -234,7 +246,8 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
 {
     const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
     if (store->is_doubtful) {
-        /* No time may delete the key. The end of its lease only takes a revision. */
+        /* Write no expiry row, because expiry must not delete a key whose state is unknown. The
+         * lease's row is safe: ending a lease only takes a revision for a hidden key. */
         const int error = key_bind(store, op, &was, 0, claims);
         return error != 0 ? error : tiers_hide(store->tiers, op->key, op->key_len, store->revision);
     }
@@ -251,7 +264,8 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
                    const struct tiers_claims *claims, const struct store_key *old)
 {
-    assert(store->taken); /* The key keeps its own revisions */
+    /* The caller handles the store's revision; the key gets those in `meta`. */
+    assert(store->taken);
     const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
     int error = key_bind(store, op, &was, meta->expires_ms, claims);
     return error != 0 ? error

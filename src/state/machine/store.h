@@ -1,18 +1,19 @@
-/* The engine, as commands change it. Each command takes a revision with its first change.
+/* The layer through which commands read and change the engine. Each command takes a revision with
+ * its first change.
  *
- * Keys that end with a lease or at a time are found by rows in TIERS_SPACE_SYSTEM, which this module
- * keeps. The value of such a row is the user's key:
+ * This module keeps two secondary indexes as rows in TIERS_SPACE_SYSTEM. The value of each row is
+ * the user key. Numbers in row keys are big-endian, so that the rows sort by them.
  *
- *   "K", lease, XXH3-128 of the key        keys of a lease: those that end with it or that it holds
- *   "X", expires_ms, XXH3-128 of the key   keys that end at that time
+ *   "K", lease, XXH3-128 of the key        keys that are attached to the lease, or locked by it
+ *   "X", expires_ms, XXH3-128 of the key   keys that expire at that time
  *
- * Some commands are small, but touch many keys: ranges, the end of a lease, changes of services and of users.
- * From cluster version 2 on, each of them has a limit, and they count their work in keys. Once an entry has done
- * STORE_ENTRY_WORK, the remaining ones get STATE_POSTPONED. All nodes must count alike: other numbers need
- * another cluster version.
+ * Some commands are small, but touch many keys: ranges, the end of a lease, changes of services and
+ * of users. From cluster version 2 on, each of them has a limit, and counts its *work* in keys.
+ * Once an entry's work reaches STORE_ENTRY_WORK, its remaining commands of these kinds get
+ * STATE_POSTPONED. All nodes must count alike, so changing the numbers needs a new cluster version.
  *
- * Numbers in keys are big-endian, so that the rows are in their order. Functions return 0 or a
- * TIERS_ code, which is fatal. Raft loop. */
+ * Functions return 0 or a TIERS_ code, which is fatal. They run on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_STORE_H
 #define TIERKV_STATE_MACHINE_STORE_H
 
@@ -21,53 +22,60 @@
 #include "state/machine/state.h"
 
 #define STORE_ENTRY_WORK 16384
-#define STORE_WORK_BYTES 128 /* So many bytes of deleted keys count as one more key */
+#define STORE_WORK_BYTES 128 /* This many bytes of deleted keys count as one more key of work */
 
 struct store {
     struct tiers *tiers;
-    uint64_t revision;         /* The last one taken */
-    uint64_t time_ms;          /* Of the present command, by the cluster's clock */
-    bool taken;                /* The present command has taken it */
-    uint64_t expires_first_ms; /* No key ends before */
+    uint64_t revision;         /* The latest revision */
+    uint64_t time_ms;          /* Time of the current command, by the cluster's clock */
+    bool taken;                /* The current command has taken `revision` */
+    uint64_t expires_first_ms; /* No key expires before this time */
     struct state_clock clock;
-    bool bound;      /* Some key may have claims or an end. Before, no row has to be looked for */
-    bool has_limits; /* The cluster version is 2 or higher */
-    /* The cluster has no other member. Applying depends on it, so it follows from the log alone. */
+    /* Some key may have a lease, a lock or an expiry time. While this is false, writes can skip the
+     * secondary indexes. */
+    bool bound;
+    bool has_limits; /* Work limits apply: the cluster version is 2 or higher */
+    /* The cluster has exactly one member. Results of commands depend on this flag, so it must be
+     * derived from the log alone. */
     bool is_only_state;
-    bool replays;     /* See state_replay_set */
-    bool is_doubtful; /* The present command: its changes make their keys unreadable */
+    bool replays; /* Entries are being replayed after a restart: see state_replay_set */
+    /* The current command's original result is unknown, so its changes make their keys unreadable:
+     * see doubts.h. */
+    bool is_doubtful;
     struct doubts doubts;
-    bool entry_is_doubtful;      /* It has guessed */
-    bool has_swept;              /* The present entry has removed the lock delays that are over */
-    size_t entry_work;           /* Of the present entry */
-    size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */
+    bool entry_is_doubtful; /* A replayed command of this entry called store_revision_guess */
+    bool has_swept;         /* The current entry has already removed expired lock delays */
+    size_t entry_work;      /* Work of the current entry so far, in keys */
+    /* Number and total length of the keys of the leases that the current command has ended. */
+    size_t n_ended, ended_bytes;
 };
 
-/* First bytes of keys in TIERS_SPACE_SYSTEM. The cluster's keys begin with small letters. */
+/* The first byte of a key in TIERS_SPACE_SYSTEM gives the type of the row. Rows about the cluster
+ * itself begin with lower-case letters instead. */
 enum store_row {
-    STORE_ROW_ACCESS = 'A', /* See access.h */
-    STORE_ROW_DELAY = 'D',  /* See session.h */
+    STORE_ROW_ACCESS = 'A', /* Users and roles: see access.h */
+    STORE_ROW_DELAY = 'D',  /* Lock delays: see session.h */
     STORE_ROW_ORPHAN = 'O',
-    STORE_ROW_ERASURE = 'E', /* See erasure_rows.h */
+    STORE_ROW_ERASURE = 'E', /* Erasures of earlier versions: see erasure_rows.h */
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',
     STORE_ROW_NAMING = 'N',
-    STORE_ROW_REQUESTS = 'R', /* See once.h */
+    STORE_ROW_REQUESTS = 'R', /* Saved results of requests: see once.h */
     STORE_ROW_FORWARDED = 'F',
     STORE_ROW_FORGOTTEN = 'Q',
-    STORE_ROW_RULE = 'U', /* See rule_rows.h */
+    STORE_ROW_RULE = 'U', /* Rules for prefixes: see rule_rows.h */
     STORE_ROW_EXPIRES = 'X',
 };
 
-/* Takes note of a row at the start. False: it is not one of this module's. */
+/* Loads a system row at start-up. Returns false if the row does not belong to this module. */
 bool store_load(struct store *store, const struct tiers_row *row);
 int store_clock_put(struct store *store, const struct state_clock *clock);
-/* The cluster's clock at a Unix time. */
+/* Converts a Unix time to the cluster's clock. */
 static inline uint64_t store_time(const struct store *store, uint64_t unix_ms)
 {
     return unix_ms - (uint64_t)store->clock.unix_ahead_ms;
 }
-/* Begins an entry. */
+/* Resets the per-entry fields before a log entry is applied. */
 static inline void store_entry(struct store *store)
 {
     store->entry_work = 0;
@@ -77,71 +85,79 @@ static inline bool store_entry_is_full(const struct store *store)
 {
     return store->has_limits && store->entry_work >= STORE_ENTRY_WORK;
 }
-/* Begins a command. */
+/* Resets the per-command fields before a command is applied. */
 static inline void store_command(struct store *store)
 {
     store->taken = store->is_doubtful = false;
     store->n_ended = store->ended_bytes = 0;
 }
+/* Returns the revision of the current command. The command's first call takes the next revision. */
 uint64_t store_revision(struct store *store);
-/* The same, where damage hides whether the command changes anything. */
+/* Like store_revision, if damage makes it unknown whether the command changes anything. A replay
+ * records the revision as a guess: see doubts.h. */
 uint64_t store_revision_guess(struct store *store);
 
-/* Whether a command goes on after this result of a look-up of a user key. */
+/* Whether a command may continue although a read has failed with `error`. Only the sole member of a
+ * cluster continues, and only after damage. */
 static inline bool store_endures(const struct store *store, int error)
 {
     return error == TIERS_CORRUPT && store->is_only_state;
 }
 
-/* Whether a salvage may have dropped the key that a replayed command met the first time. An absent key has revision 0. */
+/* Whether a replayed command may originally have seen a version of a key that a salvage of the
+ * damaged index has dropped since. Pass the key's create revision, or 0 if it is absent. */
 static inline bool store_may_have_lost(const struct store *store, uint64_t create_revision)
 {
     return store->doubts.follows_salvage && store->replays && store->is_only_state &&
            (create_revision == 0 || create_revision >= store->doubts.salvage_revision);
 }
 
-/* A key with the claims that hold: a lease that is over holds no lock. */
+/* The result of store_look. `claims` has the key's lease and lock, but omits a lock whose holder
+ * has ended. */
 struct store_key {
     bool exists;
-    bool is_hidden; /* By damage, so nothing else is known */
+    bool is_hidden; /* Damage makes the key unreadable, so the other fields are unknown */
     struct tiers_meta meta;
     struct tiers_claims claims;
-    uint64_t former_holder; /* Its record names this lease, which is over; or 0 */
+    uint64_t former_holder; /* An ended lease that the key's record still names as holder; or 0 */
 };
 int store_look(struct store *store, const void *key, size_t key_len, struct store_key *ret_key);
 int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists);
 
-/* Puts a user key. `old`: what store_look has found; NULL: it has neither claims nor an end. */
+/* Puts a user key. `old` is the result of store_look for the key. It may be NULL if the key has no
+ * lease, lock or expiry time. */
 int store_put(struct store *store, const struct command_op *op, uint64_t flags,
               const struct tiers_claims *claims, const struct store_key *old);
-/* The same with all its metadata. Takes no revision. */
+/* Like store_put, but the caller supplies all metadata. Takes no revision. */
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
                    const struct tiers_claims *claims, const struct store_key *old);
 int store_delete(struct store *store, const void *key, size_t key_len, bool *ret_existed);
 
-/* No release has written a longer one. Reindexing relies on that: see tiers/reindex.h. */
+/* The longest key of a system row. No release has written a longer key, and reindexing relies on
+ * that: see tiers/reindex.h. */
 #define STORE_ROW_KEY_BYTES_MAX TIERS_KEY_BYTES_MAX
 
-/* Rows in TIERS_SPACE_SYSTEM. They take no revision of their own. */
+/* Write or delete a row in TIERS_SPACE_SYSTEM. Neither function takes a revision. */
 int store_row_put(struct store *store, const void *key, size_t key_len, const void *value,
                   size_t value_len);
 int store_row_delete(struct store *store, const void *key, size_t key_len);
-/* Notes that from now on keys may have claims or an end. */
+/* Sets store->bound, and records it in the state. Call it before a key gets a lease, a lock or an
+ * expiry time. */
 int store_bind(struct store *store);
 
-#define STORE_ROW_KEY_BYTES 25 /* Of a row that names a user's key */
+#define STORE_ROW_KEY_BYTES 25 /* Size of a row key made of type, number and a user key's hash */
 void store_row_key(enum store_row row, uint64_t number, const void *key, size_t key_len,
                    unsigned char ret_key[static STORE_ROW_KEY_BYTES]);
 
-/* Copies of keys. Begins as zeros. */
+/* A growing list of copied keys. Initialise it with zeros. */
 struct store_keys {
-    unsigned char *bytes; /* u16 length, then the key, for each */
+    unsigned char *bytes; /* For each key: its length as u16, then its bytes */
     size_t n, used, capacity;
 };
 void store_keys_free(struct store_keys *keys);
-/* 0 or TIERS_NO_MEMORY. */
+/* Appends a copy of the key. Returns 0 or TIERS_NO_MEMORY. */
 int store_keys_add(struct store_keys *keys, const void *key, size_t key_len);
-/* Returns the key behind *at, which begins at 0, and moves *at. */
+/* Returns the key at the offset *at, and advances *at. Start with *at = 0. */
 const void *store_keys_next(const struct store_keys *keys, size_t *at, size_t *ret_key_len);
 
 #endif

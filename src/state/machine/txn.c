@@ -1,5 +1,13 @@
-/* See txn.h. Guards and locks are checked first, against the state before the transaction. Only then
- * does anything change. So nothing has to be taken back. */
+/* Applies a transaction in two passes, so that nothing ever has to be rolled back:
+ *
+ * 1. Check all guards, locks, leases and limits against the state before the transaction. The first
+ *    failed check refuses the transaction.
+ * 2. Apply all changes with one revision. An error here is fatal.
+ *
+ * If damage makes a checked key unreadable, the sole member of a cluster refuses with STATE_HIDDEN.
+ * In a replay the transaction becomes *doubtful* instead: its result is unknown, and pass 2 makes
+ * its keys unreadable (see doubts.h).
+ */
 #include "state/machine/txn.h"
 
 #include "state/machine/ranges.h"
@@ -8,7 +16,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* What a transaction with ranges counts beside its keys: its scans may pass many deleted ones. */
+/* The fixed work charged for a transaction with ranges, counted in keys. Its scans may have to skip
+ * many deleted keys. */
 #define RANGES_WORK 128
 
 /* ---- Guards ---- */
@@ -49,7 +58,7 @@ static bool compares(uint64_t value, enum command_comparison comparison, uint64_
     return false;
 }
 
-/* ---- What may refuse a transaction ---- */
+/* ---- Checks that may refuse a transaction ---- */
 
 static int check_lease(struct store *store, uint64_t lease, int *ret_status)
 {
@@ -63,7 +72,8 @@ static int check_lease(struct store *store, uint64_t lease, int *ret_status)
     return error;
 }
 
-/* Locks that end with their holder have fencing tokens, and need no delay. */
+/* Checks that the key to be locked has no lock delay, and that the lease exists. Locks with
+ * COMMAND_LOCK_ENDS ignore the delay, because fencing tokens protect them. */
 static int check_lock(struct store *store, const struct command_op *op, int *ret_status)
 {
     bool delayed = false;
@@ -74,8 +84,8 @@ static int check_lock(struct store *store, const struct command_op *op, int *ret
     return error == 0 ? check_lease(store, op->lease, ret_status) : error;
 }
 
-/* Whether the guard may have had another result before this replay. A client names only revisions that it has seen, so
- * one that still matches is right. */
+/* Whether a guard may originally have had another result than in this replay. A guard whose
+ * revision still matches is reliable, because a client only names revisions that it has seen. */
 static bool is_doubtful(const struct store *store, const struct command_op *op,
                         const struct store_key *key)
 {
@@ -89,6 +99,8 @@ static bool is_doubtful(const struct store *store, const struct command_op *op,
                                              op->flags - (op->options >> 4 == COMMAND_LESS))));
 }
 
+/* Checks a guard, lock or unlock against its key. A refusal is reported in `result`. Returns
+ * TIERS_CORRUPT if the key is unreadable, unless this is a replay. */
 static int check_key(struct store *store, const struct command_op *op, struct state_result *result)
 {
     struct store_key key;
@@ -123,6 +135,7 @@ static bool is_put(const struct command_op *op)
            op->type == COMMAND_OP_UNLOCK;
 }
 
+/* Runs the checks of pass 1 for one operation. */
 static int check(struct store *store, struct ranges *ranges, const struct command_op *op,
                  struct state_result *result)
 {
@@ -149,6 +162,8 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
 
 /* ---- Changes ---- */
 
+/* Applies a put, lock or unlock. Works out the key's new lease, lock, flags and expiry time from
+ * the operation and from the key's current version. */
 static int put(struct store *store, const struct command_op *op)
 {
     struct store_key old = {0};
@@ -161,7 +176,8 @@ static int put(struct store *store, const struct command_op *op)
         return error;
     }
     struct tiers_claims claims = old.claims;
-    /* A lock that ends with its holder stays so, whoever writes the key. */
+    /* A put without a lease does not detach a key from the lease that holds its lock. So the key is
+     * still deleted with its holder, whoever writes it. */
     bool keeps_lease = (op->options & COMMAND_KEEP_LEASE) != 0 ||
                        (op->lease == 0 && claims.lease == claims.holder);
     claims.lease = keeps_lease ? claims.lease : op->lease;
@@ -188,6 +204,7 @@ int txn_put_plain(struct store *store, const struct command_op *op)
     return put(store, op);
 }
 
+/* Applies one operation in pass 2. *ret_count gets the number of keys that it has changed. */
 static int change(struct store *store, struct ranges *ranges, const struct command_op *op,
                   uint32_t *ret_count)
 {
@@ -227,7 +244,7 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     for (size_t i = 0; i < command.n_ops; i++) {
         struct command_op op;
         command_view_next(&ops, &op);
-        ret_result->present = 0; /* Of the operation before */
+        ret_result->present = 0; /* Clear the value that the previous operation has set */
         int error = 0;
         if (ranges_has(&op) && ranges->n == 0) {
             if (store_entry_is_full(store)) {
@@ -253,7 +270,8 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     assert(!store->taken); /* The checks have changed nothing */
     if (store->is_doubtful) {
         (void)store_revision_guess(store);
-        ret_result->status = STATE_FORGOTTEN; /* For a retry of its request */
+        /* A retry of this request learns that the result is unknown. */
+        ret_result->status = STATE_FORGOTTEN;
         deletes = false;
     }
     if (deletes) {

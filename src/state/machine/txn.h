@@ -1,4 +1,5 @@
-/* Transactions: if all guards hold, all changes happen with one revision. Raft loop. */
+/* Transactions: if all guards hold, all changes are applied with one revision. Runs on the Raft
+ * loop. */
 #ifndef TIERKV_STATE_MACHINE_TXN_H
 #define TIERKV_STATE_MACHINE_TXN_H
 
@@ -6,11 +7,12 @@
 #include "state/machine/state.h"
 #include "state/machine/store.h"
 
-/* 0, or a TIERS_ code, which is fatal. The result's counts belong to the caller. Request and author
- * are the caller's business. */
+/* Applies a COMMAND_TXN. Ignores its request id, author and note, which the caller handles. The
+ * caller frees ret_result->counts. Returns 0 or a TIERS_ code, which is fatal. */
 int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result);
 
-/* A put of COMMAND_WRITE: the key loses its lease, but a lock on it stays. */
+/* Applies a put of a COMMAND_WRITE. A lock on the key stays. The key loses its lease, unless that
+ * lease holds the lock. */
 int txn_put_plain(struct store *store, const struct command_op *op);
 
 #endif

@@ -1,7 +1,9 @@
-/* See catalog.h. */
+/* The catalog of nodes, services and checks. Each index is a copy-on-write tree; this file defines
+ * the sort keys, and keeps the indexes consistent. */
 #include "state/naming/catalog.h"
 
-/* An item's struct and its branches. Commands are refused by this figure, so it must never change. */
+/* The memory charged for an item's struct and its tree nodes. This figure decides when commands are
+ * refused because the catalog is full, so it must never change. */
 #define ITEM_OVERHEAD_BYTES 320
 
 static struct naming_key by_node(const struct naming_item *item)

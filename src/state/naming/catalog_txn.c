@@ -1,5 +1,10 @@
-/* See catalog_txn.h. The list of changes holds each item that has left the catalog, so pointers to items stay
- * valid as long as the transaction. */
+/* Runs the steps of a command on a private copy of the catalog, and records each changed item.
+ * Removing an item also removes the items that depend on it. After a failure (txn->failed), no
+ * further change is made.
+ *
+ * The list of changes keeps a reference to each removed or replaced item. So pointers to items stay
+ * valid as long as the transaction.
+ */
 #include "state/naming/catalog_txn.h"
 
 #include "base/array.h"
@@ -42,7 +47,8 @@ static void change_make(struct catalog_txn *txn, const struct naming_item *befor
     txn->failed = !naming_catalog_replace(&txn->catalog, before, copy);
 }
 
-/* Finds nothing after a failure, which ends all loops. */
+/* Looks up an item in the transaction's catalog. Returns NULL once the transaction has failed, so
+ * that the removal loops end. */
 static const struct naming_item *txn_find(const struct catalog_txn *txn, enum naming_index index,
                                           const char *node, const char *id)
 {
@@ -82,6 +88,7 @@ static void session_unbind(struct catalog_txn *txn, uint64_t session)
     }
 }
 
+/* Removes an item, and recursively all items that depend on it. `item` may be NULL. */
 static void item_remove(struct catalog_txn *txn, const struct naming_item *item)
 {
     if (item == NULL) {
@@ -121,7 +128,8 @@ static void checks_trim(struct catalog_txn *txn, const struct naming_item *servi
 
 /* ---- Checks ---- */
 
-/* A TTL begins again. The time for which a check has been critical goes on. */
+/* Stores a check with the timer that its status needs. A TTL timer restarts, but a check that stays
+ * critical keeps its deregistration timer. A critical check ends the sessions that depend on it. */
 static void check_set(struct catalog_txn *txn, const struct naming_item *before,
                       const struct naming_item *check)
 {
@@ -140,7 +148,8 @@ static void check_set(struct catalog_txn *txn, const struct naming_item *before,
     }
 }
 
-/* A full catalog takes the status without the output. A probed check also takes its first output. */
+/* Sets the status of a check. The output is replaced only if the status changes, or if a probed
+ * check has no output yet. If the catalog is full, the new output is dropped. */
 static void status_set(struct catalog_txn *txn, const struct naming_item *before, uint64_t status,
                        const char *output)
 {
@@ -185,6 +194,8 @@ static bool session_has_ended(const struct catalog_txn *txn, uint64_t session)
     return false;
 }
 
+/* Makes a session depend on a check, or only on its node if no check is named. Refuses a check that
+ * is missing or critical. */
 static enum naming_refusal session_check_register(struct catalog_txn *txn,
                                                   const struct naming_item *session_check)
 {
@@ -200,7 +211,8 @@ static enum naming_refusal session_check_register(struct catalog_txn *txn,
         check = txn_find(txn, NAMING_CHECKS, session_check->address, session_check->id);
     }
     if (check == NULL && *session_check->id != '\0') {
-        /* Sessions name this check by default. In Consul every agent has it. */
+        /* Accept NAMING_MEMBER_CHECK although it is not stored: sessions name it by default, and in
+         * Consul every agent has it. */
         const bool is_agent = is_member || (node->flags & NAMING_OF_AGENT) != 0;
         return is_agent && strcmp(session_check->id, NAMING_MEMBER_CHECK) == 0 ? NAMING_ACCEPTED
                                                                                : NAMING_NO_CHECK;
@@ -220,7 +232,8 @@ static enum naming_refusal session_check_register(struct catalog_txn *txn,
 
 /* ---- Steps ---- */
 
-/* A node that had the UUID under another name goes, with all that is on it. */
+/* Adds or replaces a node. If a node with another name has the same UUID, removes that node with
+ * all its services and checks. */
 static void node_register(struct catalog_txn *txn, const struct naming_item *before,
                           const struct naming_item *node)
 {
@@ -326,7 +339,8 @@ void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease)
     }
 }
 
-/* Clients come and go with ever new addresses. Their empty nodes would fill the catalog. */
+/* Removes the agent nodes that the transaction has left empty. Clients keep appearing with new
+ * addresses, so their empty nodes would otherwise fill the catalog. */
 void catalog_txn_end(struct catalog_txn *txn)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {

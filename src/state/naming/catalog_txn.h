@@ -1,46 +1,50 @@
-/* The rules of the naming service: what registrations, heartbeats and timers do to a catalog.
+/* Transactions on the catalog of services: the effects of registrations, heartbeats and timers.
  *
- * The steps of one command change a transaction. If one is refused, the caller drops the transaction; otherwise it
- * stores the changes. Every service and check has its node, every check its service, and every session check
- * its check, which is not critical.
+ * All steps of one command run in one transaction. If a step is refused, the caller discards the
+ * transaction; otherwise it stores the changes. References stay intact: the node, service or check
+ * that an item names always exists. No session depends on a critical check.
  *
- * A check has at most one timer:
+ * A check has at most one timer, which is a lease:
  *
- *   status              timer           when it runs out
+ *   status              timer           when it expires
  *   passing, warning    ttl_ms          the check turns critical
- *   critical            deregister_ms   the service goes
+ *   critical            deregister_ms   the service is removed
  *
- * Each change of the status makes a new timer. So whoever can renew a timer knows the present status,
- * and a heartbeat needs no command. Pure except for memory. */
+ * Each change of the status creates a new timer. So a successful renewal of a timer proves that the
+ * status is unchanged, and such a heartbeat needs no log entry. The functions do no I/O.
+ */
 #ifndef TIERKV_STATE_NAMING_CATALOG_TXN_H
 #define TIERKV_STATE_NAMING_CATALOG_TXN_H
 
 #include "state/naming/catalog.h"
 
-#define NAMING_BYTES_MAX    (UINT64_C(128) << 20) /* Of a catalog */
-#define NAMING_CHECKS_MAX   256                   /* Of one service, and of a node itself */
+#define NAMING_BYTES_MAX    (UINT64_C(128) << 20) /* Limit on the size of a catalog */
+#define NAMING_CHECKS_MAX   256 /* Limit on the checks of one service, and on a node's own checks */
 #define NAMING_MEMBER_CHECK "serfHealth"
 
-/* What a step does with its item. The numbers stand in the log. */
+/* What a step does with its item. The numbers are stored in the log, so they must not change. */
 enum naming_verb {
-    NAMING_SET = 1,    /* Adds or replaces it */
-    NAMING_ADD = 2,    /* Adds it, unless it is there */
-    NAMING_DEFINE = 3, /* As NAMING_SET, but a check that is there keeps its status and output */
+    NAMING_SET = 1,    /* Adds or replaces the item */
+    NAMING_ADD = 2,    /* Adds the item, unless it exists */
+    NAMING_DEFINE = 3, /* Like NAMING_SET, but an existing check keeps its status and output */
     NAMING_REPORT = 4, /* A heartbeat: gives a check this status and output */
-    /* Is refused unless it is there. With NAMING_LIMIT: unless `tags` lists all services that the steps before
-     * it concern (reach.h) */
+    /* A condition: refuses the command unless the item exists. With the flag NAMING_LIMIT it
+     * instead requires that `tags` lists all services that the earlier steps affect (reach.h). */
     NAMING_EXPECT = 5,
-    NAMING_REMOVE = 6, /* Removes it, with all that depends on it */
-    NAMING_TRIM =
-        7, /* Removes the service's TTL and probed checks, except those that `tags` lists */
-    /* From cluster version 2 on */
-    NAMING_PROBE =
-        8, /* As NAMING_DEFINE, for a check whose status the leader sets. With other details it loses its output */
-    NAMING_RESULT =
-        9, /* Gives such a check this status and output, if it is there and has this `modified` */
+    NAMING_REMOVE = 6, /* Removes the item, and all items that depend on it */
+    /* Removes the service's TTL checks and probed checks, except those whose ids are listed in
+     * `tags`. */
+    NAMING_TRIM = 7,
+    /* The verbs below need cluster version 2. */
+    /* Like NAMING_DEFINE, for a check that the leader probes. If `details` changes, the output is
+     * cleared. */
+    NAMING_PROBE = 8,
+    /* Sets the status and output of a probed check, if it exists and its `modified` revision
+     * matches. */
+    NAMING_RESULT = 9,
 };
 
-/* Results of commands keep these numbers. */
+/* Why a step was refused. The numbers are stored in saved results, so they must not change. */
 enum naming_refusal {
     NAMING_ACCEPTED,
     NAMING_INVALID,
@@ -54,37 +58,41 @@ enum naming_refusal {
     NAMING_BEYOND_LIMIT,
 };
 
-/* `before` is NULL for a new item, and `after` for one that goes. If a session check goes, its session ends. */
+/* One changed item. `before` is NULL for a new item, and `after` is NULL for a removed one.
+ * Removing a session check ends its session. */
 struct naming_change {
     const struct naming_item *before, *after;
 };
 
 struct catalog_txn {
-    /* Set by the caller. The rest begins as zeros */
-    struct naming_catalog catalog;        /* The transaction's own copy */
-    const struct naming_catalog *members; /* Sessions may name these nodes, too */
-    uint64_t revision;                    /* For items that change */
-    uint64_t (*timer_new)(void *context); /* The id for a lease; 0: failed */
+    /* The caller sets the fields up to changes_max, and zeroes the rest. */
+    struct naming_catalog catalog; /* The transaction's own copy */
+    /* The cluster's members as nodes; sessions may name them. */
+    const struct naming_catalog *members;
+    uint64_t revision;                    /* The revision that changed items get */
+    uint64_t (*timer_new)(void *context); /* Returns an unused lease id, or 0 on failure */
     void *context;
-    size_t changes_max; /* More make the transaction fail; 0: no limit */
+    size_t changes_max; /* The transaction fails beyond this many changes; 0 means no limit */
 
-    struct naming_change *changes; /* In their order */
+    struct naming_change *changes; /* The changes so far, in order */
     size_t n_changes, capacity;
-    bool failed; /* No memory, no timer or too many changes: the transaction may only be freed */
+    /* Memory ran out, timer_new failed, or changes_max was exceeded. The transaction may only be
+     * freed. */
+    bool failed;
     bool is_too_large;
 };
 
-/* The item is from naming_item_decode(). If a session check's node lacks the check, the node that the session check's
- * `address` names may have it. */
+/* Runs one step. `item` must come from naming_item_decode(). If a session check names a cluster
+ * member that lacks the check, the check is also looked up on the node named in item->address. */
 enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb verb,
                                      const struct naming_item *item);
-/* A timer has run out, or a session has ended. */
+/* Updates the catalog after a lease has ended, which is either a check's timer or a session. */
 void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease);
-/* After the last step. */
+/* Removes agent nodes that have become empty. Call it after the last step. */
 void catalog_txn_end(struct catalog_txn *txn);
 void catalog_txn_free(struct catalog_txn *txn);
 
-/* How long the check's timer runs; 0: it needs none. */
+/* Returns the duration of the check's timer, or 0 if it needs no timer. */
 uint64_t naming_timer_ms(const struct naming_item *check);
 /* Whether clients can see the change. Only such changes need the transaction's revision. */
 bool naming_change_shows(const struct naming_change *change);

@@ -1,4 +1,4 @@
-/* See item.h. */
+/* Encodes, decodes, compares and copies the items of the catalog: nodes, services and checks. */
 #include "state/naming/item.h"
 
 #include "base/bytes.h"
@@ -11,7 +11,7 @@
 
 #define FORMAT 1
 
-/* The members, in the order of the format. */
+/* The fields of struct naming_item, in the order of their encoding. */
 /* clang-format off */
 #define SHOWN_NUMBERS(X) X(kind) X(flags) X(port) X(weight_passing) X(weight_warning) X(status) \
                          X(ttl_ms) X(deregister_ms) X(tags.n) X(meta.n)
@@ -20,7 +20,7 @@
 /* clang-format on */
 
 struct copy {
-    struct naming_item item; /* First */
+    struct naming_item item; /* Must be first, because copy_of casts its address */
     _Atomic uint32_t references;
     uint32_t n;
     unsigned char bytes[];
@@ -48,7 +48,7 @@ void naming_uuid(uint64_t number, char ret_text[static NAMING_UUID_BYTES])
              (unsigned)number);
 }
 
-/* ---- Bytes ---- */
+/* ---- Encoding and decoding ---- */
 
 static struct naming_texts one(const char *text)
 {
@@ -69,7 +69,7 @@ static unsigned char *texts_put(unsigned char *at, struct naming_texts texts)
     return texts.n > 0 ? mempcpy(at, texts.first, texts_size(texts)) : at;
 }
 
-/* Returns the first of `n` texts. */
+/* Consumes `n` NUL-terminated strings, and returns the first. */
 static const char *texts_get(struct bytes_reader *in, uint64_t n)
 {
     const char *first = (const char *)in->at;

@@ -1,4 +1,5 @@
-/* See query.h. */
+/* Runs queries on the catalog of services. For blocking queries it also computes *fingerprints*,
+ * which are hashes of results, and *topics*, which tell which queries a change may affect. */
 #include "state/naming/query.h"
 
 #include <assert.h>
@@ -69,7 +70,8 @@ static bool is_shown(const struct naming_catalog *catalog, const struct naming_f
 
 /* ---- Selections ---- */
 
-/* The checks of the match's service, or of its node if it has none. */
+/* Calls `visit` for each check of match.service, or for the node's own checks if match.service is
+ * NULL. Returns false if `visit` stopped the walk. */
 static bool checks_visit(const struct naming_catalog *catalog, struct naming_match match,
                          naming_visit visit, void *context)
 {
@@ -154,7 +156,8 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
     assert(query->subject < NAMING_OF_SESSIONS);
     if (query->filter != NULL && naming_is_of_one_service(query) &&
         !query->filter->shows(query->filter, query->name)) {
-        return; /* As quickly as for an absent one */
+        /* Return at once, so that timing does not tell a hidden service from an absent one. */
+        return;
     }
     const char *name = query->subject >= NAMING_OF_INSTANCES ? query->name : NULL;
     struct naming_cursor cursor;
@@ -249,7 +252,8 @@ void naming_topics_of(const struct naming_catalog *catalog, const struct naming_
 {
     const bool is_check = item->kind == NAMING_CHECK, is_service = item->kind == NAMING_SERVICE;
     touch(context, naming_topic(NAMING_OF_ANYTHING, ""));
-    /* A check shows the name and the tags of its service, and is found by its node's metadata. */
+    /* Queries for checks also depend on services and nodes: their results include the service's
+     * name and tags, and they can filter by the node's metadata. */
     if (is_check || naming_find(catalog, NAMING_CHECKS_BY_SERVICE, item->node,
                                 is_service ? item->id : NULL) != NULL) {
         touch(context, naming_topic(NAMING_OF_CHECKS, ""));

@@ -1,4 +1,4 @@
-/* See reach.h. */
+/* Lists the services that a change of the catalog affects. */
 #include "state/naming/reach.h"
 
 bool naming_reach_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
@@ -22,7 +22,9 @@ bool naming_reach_of_item(const struct naming_catalog *catalog, const struct nam
     return true;
 }
 
-/* A service that has left the catalog, or has got another name, is found by its own change. */
+/* Visits the services that the old and the new item of each change affect. Searching only the
+ * current catalog is enough: a removed or renamed service has its own element in the list of
+ * changes. */
 bool naming_reach_of_txn(const struct catalog_txn *txn, naming_reach_visit visit, void *context)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {

@@ -1,4 +1,5 @@
-/* See registry.h. */
+/* Publishes the catalog of services to other threads, records the revision at which each topic last
+ * changed (its "stamp"), and wakes the listeners. */
 #include "state/naming/registry.h"
 
 #include <pthread.h>
@@ -6,14 +7,15 @@
 #include <sys/eventfd.h>
 
 struct naming_registry {
-    pthread_mutex_t mutex; /* For the next two, and for changes of stamps */
+    pthread_mutex_t mutex; /* Protects `catalog`, `listeners`, and writes to `stamps` */
     struct naming_catalog catalog;
     struct naming_listener *listeners;
     _Atomic uint64_t first_revision;
     _Atomic uint64_t revision;
     _Atomic uint64_t stamps[NAMING_TOPICS];
 
-    /* The writer's: a bit for each group and each topic that was touched since the last publication */
+    /* Bitmaps of the groups and topics that were touched since the last publication. Only the
+     * writing thread uses them. */
     uint64_t touched_groups;
     uint64_t touched[NAMING_TOPICS / NAMING_GROUPS];
 };

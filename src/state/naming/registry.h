@@ -1,7 +1,10 @@
-/* Hands the catalog from the Raft loop to the threads that answer clients, and wakes them.
+/* Passes the catalog of services from the Raft loop to the threads that answer clients, and wakes
+ * them after changes.
  *
- * A reader takes a copy of the catalog, and works on it for as long as it likes. The one lock is held
- * only to hand over a copy. Each topic has a stamp: the revision at which it was last touched. */
+ * A reader takes a copy of the catalog, and may use it for as long as it likes. The registry's lock
+ * is held only while a copy is handed over. A *topic* stands for a set of queries (see query.h).
+ * Its *stamp* is the last revision at which their results may have changed.
+ */
 #ifndef TIERKV_STATE_NAMING_REGISTRY_H
 #define TIERKV_STATE_NAMING_REGISTRY_H
 
@@ -11,35 +14,40 @@
 
 struct naming_registry;
 
-/* ---- The writer ---- */
+/* ---- For the one writing thread ---- */
 
-/* Nothing is known of the time before `revision`: all topics have it as their stamp. NULL: out of
- * memory. */
+/* Creates a registry. All stamps begin at `revision`, because earlier changes are unknown. Returns
+ * NULL if memory runs out. */
 struct naming_registry *naming_registry_new(uint64_t revision);
-/* Once no other thread uses it. `registry` may be NULL. */
+/* Frees the registry, which no other thread may still use. `registry` may be NULL. */
 void naming_registry_free(struct naming_registry *registry);
-/* The next publication stamps this topic. */
+/* Marks a topic as changed. The next naming_registry_publish updates its stamp. */
 void naming_registry_touch(struct naming_registry *registry, uint32_t topic);
-/* From now on nothing is known of the time before `revision`: clients may have seen changes that are lost. */
+/* Raises all stamps to at least `revision`. Call it if clients may have seen changes that are now
+ * lost. */
 void naming_registry_forget(struct naming_registry *registry, uint64_t revision);
-/* The store has reached this revision. Takes over the catalog; NULL: it is unchanged. */
+/* Publishes the catalog as of `revision`, stamps the touched topics, and wakes the listeners. Takes
+ * ownership of *catalog. Pass NULL if the catalog is unchanged. */
 void naming_registry_publish(struct naming_registry *registry, const struct naming_catalog *catalog,
                              uint64_t revision);
 
 /* ---- Any thread ---- */
 
-/* The caller frees the catalog. It has all changes up to the revision that is returned. */
+/* Copies the current catalog to *ret_catalog, which the caller frees. Returns a revision up to
+ * which the copy has all changes. */
 uint64_t naming_registry_read(struct naming_registry *registry, struct naming_catalog *ret_catalog);
-/* Anything may have changed up to this revision. No stamp is lower. */
+/* Returns the lowest possible stamp. Changes up to this revision were not tracked. */
 uint64_t naming_registry_first(const struct naming_registry *registry);
-/* A read after this call has the change that set the stamp. */
+/* Returns the stamp of a topic. A later naming_registry_read includes the change that set this
+ * stamp. */
 uint64_t naming_registry_stamp(const struct naming_registry *registry, uint32_t topic);
 
-#define NAMING_GROUPS 64 /* A topic belongs to the group of its remainder */
+#define NAMING_GROUPS 64 /* Listeners are told of groups of topics: topic % NAMING_GROUPS */
 
 struct naming_listener {
-    int fd;                  /* The caller's eventfd; written when `groups` ceases to be 0 */
-    _Atomic uint64_t groups; /* A bit for each that has a new stamp. The caller clears them */
+    int fd; /* The caller's eventfd; written when `groups` ceases to be 0 */
+    /* A bit for each group with a new stamp. The listener clears the bits. */
+    _Atomic uint64_t groups;
     struct naming_listener *next;
 };
 

@@ -1,4 +1,10 @@
-/* See tree.h. */
+/* A copy-on-write AVL tree of catalog items. Its nodes ("branches") are reference-counted, and
+ * shared between copies of the tree.
+ *
+ * A put or a removal descends recursively, copies each shared node on its path, and rebalances on
+ * the way back. If an allocation fails, this copy of the tree may only be released; other copies
+ * are unaffected.
+ */
 #include "state/naming/tree.h"
 
 #include <assert.h>
@@ -75,7 +81,8 @@ static struct naming_tree *branch_new(const struct naming_item *item, struct nam
     return tree;
 }
 
-/* Makes sure that nobody else holds the branch. Nobody else must hold the place of `link`. */
+/* Makes the node at *link safe to modify, by replacing it with a copy if it is shared. The parent
+ * that contains `link` must not be shared. Returns false if memory runs out. */
 static bool branch_own(struct naming_tree **link)
 {
     struct naming_tree *shared = *link;
@@ -94,7 +101,8 @@ static bool branch_own(struct naming_tree **link)
 
 /* ---- Changes ---- */
 
-/* The child on that side takes the place of its parent. */
+/* Rotates the subtree at *link, so that the child on `side` becomes its root. Returns false if
+ * memory runs out. */
 static bool branch_rotate(struct naming_tree **link, int side)
 {
     if (!branch_own(link) || !branch_own(&(*link)->sides[side])) {
@@ -178,7 +186,8 @@ bool naming_tree_remove(struct naming_tree **tree, naming_key_of key_of,
 
 /* ---- Cursors ---- */
 
-/* Notes the branches that match, on the way down to the first of them. */
+/* Descends to the first matching item of a subtree, and pushes each matching node on the way onto
+ * the cursor's stack. */
 static void cursor_descend(struct naming_cursor *cursor, const struct naming_tree *tree)
 {
     while (tree != NULL) {

@@ -1,7 +1,9 @@
-/* A sorted set of items whose copy costs one reference: an AVL tree that shares its branches.
+/* A sorted set of catalog items, as a copy-on-write AVL tree. To copy a tree, take a reference to
+ * its root.
  *
- * A change copies the shared branches on its path, so other holders never see it. Each thread may
- * read, change and release its own reference without a lock. NULL is the empty tree. */
+ * A change copies the shared nodes on its path, so other holders of the tree never see it. Each
+ * thread may read, change and release its own reference without a lock. NULL is the empty tree.
+ */
 #ifndef TIERKV_STATE_NAMING_TREE_H
 #define TIERKV_STATE_NAMING_TREE_H
 
@@ -24,11 +26,12 @@ typedef struct naming_key (*naming_key_of)(const struct naming_item *item);
 struct naming_tree *naming_tree_retain(struct naming_tree *tree);
 void naming_tree_release(struct naming_tree *tree);
 
-/* Adds an item from naming_item_copy(), or replaces the one with its key. Takes its own reference.
- * False: out of memory, and the tree may only be released. */
+/* Adds an item from naming_item_copy(), or replaces the item with the same key. The tree takes its
+ * own reference. Returns false if memory runs out; the tree may then only be released. */
 bool naming_tree_put(struct naming_tree **tree, naming_key_of key_of,
                      const struct naming_item *item);
-/* Removes the item with the key of this one, if there is any. False as above. */
+/* Removes the item with the same key as `item`, if there is one. Returns false if memory runs out;
+ * the tree may then only be released. */
 bool naming_tree_remove(struct naming_tree **tree, naming_key_of key_of,
                         const struct naming_item *item);
 
@@ -42,7 +45,7 @@ struct naming_cursor {
 
 void naming_tree_seek(const struct naming_tree *tree, naming_key_of key_of, struct naming_key key,
                       struct naming_cursor *ret_cursor);
-/* NULL: there are no more. */
+/* Returns the cursor's next item, or NULL at the end. */
 const struct naming_item *naming_next(struct naming_cursor *cursor);
 
 #endif

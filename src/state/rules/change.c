@@ -1,4 +1,5 @@
-/* See change.h. */
+/* Encodes, decodes and applies changes of the rules for prefixes. A *row* is the stored form of one
+ * rule; change.h has the formats. */
 #include "state/rules/change.h"
 
 #include "base/bytes.h"
@@ -60,7 +61,7 @@ static bool is_text(const char *bytes, size_t n, size_t bytes_max)
     return n <= bytes_max && utf8_prefix(bytes, n) == n;
 }
 
-/* Moves *room behind the copy and its NUL. */
+/* Copies `n` bytes and a NUL to *room, advances *room, and returns the copy. */
 static char *text_copy(char **room, const char *bytes, size_t n)
 {
     char *copy = memcpy(*room, bytes, n);
@@ -93,7 +94,8 @@ int rule_row_decode(const char *name, uint64_t version, const void *row, size_t 
     read.syntax = (enum form_syntax)syntax;
     read.kinds = rule_kinds(&read);
 
-    /* The row's numbers leave room for the NULs */
+    /* The strings follow the struct. `bytes` also counts the row's numeric fields, which leaves
+     * room for the strings' NULs. */
     struct rule *rule = malloc(sizeof(*rule) + strlen(name) + bytes);
     if (rule == NULL) {
         return RULES_NO_MEMORY;

@@ -1,14 +1,23 @@
-/* Changes of rules. A front loop encodes one, and each node applies it. A schema is only a text here: the node that
- * took the request has checked it. Pure except for memory.
+/* Changes of the rules for prefixes. The thread that serves the client encodes a change for the
+ * log, and each node applies it. A schema is not parsed here, because the node that received the
+ * request has validated it. The functions have no side effects except allocation.
  *
- * Integers are little-endian. A change, and the row that it stores:
+ * Integers are little-endian. A change is:
  *
- *   u64  match                      u8   syntax
- *   u64  none_match                 u8   1 if it is secret
- *   u8   size of the name; name     u64  bytes_max, keys_max, write_bytes_per_second
- *        the row, or nothing        u16  prefix_len; prefix
- *                                   u8   suffix_len; suffix
- *                                        schema, or nothing */
+ *   u64  match
+ *   u64  none_match
+ *   u8   size of the name, then the name
+ *        the row, or nothing to remove the rule
+ *
+ * A *row* is the stored form of a rule:
+ *
+ *   u8   syntax
+ *   u8   1 if the rule makes earlier values secret
+ *   u64  bytes_max, keys_max, write_bytes_per_second
+ *   u16  prefix_len, then the prefix
+ *   u8   suffix_len, then the suffix
+ *        the schema, or nothing
+ */
 #ifndef TIERKV_STATE_RULES_CHANGE_H
 #define TIERKV_STATE_RULES_CHANGE_H
 
@@ -17,7 +26,7 @@
 #define RULE_PREFIX_BYTES_MAX 2048
 #define RULE_ANY_VERSION      UINT64_MAX
 
-/* X(identifier, sentence) */
+/* The results of a change, as X(identifier, message for the client). */
 #define RULES_REFUSALS(X)                                                                          \
     X(RULES_ACCEPTED, "the change is made")                                                        \
     X(RULES_INVALID, "the change is not valid")                                                    \
@@ -37,29 +46,35 @@ const char *rules_refusal_text(enum rules_refusal refusal);
 
 struct rules_change {
     char name[RULE_NAME_BYTES_MAX + 1];
-    /* The present rule must have this version, and must not have that one. 0: no condition */
+    /* Conditions, like If-Match and If-None-Match: the existing rule must have the version `match`,
+     * and must not have the version `none_match`. 0 means no condition. */
     uint64_t match, none_match;
-    const void *row; /* Borrowed. NULL: the rule is removed */
+    const void *row; /* The encoded rule, borrowed. NULL removes the rule */
     size_t row_bytes;
 };
 
-/* 1 to RULE_NAME_BYTES_MAX bytes of UTF-8 without control characters. */
+/* Whether `name` consists of 1 to RULE_NAME_BYTES_MAX bytes of UTF-8 without control characters. */
 bool rule_name_is_valid(const char *name, size_t n);
 
-/* Both return bytes from malloc. NULL: out of memory. The row has neither the rule's name nor its version. */
+/* Encode a rule or a change. The caller frees the result, which is NULL if memory runs out. A row
+ * contains neither the rule's name nor its version. */
 void *rule_row_encode(const struct rule *rule, size_t *ret_bytes);
 void *rules_change_encode(const struct rules_change *change, size_t *ret_bytes);
 
-/* Both take any bytes. The change points into them. */
+/* Decodes a change from untrusted bytes, into which ret_change->row then points. Returns false if
+ * they are invalid. */
 bool rules_change_decode(const void *bytes, size_t n, struct rules_change *ret_change);
-/* Returns RULES_ACCEPTED, RULES_INVALID or RULES_NO_MEMORY. The caller has a reference to *ret_rule. */
+/* Decodes an untrusted row into a new rule, which the caller releases. Returns RULES_ACCEPTED,
+ * RULES_INVALID or RULES_NO_MEMORY. */
 int rule_row_decode(const char *name, uint64_t version, const void *row, size_t bytes,
                     struct rule **ret_rule);
 
-/* Checks the conditions and the number of rules, but not the row. */
+/* Checks the change's conditions and the limit on the number of rules. Does not validate its row.
+ */
 enum rules_refusal rules_change_check(const struct rules *before,
                                       const struct rules_change *change);
-/* Returns an enum rules_refusal, or RULES_NO_MEMORY. If it is accepted, the caller has a reference to *ret_after. */
+/* Builds the rule set that results from applying the change to `before`. Returns an enum
+ * rules_refusal, or RULES_NO_MEMORY. After RULES_ACCEPTED the caller must release *ret_after. */
 int rules_change_apply(const struct rules *before, const struct rules_change *change,
                        const struct rules **ret_after);
 

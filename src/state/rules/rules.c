@@ -1,7 +1,8 @@
-/* See rules.h.
+/* Builds immutable sets of rules, and finds the rules that match a key.
  *
- * The prefixes form a Patricia tree. A look-up reads one byte of the key at each fork, and compares the key only with
- * prefixes that lie on its way. */
+ * The rules' prefixes form a Patricia tree. A look-up reads one byte of the key at each fork, and
+ * compares the key only with the prefixes on its path.
+ */
 #include "state/rules/rules.h"
 
 #include "base/key.h"
@@ -10,11 +11,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* The prefixes at and below a node agree in their first `depth` bytes. */
+/* A node of the tree. All prefixes at and below the node share their first `depth` bytes. */
 struct rules_node {
     uint16_t depth;
-    uint16_t first, n;  /* The items whose prefix has that length */
-    uint16_t next[256]; /* By the following byte; 0: there is no such node */
+    uint16_t first, n;  /* The slice of rules->items whose prefix ends at this node */
+    uint16_t next[256]; /* Index of the child for each next byte; 0 if there is none */
 };
 
 static struct rules empty;
@@ -87,7 +88,9 @@ static int rule_order(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->name, y->name);
 }
 
-/* A node begins with all items at and below it. Each has items of its own or forks, so there are fewer than 2n. */
+/* Builds the tree over the sorted rules, breadth first. Each node starts with all rules of its
+ * subtree, and passes those with longer prefixes on to its children. Every node keeps a rule or
+ * forks, so n rules need fewer than 2n nodes. */
 static void tree_build(struct rules *rules)
 {
     struct rule *const *items = rules->items;
@@ -159,7 +162,8 @@ static bool is_among(const struct rule *rule, const struct rule *const *rules, s
     return n > 0;
 }
 
-/* Adds to the `n_known` matches, and returns their new number. */
+/* Appends the rules of these kinds that match the key to `matches`, which has `n_known` elements
+ * already. Skips duplicates, and returns the new count. */
 static size_t matches_add(const struct rules *rules, unsigned kinds, const void *key,
                           size_t key_len, const struct rule **matches, size_t n_known)
 {

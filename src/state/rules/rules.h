@@ -1,7 +1,10 @@
-/* The rules by prefix, as of one moment. A struct rules never changes: a change makes a new one, which shares the
- * other rules. Any thread may read it, and count references.
+/* A `struct rules` is an immutable snapshot of all rules for prefixes. A change makes a new
+ * snapshot, which shares the unchanged rules with the old one. Any thread may read, retain and
+ * release a snapshot.
  *
- * Rules are checked before a write is proposed, never while it is applied. Every matching rule must hold. */
+ * Rules are checked before a write is proposed, never while it is applied. A write must pass every
+ * matching rule.
+ */
 #ifndef TIERKV_STATE_RULES_RULES_H
 #define TIERKV_STATE_RULES_RULES_H
 
@@ -15,30 +18,32 @@
 #include <stdint.h>
 
 #define RULES_MAX             256
-#define RULE_BYTES_MAX        65536 /* Of its schema, as compact JSON */
+#define RULE_BYTES_MAX        65536 /* Largest schema of a rule, as compact JSON */
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
 #define RULES_CLUSTER_VERSION 3
-/* Below this one, all members judge values as release 0.4 does. */
+/* Below this cluster version, all members validate values as release 0.4 does. */
 #define RULES_SETTINGS_CLUSTER_VERSION 4
 
-/* It matches the keys that begin with `prefix` and end with `suffix`. The strings are UTF-8. */
+/* A rule applies to the keys that begin with `prefix` and end with `suffix`. All strings are UTF-8.
+ */
 struct rule {
     atomic_uint references;
     char *name;
     char *prefix, *suffix; /* Each may be empty */
     size_t prefix_len, suffix_len;
-    uint64_t version; /* Of the rules, when this one was set */
-    unsigned kinds;   /* See rule_kinds() */
+    uint64_t version; /* Version of the rule set at which this rule was last set */
+    unsigned kinds;   /* Bits of enum rule_kind, from rule_kinds() */
 
     enum form_syntax syntax;
-    char *schema;                                         /* JSON; NULL: none */
-    uint64_t bytes_max, keys_max, write_bytes_per_second; /* 0: no limit */
+    char *schema;                                         /* A JSON Schema, or NULL */
+    uint64_t bytes_max, keys_max, write_bytes_per_second; /* Quotas; 0 means no limit */
     bool is_secret;
 };
 
-/* What a rule is about. RULE_SETTINGS is only for rules_match(), beside RULE_FORM: a rule with a schema then matches
- * whatever its suffix is. */
+/* What a rule enforces: a format (RULE_FORM), a quota (RULE_ROOM), or secrecy of earlier values
+ * (RULE_SECRET). RULE_SETTINGS is only an option for rules_match(), together with RULE_FORM: a rule
+ * with a schema then matches regardless of its suffix. */
 enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4, RULE_SETTINGS = 8 };
 
 static inline unsigned rule_kinds(const struct rule *rule)
@@ -55,43 +60,49 @@ static inline bool rule_has_suffix(const struct rule *rule, const char *key, siz
                       memcmp(key + key_len - n, rule->suffix, n) == 0);
 }
 
-/* For a rule of rule_row_decode(), or NULL. */
+/* Drops a reference to a rule from rule_row_decode(). Accepts NULL. */
 void rule_release(struct rule *rule);
 
 struct rules {
     atomic_uint references;
     uint64_t version; /* Grows with each change; the same on all members */
-    unsigned kinds;   /* Of all rules together */
+    unsigned kinds;   /* The union of the kinds of all rules */
     size_t n;
-    struct rule **items; /* By prefix, then by name */
+    struct rule **items; /* Sorted by prefix, then by name */
     struct rules_node *nodes;
 };
 
-/* Of version 0. It needs no memory, and its references do not count. */
+/* Returns the static empty snapshot, with version 0. Retaining or releasing it has no effect. */
 const struct rules *rules_empty(void);
-/* Takes a reference to each of the rules, whose names differ. NULL: out of memory. */
+/* Creates a snapshot of `n` rules with distinct names, and takes a reference to each. Returns NULL
+ * if memory runs out. */
 const struct rules *rules_new(uint64_t version, struct rule *const *items, size_t n);
 const struct rules *rules_retain(const struct rules *rules);
-/* `rules` may be NULL. */
+/* Drops a reference, and frees the snapshot if it was the last. `rules` may be NULL. */
 void rules_release(const struct rules *rules);
 
-/* For other threads. The first opens `published` with rules_empty(). */
+/* rules_publish makes a snapshot visible to other threads. Before that, rules_publish_first must
+ * initialise `published`, with the empty snapshot. */
 void rules_publish_first(struct published *published);
 void rules_publish(struct published *published, const struct rules *rules);
-/* Any thread. Makes *own, which is NULL or has a reference of the caller, the present rules, and returns them.
- * `published` may be NULL: they are empty. */
+/* Returns the current snapshot, and updates the caller's cached reference *own to it. *own may be
+ * NULL at first. If `published` is NULL, returns the empty snapshot. Any thread may call this. */
 static inline const struct rules *rules_renew(struct published *published, const struct rules **own)
 {
     *own = published != NULL ? published_renew(published, (void *)(uintptr_t)*own) : rules_empty();
     return *own;
 }
 
-/* NULL: there is none. Rules are valid as long as `rules`. */
+/* Returns the rule with this name, or NULL. The rule is valid as long as `rules`. */
 const struct rule *rules_find(const struct rules *rules, const char *name);
 
-/* Returns how many rules of these kinds match the key. For a key without one it costs one look-up.
- * A candidate of a rollout is as secret as its key. It has a form only by a rule within FORM_STAGE, because a plan is
- * no document, and the real keys are checked. */
+/* Stores the rules of these kinds that match the key in `ret_matches`, and returns their number. A
+ * key without rules costs one look-up.
+ *
+ * Keys under FORM_STAGE, the folder of rollouts, are special. A candidate there also matches the
+ * secrecy rules of its real key. A format rule applies there only if its prefix lies within
+ * FORM_STAGE, because a rollout's plan is not a document, and the real keys are checked anyway.
+ */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX]);
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);
@@ -100,8 +111,8 @@ bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)
 struct rule_refusal {
     enum { RULE_BREAKS_FORM, RULE_OVER_BYTES, RULE_OVER_KEYS, RULE_OVER_RATE } cause;
     char rule[RULE_NAME_BYTES_MAX + 1];
-    struct form_fault fault; /* Every cause has a message */
-    uint64_t retry_after_ms; /* RULE_OVER_RATE */
+    struct form_fault fault; /* Details. Its message is set for every cause */
+    uint64_t retry_after_ms; /* When to retry; only set for RULE_OVER_RATE */
     size_t key_len;
     unsigned char key[];
 };
