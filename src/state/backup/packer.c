@@ -54,21 +54,30 @@ int backup_packer_put(void *context, const void *bytes, size_t n)
 {
     struct backup_packer *packer = context;
     const unsigned char *from = bytes;
-    int error = 0;
-    while (n > 0 && error == 0) {
+    while (n > 0) {
         size_t room = BACKUP_PART_BYTES - packer->n;
         size_t piece = n < room ? n : room;
         memcpy(packer->plain + packer->n, from, piece);
         packer->n += piece;
         from += piece;
         n -= piece;
-        error = packer->n == BACKUP_PART_BYTES ? part_give(packer) : 0;
+        if (packer->n == BACKUP_PART_BYTES) {
+            const int error = part_give(packer);
+            if (error != 0) {
+                return error;
+            }
+        }
     }
-    return error;
+    return 0;
 }
 
 int backup_packer_end(struct backup_packer *packer)
 {
-    int error = packer->n > 0 ? part_give(packer) : 0;
-    return error == 0 ? part_give(packer) : error;
+    if (packer->n > 0) {
+        const int error = part_give(packer);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return part_give(packer);
 }

@@ -41,9 +41,10 @@ int backup_reader_open(struct backup_reader *reader, int fd)
     reader->bytes = BACKUP_HEAD_BYTES;
     reader->memory = malloc(STORED_BYTES_MAX + BACKUP_PART_BYTES);
     reader->decompressor = ZSTD_createDCtx();
-    return reader->memory != NULL && reader->decompressor != NULL
-               ? 0
-               : fail(reader, "cannot be read: out of memory");
+    if (reader->memory == NULL || reader->decompressor == NULL) {
+        return fail(reader, "cannot be read: out of memory");
+    }
+    return 0;
 }
 
 void backup_reader_close(struct backup_reader *reader)
@@ -109,7 +110,13 @@ int backup_reader_finish(struct backup_reader *reader)
 {
     char more;
     const ssize_t n = file_read(reader->fd, &more, 1, FILE_STREAM);
-    return n == 0 ? 0 : n < 0 ? fail_errno(reader) : fail(reader, "has something behind its end");
+    if (n < 0) {
+        return fail_errno(reader);
+    }
+    if (n > 0) {
+        return fail(reader, "has something behind its end");
+    }
+    return 0;
 }
 
 int backup_reader_source(void *context, void *bytes, size_t n)

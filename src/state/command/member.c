@@ -79,12 +79,11 @@ char *command_member_encode(const struct command_member *member)
     if (object == NULL) {
         return NULL;
     }
-    if (!optional_set(object, "version", member->version, COMMAND_VERSION_BYTES_MAX) ||
-        !optional_set(object, "etcd", member->etcd_address, COMMAND_ADDRESS_BYTES_MAX)) {
-        json_decref(object);
-        return NULL;
+    char *text = NULL;
+    if (optional_set(object, "version", member->version, COMMAND_VERSION_BYTES_MAX) &&
+        optional_set(object, "etcd", member->etcd_address, COMMAND_ADDRESS_BYTES_MAX)) {
+        text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
     }
-    char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
     json_decref(object);
     return text;
 }
@@ -191,7 +190,10 @@ static void *encode_one(enum command_type type, struct command_op *op, uint64_t 
     op->key = key;
     op->key_len = sizeof(key);
     size_t bytes = command_size(type, op, 1);
-    void *command = bytes > 0 ? malloc(bytes) : NULL;
+    void *command = NULL;
+    if (bytes > 0) {
+        command = malloc(bytes);
+    }
     if (command != NULL) {
         command_encode(type, op, 1, time_ms, command);
         *ret_bytes = bytes;

@@ -52,7 +52,10 @@ void outcome_add_put(struct outcome *outcome, const struct tiers_meta *meta,
 {
     static const struct tiers_claims none;
     bool more = meta->flags != 0 || claims != NULL;
-    unsigned char *at = outcome->failed ? NULL : reserve(outcome, PUT_BYTES);
+    if (outcome->failed) {
+        return;
+    }
+    unsigned char *at = reserve(outcome, PUT_BYTES);
     if (at == NULL) {
         return;
     }
@@ -74,7 +77,10 @@ void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_r
 {
     const uint64_t expires_ms =
         with_expiry && !record->tombstone ? tiers_record_meta(record)->expires_ms : 0;
-    unsigned char *at = outcome->failed ? NULL : reserve(outcome, CHANGE_BYTES + record->key_len);
+    if (outcome->failed) {
+        return;
+    }
+    unsigned char *at = reserve(outcome, CHANGE_BYTES + record->key_len);
     if (at == NULL) {
         return;
     }

@@ -53,14 +53,18 @@ const struct outline *outline_make(struct outline_buffer *buffer, struct command
         free(buffer->bytes);
         *buffer = (struct outline_buffer){0};
     }
-    bool fits = array_reserve(&buffer->bytes, &buffer->capacity, outline.bytes);
-    for (uint32_t i = 0; i < entry.count && fits; i++) {
+    if (!array_reserve(&buffer->bytes, &buffer->capacity, outline.bytes)) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < entry.count; i++) {
         struct command_view command;
         command_entry_view_next(&entry, &command);
         outline.first_ms = outline.first_ms != 0 ? outline.first_ms : command.time_ms;
         outline.last_ms = number_most(outline.last_ms, command.time_ms);
-        fits = command_add(buffer, &outline, &command, i);
+        if (!command_add(buffer, &outline, &command, i)) {
+            return NULL;
+        }
     }
     outline.entry_bytes = (size_t)(entry.next - first);
-    return fits ? memcpy(buffer->bytes, &outline, sizeof(outline)) : NULL;
+    return memcpy(buffer->bytes, &outline, sizeof(outline));
 }

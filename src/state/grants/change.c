@@ -43,8 +43,14 @@ const char *grants_refusal_text(enum grants_refusal refusal)
 
 char *grants_change_encode(const struct grants_change *change)
 {
-    json_t *roles = change->roles != NULL ? json_array() : NULL, *grants = json_array();
-    json_t *token = change->token != NULL ? row_token(change->token) : NULL;
+    json_t *roles = NULL, *token = NULL;
+    if (change->roles != NULL) {
+        roles = json_array();
+    }
+    json_t *grants = json_array();
+    if (change->token != NULL) {
+        token = row_token(change->token);
+    }
     bool whole =
         (roles == NULL) == (change->roles == NULL) && (token == NULL) == (change->token == NULL);
     for (size_t i = 0; i < change->n_roles && roles != NULL && whole; i++) {
@@ -58,7 +64,10 @@ char *grants_change_encode(const struct grants_change *change)
                   change->name != NULL ? change->name : "", "roles", roles, "password",
                   change->password, "token", token, "rights", (int)change->rights, "grants", grants,
                   "enables", change->enables, "adds_root", change->adds_root);
-    char *text = whole && json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (whole && json != NULL) {
+        text = json_dumps(json, JSON_COMPACT);
+    }
     json_decref(json);
     return text;
 }
@@ -133,26 +142,34 @@ static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
                                      .adds_root = edit->adds_root != 0};
     change->name = text_keep(edit->name, &room);
     change->password = text_keep(json_string_value(edit->password), &room);
-    bool valid = change->n_roles <= GRANTS_USER_ROLES_MAX &&
-                 change->n_grants <= GRANTS_ROLE_GRANTS_MAX &&
-                 (edit->token == NULL || row_token_read(edit->token, &decoded->token));
-    for (size_t i = 0; i < change->n_roles && valid; i++) {
+    if (change->n_roles > GRANTS_USER_ROLES_MAX || change->n_grants > GRANTS_ROLE_GRANTS_MAX) {
+        return false;
+    }
+    if (edit->token != NULL && !row_token_read(edit->token, &decoded->token)) {
+        return false;
+    }
+    for (size_t i = 0; i < change->n_roles; i++) {
         decoded->roles[i] = text_keep(json_string_value(json_array_get(edit->roles, i)), &room);
-        valid = decoded->roles[i] != NULL;
+        if (decoded->roles[i] == NULL) {
+            return false;
+        }
     }
-    for (size_t i = 0; i < change->n_grants && valid; i++) {
-        valid = row_grant_read(json_array_get(edit->grants, i), &room, &decoded->grants[i]);
+    for (size_t i = 0; i < change->n_grants; i++) {
+        if (!row_grant_read(json_array_get(edit->grants, i), &room, &decoded->grants[i])) {
+            return false;
+        }
     }
-    return valid;
+    return true;
 }
 
 struct grants_change *grants_change_decode(const char *text, size_t bytes)
 {
     json_t *json = NULL;
     struct edit edit = {0};
-    struct decoded *decoded = row_parse(text, bytes, &json) == 0 && edit_read(json, &edit)
-                                  ? malloc(sizeof(*decoded) + bytes)
-                                  : NULL;
+    struct decoded *decoded = NULL;
+    if (row_parse(text, bytes, &json) == 0 && edit_read(json, &edit)) {
+        decoded = malloc(sizeof(*decoded) + bytes);
+    }
     if (decoded != NULL && !decoded_fill(&edit, decoded)) {
         free(decoded);
         decoded = NULL;
@@ -187,19 +204,28 @@ static int row_edit(const struct edit *edit, enum grants_kind kind, const char *
                     const char *before, row_editor editor)
 {
     json_t *row = NULL;
+    char *after = NULL;
     int result = result_of(row_parse(before, strlen(before), &row));
-    result = result == 0 ? editor(edit, row) : result;
-    if (result == 0 && (json_array_size(json_object_get(row, "roles")) > GRANTS_USER_ROLES_MAX ||
-                        json_array_size(json_object_get(row, "tokens")) > GRANTS_USER_TOKENS_MAX ||
-                        json_array_size(json_object_get(row, "grants")) > GRANTS_ROLE_GRANTS_MAX)) {
+    if (result != 0) {
+        goto done;
+    }
+    result = editor(edit, row);
+    if (result != 0) {
+        goto done;
+    }
+    if (json_array_size(json_object_get(row, "roles")) > GRANTS_USER_ROLES_MAX ||
+        json_array_size(json_object_get(row, "tokens")) > GRANTS_USER_TOKENS_MAX ||
+        json_array_size(json_object_get(row, "grants")) > GRANTS_ROLE_GRANTS_MAX) {
         result = GRANTS_TOO_MANY;
+        goto done;
     }
-    char *after = result == 0 ? json_dumps(row, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
-    if (result == 0) {
-        result = after == NULL
-                     ? GRANTS_NO_MEMORY
-                     : result_of(grants_draft_set(edit->draft, kind, name, after, strlen(after)));
+    after = json_dumps(row, JSON_COMPACT | JSON_SORT_KEYS);
+    if (after == NULL) {
+        result = GRANTS_NO_MEMORY;
+        goto done;
     }
+    result = result_of(grants_draft_set(edit->draft, kind, name, after, strlen(after)));
+done:
     free(after);
     json_decref(row);
     return result;
@@ -272,9 +298,10 @@ static int token_add(const struct edit *edit, json_t *row)
     if (is_anonymous(edit)) {
         return GRANTS_BUILT_IN;
     }
-    return edit->token == NULL
-               ? GRANTS_INVALID
-               : done(json_array_append(json_object_get(row, "tokens"), edit->token));
+    if (edit->token == NULL) {
+        return GRANTS_INVALID;
+    }
+    return done(json_array_append(json_object_get(row, "tokens"), edit->token));
 }
 
 static int same_token(const json_t *a, const json_t *b)
@@ -356,8 +383,10 @@ static int role_remove(const struct edit *edit)
         }
     }
     json_decref(revoke.roles);
-    return result != 0 ? result
-                       : grants_draft_set(edit->draft, GRANTS_ROW_ROLE, edit->name, NULL, 0);
+    if (result != 0) {
+        return result;
+    }
+    return grants_draft_set(edit->draft, GRANTS_ROW_ROLE, edit->name, NULL, 0);
 }
 
 static int role_change(const struct edit *edit)
@@ -409,14 +438,23 @@ static bool has_a_token_twice(const struct grants *grants)
 static int edit_apply(const struct edit *edit, const struct grants *before)
 {
     struct grants *draft = edit->draft;
-    int result = edit->verb <= GRANTS_TOKEN_REMOVE  ? user_change(edit)
-                 : edit->verb <= GRANTS_ROLE_REVOKE ? role_change(edit)
-                                                    : GRANTS_ACCEPTED;
-    if (result == 0 && edit->adds_root && grants_user(draft, GRANTS_ROOT) == NULL) {
+    int result = GRANTS_ACCEPTED;
+    if (edit->verb <= GRANTS_TOKEN_REMOVE) {
+        result = user_change(edit);
+    } else if (edit->verb <= GRANTS_ROLE_REVOKE) {
+        result = role_change(edit);
+    }
+    if (result != 0) {
+        return result;
+    }
+    if (edit->adds_root && grants_user(draft, GRANTS_ROOT) == NULL) {
         result =
             grants_draft_set(draft, GRANTS_ROW_USER, GRANTS_ROOT, USER_ROOT, strlen(USER_ROOT));
+        if (result != 0) {
+            return result;
+        }
     }
-    result = result == 0 ? grants_draft_end(draft) : result;
+    result = grants_draft_end(draft);
     if (result != 0) {
         return result;
     }
@@ -439,10 +477,19 @@ int grants_change_apply(const struct grants *before, const char *text, size_t by
 {
     json_t *json = NULL;
     struct edit edit = {.draft = grants_draft(before)};
-    int result = edit.draft != NULL ? result_of(row_parse(text, bytes, &json)) : GRANTS_NO_MEMORY;
-    if (result == 0) {
-        result = edit_read(json, &edit) ? edit_apply(&edit, before) : GRANTS_INVALID;
+    if (edit.draft == NULL) {
+        return GRANTS_NO_MEMORY;
     }
+    int result = result_of(row_parse(text, bytes, &json));
+    if (result != 0) {
+        goto done;
+    }
+    if (!edit_read(json, &edit)) {
+        result = GRANTS_INVALID;
+        goto done;
+    }
+    result = edit_apply(&edit, before);
+done:
     json_decref(json);
     if (result != 0) {
         grants_release(edit.draft);

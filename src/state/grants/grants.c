@@ -42,7 +42,10 @@ bool grants_name_valid(const char *name, size_t n)
             return false;
         }
     }
-    json_t *text = n > 0 && n <= GRANTS_NAME_BYTES_MAX ? json_stringn(name, n) : NULL;
+    if (n == 0 || n > GRANTS_NAME_BYTES_MAX) {
+        return false;
+    }
+    json_t *text = json_stringn(name, n);
     const bool is_utf8 = text != NULL;
     json_decref(text);
     return is_utf8;
@@ -185,23 +188,32 @@ static int switch_set(struct grants *draft, const char *row, size_t bytes)
     json_t *json = NULL;
     int enabled = 0;
     json_int_t version = 0;
-    int error = row != NULL ? row_parse(row, bytes, &json) : GRANTS_DAMAGED;
-    if (error == 0 && json_unpack(json, "{sb sI}", "enabled", &enabled, "version", &version) != 0) {
-        error = GRANTS_DAMAGED;
+    if (row == NULL) {
+        return GRANTS_DAMAGED;
     }
+    const int error = row_parse(row, bytes, &json);
+    if (error != 0) {
+        return error;
+    }
+    const bool is_valid =
+        json_unpack(json, "{sb sI}", "enabled", &enabled, "version", &version) == 0;
     json_decref(json);
-    if (error == 0) {
-        draft->enabled = enabled != 0;
-        draft->version = (uint64_t)version;
+    if (!is_valid) {
+        return GRANTS_DAMAGED;
     }
-    return error;
+    draft->enabled = enabled != 0;
+    draft->version = (uint64_t)version;
+    return 0;
 }
 
 int grants_draft_set(struct grants *draft, enum grants_kind kind, const char *name, const char *row,
                      size_t row_bytes)
 {
+    if (kind == GRANTS_ROW_SWITCH) {
+        return switch_set(draft, row, row_bytes);
+    }
     if (kind != GRANTS_ROW_USER && kind != GRANTS_ROW_ROLE) {
-        return kind == GRANTS_ROW_SWITCH ? switch_set(draft, row, row_bytes) : GRANTS_DAMAGED;
+        return GRANTS_DAMAGED;
     }
     struct grants_items *items = kind == GRANTS_ROW_USER ? &draft->users : &draft->roles;
     if (!array_resize(&items->items, items->n + 1)) {
@@ -209,9 +221,11 @@ int grants_draft_set(struct grants *draft, enum grants_kind kind, const char *na
     }
     struct grants_item **array = items->items;
     struct grants_item *item = NULL;
-    const int error = row != NULL ? grants_row_read(kind, name, row, row_bytes, &item) : 0;
-    if (error != 0) {
-        return error;
+    if (row != NULL) {
+        const int error = grants_row_read(kind, name, row, row_bytes, &item);
+        if (error != 0) {
+            return error;
+        }
     }
     bool found;
     const size_t i = item_place(items, name, &found);

@@ -193,9 +193,11 @@ int row_parse(const char *row, size_t bytes, json_t **ret_json)
 int grants_row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
                     struct grants_item **ret_item)
 {
+    if (!grants_name_valid(name, strlen(name))) {
+        return GRANTS_DAMAGED;
+    }
     json_t *json = NULL;
-    int error =
-        grants_name_valid(name, strlen(name)) ? row_parse(row, bytes, &json) : GRANTS_DAMAGED;
+    int error = row_parse(row, bytes, &json);
     if (error != 0) {
         return error;
     }
@@ -203,22 +205,27 @@ int grants_row_read(enum grants_kind kind, const char *name, const char *row, si
     struct grants_item *item =
         calloc(1, is_user ? sizeof(struct grants_user) : sizeof(struct grants_role));
     if (item == NULL) {
-        json_decref(json);
-        return GRANTS_NO_MEMORY;
+        error = GRANTS_NO_MEMORY;
+        goto done;
     }
     atomic_init(&item->references, 1);
     item->name = strdup(name);
     item->row = strndup(row, bytes);
-    error = item->name == NULL || item->row == NULL ? GRANTS_NO_MEMORY
-            : is_user                               ? user_read(json, (struct grants_user *)item)
-                      : role_read(json, bytes, (struct grants_role *)item);
-    json_decref(json);
-    if (error != 0) {
-        row_release(kind, item);
-        return error;
+    if (item->name == NULL || item->row == NULL) {
+        error = GRANTS_NO_MEMORY;
+    } else if (is_user) {
+        error = user_read(json, (struct grants_user *)item);
+    } else {
+        error = role_read(json, bytes, (struct grants_role *)item);
     }
-    *ret_item = item;
-    return 0;
+done:
+    json_decref(json);
+    if (error == 0) {
+        *ret_item = item;
+    } else if (item != NULL) {
+        row_release(kind, item);
+    }
+    return error;
 }
 
 void row_release(enum grants_kind kind, struct grants_item *item)

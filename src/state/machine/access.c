@@ -39,11 +39,15 @@ int access_open(struct access *access, struct store *store)
     }
     int error =
         tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from, 1, to, 1, row_load, access->grants);
-    error = error == 0 ? error_of(grants_draft_end(access->grants)) : error;
-    if (error == 0) {
-        grants_registry_publish(access->registry, access->grants);
+    if (error != 0) {
+        return error;
     }
-    return error;
+    error = error_of(grants_draft_end(access->grants));
+    if (error != 0) {
+        return error;
+    }
+    grants_registry_publish(access->registry, access->grants);
+    return 0;
 }
 
 void access_close(struct access *access)
@@ -56,8 +60,10 @@ static int row_store(void *context, enum grants_kind kind, const char *name, con
 {
     char key[KEY_HEAD_BYTES + GRANTS_NAME_BYTES_MAX + 1];
     const size_t n = (size_t)snprintf(key, sizeof(key), "%c%c%s", STORE_ROW_ACCESS, kind, name);
-    return row != NULL ? store_row_put(context, key, n, row, strlen(row))
-                       : store_row_delete(context, key, n);
+    if (row == NULL) {
+        return store_row_delete(context, key, n);
+    }
+    return store_row_put(context, key, n, row, strlen(row));
 }
 
 int access_apply(struct access *access, struct command_view command,

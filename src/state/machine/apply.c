@@ -161,6 +161,73 @@ static void erasure_count(void *context, const struct state_erasure *erasure)
     ((struct state *)context)->erasures = erasure->serial;
 }
 
+static int open_preloads(struct state *state)
+{
+    int error = preload_open(&state->preload, &state->store);
+    if (error != 0) {
+        return error;
+    }
+    error = preload_open(&state->leases, &state->store);
+    if (error != 0) {
+        return error;
+    }
+    error = preload_open(&state->expiring, &state->store);
+    if (error != 0) {
+        return error;
+    }
+    for (size_t i = 0; i < STATE_READERS; i++) {
+        error = preload_open(&state->readers[i], &state->store);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return 0;
+}
+
+/* Loads the parts of the state that are kept in memory. If a salvage has dropped unreadable rows,
+ * first makes the remaining rows consistent. `index` is the log index of the last applied entry. */
+static int load_state(struct state *state, uint64_t index)
+{
+    int error = TIERS_NO_MEMORY;
+    if (state->decompressor != NULL) {
+        error =
+            tiers_scan(state->store.tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state);
+    }
+    cluster_version_follow(state);
+    members_follow(state);
+    if (error != 0) {
+        return error;
+    }
+    if (state->salvaged == UINT64_MAX) {
+        state->salvaged = index;
+        error = reconcile_run(&state->store, index);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = open_preloads(state);
+    if (error != 0) {
+        return error;
+    }
+    error = once_load(&state->once, &state->store);
+    if (error != 0) {
+        return error;
+    }
+    error = state_erasures(state, erasure_count, state);
+    if (error != 0) {
+        return error;
+    }
+    error = access_open(&state->access, &state->store);
+    if (error != 0) {
+        return error;
+    }
+    error = rule_rows_open(&state->rules, &state->store);
+    if (error != 0) {
+        return error;
+    }
+    return names_open(&state->names, &state->store, &state->hooks, &state->cluster.members);
+}
+
 int state_open(struct tiers *tiers, struct state **ret_state)
 {
     struct state *state = calloc(1, sizeof(*state));
@@ -171,28 +238,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
     struct tiers_position position;
     tiers_position_applied(tiers, &position);
     state->store = (struct store){.tiers = tiers, .revision = position.revision};
-    int error = state->decompressor != NULL
-                    ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
-                    : TIERS_NO_MEMORY;
-    cluster_version_follow(state);
-    members_follow(state);
-    if (error == 0 && state->salvaged == UINT64_MAX) {
-        state->salvaged = position.index;
-        error = reconcile_run(&state->store, position.index);
-    }
-    error = error == 0 ? preload_open(&state->preload, &state->store) : error;
-    error = error == 0 ? preload_open(&state->leases, &state->store) : error;
-    error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
-    for (size_t i = 0; i < STATE_READERS && error == 0; i++) {
-        error = preload_open(&state->readers[i], &state->store);
-    }
-    error = error == 0 ? once_load(&state->once, &state->store) : error;
-    error = error == 0 ? state_erasures(state, erasure_count, state) : error;
-    error = error == 0 ? access_open(&state->access, &state->store) : error;
-    error = error == 0 ? rule_rows_open(&state->rules, &state->store) : error;
-    if (error == 0) {
-        error = names_open(&state->names, &state->store, &state->hooks, &state->cluster.members);
-    }
+    const int error = load_state(state, position.index);
     if (error != 0) {
         state_close(state);
         return error;
@@ -359,9 +405,13 @@ static int apply_write(struct state *state, struct command_view *command)
             prefetch_ops(state, *command, i);
         }
         command_view_next(command, &op);
-        bool existed;
-        int error = op.type == COMMAND_OP_PUT ? txn_put_plain(store, &op)
-                                              : store_delete(store, op.key, op.key_len, &existed);
+        int error;
+        if (op.type == COMMAND_OP_PUT) {
+            error = txn_put_plain(store, &op);
+        } else {
+            bool existed;
+            error = store_delete(store, op.key, op.key_len, &existed);
+        }
         if (error != 0) {
             return error;
         }
@@ -388,11 +438,13 @@ static int apply_lease(struct state *state, struct command_view command, int *re
         } else {
             error = lease_end(&state->store, command_id_decode(op.key), &lease, ret_status);
         }
-        if (error == 0 && (*ret_status == 0 || *ret_status == STATE_MORE) &&
-            state->hooks.lease != NULL) {
+        if (error != 0) {
+            return error;
+        }
+        if ((*ret_status == 0 || *ret_status == STATE_MORE) && state->hooks.lease != NULL) {
             state->hooks.lease(state->hooks.context, &lease);
         }
-        if (error == 0 && *ret_status == 0) {
+        if (*ret_status == 0) {
             error = names_lease_changed(&state->names, &lease);
         }
     }
@@ -415,10 +467,16 @@ static int apply_new(struct state *state, const struct command_view *command,
         ret_result->status = STATE_POSTPONED;
         return 0;
     }
-    return command->type == COMMAND_NAMING  ? names_apply(&state->names, *command, ret_result)
-           : command->type == COMMAND_RULE  ? rule_rows_apply(&state->rules, *command, ret_result)
-           : command->type == COMMAND_GRANT ? access_apply(&state->access, *command, ret_result)
-                                            : apply_lease(state, *command, &ret_result->status);
+    switch (command->type) {
+    case COMMAND_NAMING:
+        return names_apply(&state->names, *command, ret_result);
+    case COMMAND_RULE:
+        return rule_rows_apply(&state->rules, *command, ret_result);
+    case COMMAND_GRANT:
+        return access_apply(&state->access, *command, ret_result);
+    default:
+        return apply_lease(state, *command, &ret_result->status);
+    }
 }
 
 /* Adds the details to a successful result that are needed to give a client's retry the same
@@ -443,15 +501,16 @@ static int apply_once(struct state *state, const struct command_view *command,
     struct command_op first;
     command_view_next(&rest, &first);
     const bool has_id = first.type == COMMAND_OP_REQUEST;
-    bool is_new = true;
-    int error =
-        has_id ? once_check(&state->once, &state->store, state->index, command, ret_result, &is_new)
-               : 0;
-    if (error != 0 || !is_new) {
-        state->is_repeated = true;
-        return error;
+    if (has_id) {
+        bool is_new = true;
+        const int error =
+            once_check(&state->once, &state->store, state->index, command, ret_result, &is_new);
+        if (error != 0 || !is_new) {
+            state->is_repeated = true;
+            return error;
+        }
     }
-    error = apply_new(state, command, ret_result);
+    const int error = apply_new(state, command, ret_result);
     ret_result->revision = state->store.revision;
     if (error != 0 || !has_id || ret_result->status == STATE_POSTPONED) {
         return error;
@@ -496,8 +555,12 @@ static int cluster_change(void *context, const char *key, const void *value, siz
     /* Count each changed row as a new command, so that it takes its own revision. */
     store_command(store);
     (void)store_revision(store);
-    int error = value != NULL ? store_row_put(store, key, strlen(key), value, bytes)
-                              : store_row_delete(store, key, strlen(key));
+    int error;
+    if (value != NULL) {
+        error = store_row_put(store, key, strlen(key), value, bytes);
+    } else {
+        error = store_row_delete(store, key, strlen(key));
+    }
     if (strcmp(key, CLUSTER_KEY_BEFORE) == 0) {
         reset_bump_revision(state);
     } else if (strcmp(key, CLUSTER_KEY) == 0) {
@@ -565,8 +628,13 @@ static int apply_import(struct state *state, const struct command_view *command,
     state->import_changed = import->is_running != was_running;
     state->effects.is_muted = import->is_running;
     state->effects.changes_lost |= state->store.taken;
-    return error == 0 && import->floor > state->compacted ? compacted_set(state, import->floor)
-                                                          : error;
+    if (error != 0) {
+        return error;
+    }
+    if (import->floor > state->compacted) {
+        return compacted_set(state, import->floor);
+    }
+    return 0;
 }
 
 static bool writes_keys(enum command_type type)
@@ -656,7 +724,9 @@ static int apply_command(struct state *state, struct command_view *command,
         state->skipped_last = flags_of(*command);
         state->cluster.members_max = state_members_max(state);
         error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
-        error = error == 0 ? names_members_changed(&state->names, &state->cluster.members) : error;
+        if (error == 0) {
+            error = names_members_changed(&state->names, &state->cluster.members);
+        }
         members_follow(state);
         break;
     }
@@ -693,7 +763,10 @@ static int entry_decode(struct state *state, const void *entry, size_t bytes,
 {
     state->decoded_entry = NULL;
     int error = command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes);
-    return error == 0 ? command_entry_decode(entry, bytes, ret_view) : error;
+    if (error != 0) {
+        return error;
+    }
+    return command_entry_decode(entry, bytes, ret_view);
 }
 
 bool state_preload_run(struct state *state)
@@ -778,9 +851,10 @@ bool state_entry_member(struct state *state, const void *entry, size_t bytes, ui
         }
         struct command_op op;
         command_view_next(&command, &op);
-        found = (command_id_decode(op.key) == raft_id &&
-                 command_member_decode(raft_id, op.value, op.value_len, ret_member) == 0) ||
-                found;
+        if (command_id_decode(op.key) == raft_id &&
+            command_member_decode(raft_id, op.value, op.value_len, ret_member) == 0) {
+            found = true;
+        }
     }
     return found;
 }
@@ -815,7 +889,10 @@ static int apply_commands(struct state *state, struct command_entry_view view,
             free(result.counts);
         }
     }
-    return error != 0 ? error : once_end(&state->once, &state->store, state->index);
+    if (error != 0) {
+        return error;
+    }
+    return once_end(&state->once, &state->store, state->index);
 }
 
 int state_apply_entry(struct state *state, uint64_t index, const void *entry, size_t bytes,
@@ -826,10 +903,13 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     struct command_entry_view view = state->decoded;
     const bool is_decoded =
         entry != NULL && entry == state->decoded_entry && index == state->preloaded;
-    int error = is_decoded ? 0 : entry_decode(state, entry, bytes, &view);
-    if (error == 0) {
-        error = check_members(view);
+    if (!is_decoded) {
+        const int error = entry_decode(state, entry, bytes, &view);
+        if (error != 0) {
+            return error;
+        }
     }
+    int error = check_members(view);
     if (error != 0) {
         return error;
     }
@@ -906,7 +986,10 @@ int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visi
     unsigned char text[COMMAND_LEASE_TEXT_MAX];
     struct state_lease found;
     int error = lease_get(&state->store, lease, &found, text);
-    return error == 0 ? visit(context, &found) : error;
+    if (error != 0) {
+        return error;
+    }
+    return visit(context, &found);
 }
 
 int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context)

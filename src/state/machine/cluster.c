@@ -71,8 +71,10 @@ static int member_drop(struct change *change, uint64_t raft_id)
 static int id_put(struct change *change, const char *key, uint64_t id)
 {
     char *text = command_cluster_encode(id);
-    int error =
-        text != NULL ? change->changed(change->context, key, text, strlen(text)) : TIERS_NO_MEMORY;
+    if (text == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    const int error = change->changed(change->context, key, text, strlen(text));
     free(text);
     return error;
 }
@@ -94,7 +96,10 @@ static int cluster_reset(struct change *change, uint64_t id, uint64_t survivor)
     if (id == cluster->id) {
         return 0;
     }
-    int error = cluster->id != 0 ? id_put(change, CLUSTER_KEY_BEFORE, cluster->id) : 0;
+    int error = 0;
+    if (cluster->id != 0) {
+        error = id_put(change, CLUSTER_KEY_BEFORE, cluster->id);
+    }
     if (error == 0) {
         error = id_put(change, CLUSTER_KEY, id);
     }

@@ -39,13 +39,15 @@ static int row_visit(void *context, const struct tiers_row *row)
 {
     const struct visitor *visitor = context;
     struct state_erasure erasure;
-    const int error = row->key_len == KEY_BYTES && row->value != NULL
-                          ? row_decode(row->key, row->value, row->value_len, &erasure)
-                          : TIERS_CORRUPT;
-    if (error == 0) {
-        visitor->visit(visitor->context, &erasure);
+    if (row->key_len != KEY_BYTES || row->value == NULL) {
+        return TIERS_CORRUPT;
     }
-    return error;
+    const int error = row_decode(row->key, row->value, row->value_len, &erasure);
+    if (error != 0) {
+        return error;
+    }
+    visitor->visit(visitor->context, &erasure);
+    return 0;
 }
 
 int erasure_rows_each(struct store *store, state_erasure_visit visit, void *context)
@@ -88,19 +90,27 @@ int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_vers
         command_view_next(&command, &op);
     } while (op.type != COMMAND_OP_DELETE && op.type != COMMAND_OP_DELETE_RANGE);
 
-    int error = 0;
     const uint64_t n_kept =
         cluster_version >= COMMAND_VERSION_OF_REPAIR ? ERASURE_ROWS_MAX : ERASURE_ROWS_EARLY_MAX;
     if (serial > n_kept) {
         command_id_encode(serial - n_kept, key + 1);
-        error = store_row_delete(store, key, sizeof(key));
+        const int error = store_row_delete(store, key, sizeof(key));
+        if (error != 0) {
+            return error;
+        }
     }
     const size_t bytes = row_encode(&op, store->revision, value);
     command_id_encode(serial, key + 1);
-    error = error == 0 ? store_row_put(store, key, sizeof(key), value, bytes) : error;
-    error = error == 0 ? row_decode(key, value, bytes, &erasure) : error;
-    if (error == 0 && hooks->erased != NULL) {
+    int error = store_row_put(store, key, sizeof(key), value, bytes);
+    if (error != 0) {
+        return error;
+    }
+    error = row_decode(key, value, bytes, &erasure);
+    if (error != 0) {
+        return error;
+    }
+    if (hooks->erased != NULL) {
         hooks->erased(hooks->context, &erasure);
     }
-    return error;
+    return 0;
 }

@@ -75,8 +75,11 @@ static int block_add(struct forgotten *forgotten, uint64_t index, const unsigned
     }
     if (forgotten->buckets == NULL) {
         forgotten->buckets = calloc(BUCKETS, sizeof(*forgotten->buckets));
+        if (forgotten->buckets == NULL) {
+            return TIERS_NO_MEMORY;
+        }
     }
-    struct forgotten_block *block = forgotten->buckets != NULL ? malloc(sizeof(*block)) : NULL;
+    struct forgotten_block *block = malloc(sizeof(*block));
     if (block == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -107,7 +110,9 @@ int forgotten_add(struct forgotten *forgotten, struct store *store, uint64_t ind
         little_endian_put(value + 8 * (1 + i), XXH3_64bits(id, COMMAND_REQUEST_BYTES), 8);
     }
     int error = block_add(forgotten, index, value, n);
-    error = error == 0 ? store_row_put(store, key, sizeof(key), value, 8 * (1 + n)) : error;
+    if (error == 0) {
+        error = store_row_put(store, key, sizeof(key), value, 8 * (1 + n));
+    }
     free(value);
     return error;
 }

@@ -79,7 +79,9 @@ static int keys_check(struct store *store, struct command_view keys, uint64_t *r
         struct command_op op;
         command_view_next(&keys, &op);
         *ret_newest = op.flags > *ret_newest ? op.flags : *ret_newest;
-        error = op.lease != 0 ? store_lease_exists(store, op.lease, &exists) : 0;
+        if (op.lease != 0) {
+            error = store_lease_exists(store, op.lease, &exists);
+        }
     }
     *ret_status = exists ? 0 : STATE_NO_LEASE;
     return error;
@@ -114,8 +116,11 @@ static int keys_apply(struct store *store, struct command_view keys, int *ret_st
         struct command_op op;
         bool existed;
         command_view_next(&keys, &op);
-        error = op.type == COMMAND_OP_PUT ? key_put(store, op)
-                                          : store_delete(store, op.key, op.key_len, &existed);
+        if (op.type == COMMAND_OP_PUT) {
+            error = key_put(store, op);
+        } else {
+            error = store_delete(store, op.key, op.key_len, &existed);
+        }
     }
     return error;
 }
@@ -162,15 +167,22 @@ static int begin_apply(struct state_import *import, struct store *store,
         return refuse(result, COMMAND_IMPORT_OTHER_SOURCE);
     }
     if (is_same && run == import->run) {
-        return import->is_running ? 0 : refuse(result, COMMAND_IMPORT_OVERTAKEN);
+        if (import->is_running) {
+            return 0;
+        }
+        return refuse(result, COMMAND_IMPORT_OVERTAKEN);
     }
     const bool goes_on =
         import->is_running || (is_same && import->is_aborted && import->ended == store->revision);
-    const int found =
-        goes_on ? 0
-                : tiers_scan_keys(store->tiers, TIERS_SPACE_USER, "", 1, NULL, 0, key_found, NULL);
-    if (found != 0) {
-        return found < 0 ? found : refuse(result, COMMAND_IMPORT_NOT_EMPTY);
+    if (!goes_on) {
+        const int found =
+            tiers_scan_keys(store->tiers, TIERS_SPACE_USER, "", 1, NULL, 0, key_found, NULL);
+        if (found < 0) {
+            return found;
+        }
+        if (found > 0) {
+            return refuse(result, COMMAND_IMPORT_NOT_EMPTY);
+        }
     }
     *import = (struct state_import){.is_running = true,
                                     .run = run,
@@ -199,8 +211,10 @@ static int abort_apply(struct state_import *import, struct store *store, uint64_
     if (!import->is_running) {
         return 0;
     }
-    return run == 0 || run == import->run ? end_apply(import, store, 0, true)
-                                          : refuse(result, COMMAND_IMPORT_OVERTAKEN);
+    if (run != 0 && run != import->run) {
+        return refuse(result, COMMAND_IMPORT_OVERTAKEN);
+    }
+    return end_apply(import, store, 0, true);
 }
 
 /* Applies KEYS or END, which must have the next step number of the current run. A repetition of the

@@ -66,7 +66,10 @@ static int key_row_visit(void *context, const struct tiers_row *row)
     memset(scan->from, 0, sizeof(scan->from));
     memcpy(scan->from, row->key, number_least(row->key_len, STORE_ROW_KEY_BYTES));
     scan->from_len = sizeof(scan->from);
-    return scan->visit != NULL ? scan->visit(scan->context, row) : 1;
+    if (scan->visit == NULL) {
+        return 1;
+    }
+    return scan->visit(scan->context, row);
 }
 
 /* Like rows_scan, for rows whose value is a user key. A sole member skips rows with a damaged
@@ -179,7 +182,10 @@ static int visit_each(void *context, const struct tiers_row *row)
     const struct each *each = context;
     struct state_lease lease;
     int error = lease_read(row, &lease);
-    return error != 0 ? error : each->visit(each->context, &lease);
+    if (error != 0) {
+        return error;
+    }
+    return each->visit(each->context, &lease);
 }
 
 int lease_each(struct store *store, state_lease_visit visit, void *context)
@@ -207,7 +213,10 @@ int lease_set(struct store *store, const struct command_op *op, struct state_lea
         (void)store_revision(store);
     }
     error = store_bind(store);
-    return error == 0 ? row_write(store, ret_lease) : error;
+    if (error != 0) {
+        return error;
+    }
+    return row_write(store, ret_lease);
 }
 
 int lease_left(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
@@ -236,8 +245,10 @@ struct key_each {
 static int visit_key(void *context, const struct tiers_row *row)
 {
     const struct key_each *each = context;
-    return row->value == NULL ? TIERS_CORRUPT
-                              : each->visit(each->context, row->value, row->value_len);
+    if (row->value == NULL) {
+        return TIERS_CORRUPT;
+    }
+    return each->visit(each->context, row->value, row->value_len);
 }
 
 int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *context)
@@ -309,6 +320,14 @@ static int keys_collect(struct store *store, const struct state_lease *lease,
     return more;
 }
 
+/* Removes a key from the list of the keys of a lease. */
+static int delete_key_row(struct store *store, uint64_t lease, const void *key, size_t key_len)
+{
+    unsigned char row[STORE_ROW_KEY_BYTES];
+    store_row_key(STORE_ROW_LEASE_KEY, lease, key, key_len, row);
+    return store_row_delete(store, row, sizeof(row));
+}
+
 /* Deletes or unlocks one key of a lease that ends. Starts the key's lock delay, if the lease has
  * one. */
 static int key_end(struct store *store, const struct state_lease *lease, const void *key,
@@ -323,22 +342,31 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
         (void)store_revision_guess(store);
         error = TIERS_NOT_FOUND;
     }
-    if (error == 0 && holds && lease->delay_ms > 0) {
-        error = session_delay_begin(store, key, key_len, lease->delay_ms);
+    if (error == TIERS_NOT_FOUND) {
+        return delete_key_row(store, lease->id, key, key_len);
     }
-    if (error == 0 && (claims.lease == lease->id || (holds && lease->deletes))) {
+    if (error != 0) {
+        return error;
+    }
+    if (holds && lease->delay_ms > 0) {
+        error = session_delay_begin(store, key, key_len, lease->delay_ms);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (claims.lease == lease->id || (holds && lease->deletes)) {
         bool existed;
         return store_delete(store, key, key_len, &existed);
     }
     /* The key stays. Its lock counts as free once the lease is gone, but the leader must still
      * rewrite a key that names an ended session (an "orphan"). */
-    if (error == 0 && holds && lease->is_session) {
+    if (holds && lease->is_session) {
         error = session_orphan_add(store, lease->id, key, key_len);
+        if (error != 0) {
+            return error;
+        }
     }
-    unsigned char row[STORE_ROW_KEY_BYTES];
-    store_row_key(STORE_ROW_LEASE_KEY, lease->id, key, key_len, row);
-    return error == 0 || error == TIERS_NOT_FOUND ? store_row_delete(store, row, sizeof(row))
-                                                  : error;
+    return delete_key_row(store, lease->id, key, key_len);
 }
 
 int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status)
@@ -372,15 +400,16 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
     store_keys_free(&ending.keys);
     *ret_lease = (struct state_lease){
         .id = id, .is_session = lease.is_session, .left_ms = more > 0 ? STATE_LEASE_ENDS : 0};
-    if (error == 0 && more > 0) {
+    if (error != 0) {
+        return error;
+    }
+    if (more > 0) {
         *ret_status = STATE_MORE;
         lease.left_ms = STATE_LEASE_ENDS;
-        error = row_write(store, &lease);
-    } else if (error == 0) {
-        struct row_key row = row_key(STORE_ROW_LEASE, id);
-        error = store_row_delete(store, row.bytes, sizeof(row.bytes));
+        return row_write(store, &lease);
     }
-    return error;
+    struct row_key row = row_key(STORE_ROW_LEASE, id);
+    return store_row_delete(store, row.bytes, sizeof(row.bytes));
 }
 
 /* ---- Keys with an expiry time ---- */
@@ -410,7 +439,10 @@ static int visit_expiring(void *context, const struct tiers_row *row)
         return 1;
     }
     int error = store_keys_add(&expiring->keys, &expires_ms, sizeof(expires_ms));
-    return error == 0 ? store_keys_add(&expiring->keys, row->value, row->value_len) : error;
+    if (error != 0) {
+        return error;
+    }
+    return store_keys_add(&expiring->keys, row->value, row->value_len);
 }
 
 int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
@@ -420,11 +452,12 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
     bool has_passed;
     int error =
         key_rows_scan(store, STORE_ROW_EXPIRES, 0, 0, visit_expiring, &expiring, &has_passed);
-    error = error > 0 ? 0 : error;
-    assert(error != 0 || expiring.keys.n % 2 == 0);
-    if (error == 0) {
-        store->expires_first_ms = expiring.first_ms;
+    if (error < 0) {
+        goto done;
     }
+    error = 0; /* A positive result only means that visit_expiring stopped the scan */
+    assert(expiring.keys.n % 2 == 0);
+    store->expires_first_ms = expiring.first_ms;
     for (size_t i = 0, at = 0; i < expiring.keys.n && error == 0; i += 2) {
         size_t key_len;
         uint64_t expires_ms;
@@ -438,6 +471,7 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
             error = visit(context, key, key_len, REVISION_UNKNOWN, expires_ms);
         }
     }
+done:
     store_keys_free(&expiring.keys);
     return error;
 }
@@ -461,7 +495,9 @@ int lease_expire(struct store *store, struct command_view *command)
             error = store_delete(store, op.key, op.key_len, &existed);
         }
         /* A missing key is no error. A key with another revision was rewritten, so it stays. */
-        error = error == TIERS_NOT_FOUND ? 0 : error;
+        if (error == TIERS_NOT_FOUND) {
+            error = 0;
+        }
         if (error == 0 &&
             (is_hidden || (op.flags == REVISION_UNKNOWN && meta.expires_ms != op.expires_ms))) {
             unsigned char row[STORE_ROW_KEY_BYTES];

@@ -55,8 +55,10 @@ static int row_set(struct store *store, const struct naming_item *item, bool exi
     const size_t key_len = names_row_key(item, key);
     size_t n;
     const void *bytes = naming_item_bytes(item, &n);
-    return exists ? store_row_put(store, key, key_len, bytes, n)
-                  : store_row_delete(store, key, key_len);
+    if (!exists) {
+        return store_row_delete(store, key, key_len);
+    }
+    return store_row_put(store, key, key_len, bytes, n);
 }
 
 static int row_load(void *context, const struct tiers_row *row)
@@ -83,8 +85,14 @@ int names_open(struct names *names, struct store *store, const struct state_hook
         return TIERS_NO_MEMORY;
     }
     int error = names_load(store, &names->stored);
-    error = error == 0 ? names_members_changed(names, members) : error;
-    return error == 0 ? names_publish(names) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = names_members_changed(names, members);
+    if (error != 0) {
+        return error;
+    }
+    return names_publish(names);
 }
 
 void names_close(struct names *names)
@@ -199,14 +207,19 @@ static int change_store(struct names *names, const struct naming_change *change)
         item_touch(names, after);
     }
     int error = row_set(names->store, after != NULL ? after : before, after != NULL);
-    if (error == 0 && lease_before != 0 && lease_before != lease_after) {
+    if (error != 0 || lease_before == lease_after) {
+        return error;
+    }
+    if (lease_before != 0) {
         error = lease_stop(names, lease_before);
+        if (error != 0) {
+            return error;
+        }
     }
-    if (error == 0 && lease_after != 0 && lease_before != lease_after &&
-        after->kind == NAMING_CHECK) {
-        error = timer_start(names, after);
+    if (lease_after != 0 && after->kind == NAMING_CHECK) {
+        return timer_start(names, after);
     }
-    return error;
+    return 0;
 }
 
 static struct catalog_txn catalog_begin(struct names *names)
@@ -246,15 +259,17 @@ static int step_apply(struct names *names, struct catalog_txn *txn, const struct
     const bool is_known = verb < NAMING_PROBE || names->store->has_limits;
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {
-        bool lasts = true;
-        const int error = item.kind == NAMING_SESSION_CHECK
-                              ? store_lease_exists(names->store, item.lease, &lasts)
-                              : 0;
-        if (error != 0 || !lasts) {
-            result->status = STATE_NO_LEASE;
-            return error;
+        if (item.kind == NAMING_SESSION_CHECK) {
+            bool lasts = true;
+            const int error = store_lease_exists(names->store, item.lease, &lasts);
+            if (error != 0 || !lasts) {
+                result->status = STATE_NO_LEASE;
+                return error;
+            }
         }
-        refusal = is_known ? catalog_txn_step(txn, verb, &item) : NAMING_INVALID;
+        if (is_known) {
+            refusal = catalog_txn_step(txn, verb, &item);
+        }
     }
     if (txn->is_too_large) {
         result->status = STATE_TOO_MANY;
@@ -273,7 +288,9 @@ int names_apply(struct names *names, struct command_view command, struct state_r
     for (uint32_t i = 0; i < command.n_ops && error == 0 && ret_result->status == 0; i++) {
         struct command_op op;
         command_view_next(&command, &op);
-        error = op.type != COMMAND_OP_REQUEST ? step_apply(names, &txn, &op, ret_result) : 0;
+        if (op.type != COMMAND_OP_REQUEST) {
+            error = step_apply(names, &txn, &op, ret_result);
+        }
         ret_result->refused_at = ret_result->status != 0 ? i : 0;
     }
     if (error == 0 && ret_result->status == 0) {

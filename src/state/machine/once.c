@@ -28,8 +28,14 @@ int once_load(struct once *once, struct store *store)
     once->forwarded_bytes_max = ONCE_FORWARDED_BYTES_MAX;
     once->forgotten_max = ONCE_FORGOTTEN_MAX;
     int error = requests_load(&once->clients, store, STORE_ROW_REQUESTS);
-    error = error == 0 ? requests_load(&once->forwarded, store, STORE_ROW_FORWARDED) : error;
-    return error == 0 ? forgotten_load(&once->forgotten, store) : error;
+    if (error != 0) {
+        return error;
+    }
+    error = requests_load(&once->forwarded, store, STORE_ROW_FORWARDED);
+    if (error != 0) {
+        return error;
+    }
+    return forgotten_load(&once->forgotten, store);
 }
 
 void once_free(struct once *once)
@@ -204,7 +210,10 @@ int once_save(struct once *once, uint64_t index, const struct command_view *comm
         wall_clock_follow(once, command->time_ms);
     }
     const int error = requests_begin(table, index);
-    return error == 0 ? requests_add(table, request.key, &saved) : error;
+    if (error != 0) {
+        return error;
+    }
+    return requests_add(table, request.key, &saved);
 }
 
 /* ---- The end of an entry ---- */
@@ -246,10 +255,17 @@ static int clients_end(struct once *once, struct store *store, uint64_t index)
             (!once->is_strict && clients->bytes > once->clients_bytes_max))) {
         error = requests_remove(clients, store, NULL);
     }
-    error = error == 0 ? forgotten_expire(&once->forgotten, store, age_kept_ms(once)) : error;
-    return error == 0 && once->is_strict && clients->bytes > once->clients_bytes_max
-               ? clients_shrink(once, store, index)
-               : error;
+    if (error != 0) {
+        return error;
+    }
+    error = forgotten_expire(&once->forgotten, store, age_kept_ms(once));
+    if (error != 0) {
+        return error;
+    }
+    if (once->is_strict && clients->bytes > once->clients_bytes_max) {
+        return clients_shrink(once, store, index);
+    }
+    return 0;
 }
 
 /* Evicts old rows of forwarded results, and then stores the entry's row with the updated mark. */
@@ -264,11 +280,22 @@ static int forwarded_end(struct once *once, struct store *store)
         error = requests_remove(forwarded, store, NULL);
     }
     forwarded->age_ms = once->clients.age_ms;
-    return error == 0 ? requests_end(forwarded, store, true) : error;
+    if (error != 0) {
+        return error;
+    }
+    return requests_end(forwarded, store, true);
 }
 
 int once_end(struct once *once, struct store *store, uint64_t index)
 {
-    const int error = once->clients.open != NULL ? clients_end(once, store, index) : 0;
-    return error == 0 && once->forwarded.open != NULL ? forwarded_end(once, store) : error;
+    if (once->clients.open != NULL) {
+        const int error = clients_end(once, store, index);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (once->forwarded.open != NULL) {
+        return forwarded_end(once, store);
+    }
+    return 0;
 }

@@ -101,11 +101,14 @@ static int piece_scan(const struct ranges *ranges, const struct store *store,
     const bool is_last = piece + 1 == ranges->pieces + ranges->n;
     static const struct piece none;
     const struct piece end = is_last ? none : piece[1];
-    const int error = store->is_doubtful
-                          ? tiers_scan_readable(store->tiers, piece->key, piece->key_len, end.key,
-                                                end.key_len, visit, context)
-                          : tiers_scan_keys(store->tiers, TIERS_SPACE_USER, piece->key,
-                                            piece->key_len, end.key, end.key_len, visit, context);
+    int error;
+    if (store->is_doubtful) {
+        error = tiers_scan_readable(store->tiers, piece->key, piece->key_len, end.key, end.key_len,
+                                    visit, context);
+    } else {
+        error = tiers_scan_keys(store->tiers, TIERS_SPACE_USER, piece->key, piece->key_len, end.key,
+                                end.key_len, visit, context);
+    }
     return error < 0 ? error : 0;
 }
 
@@ -211,7 +214,9 @@ int ranges_delete(struct ranges *ranges, struct store *store, const struct comma
     for (const struct piece *behind = piece_behind(ranges, op); piece < behind && error == 0;
          piece++) {
         assert(piece->is_scanned && piece->is_deleted); /* ranges_check has seen the piece */
-        error = piece->has_keys ? piece_scan(ranges, store, piece, key_collect, &keys) : 0;
+        if (piece->has_keys) {
+            error = piece_scan(ranges, store, piece, key_collect, &keys);
+        }
         piece->has_keys = false;
     }
     for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {

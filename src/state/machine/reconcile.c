@@ -41,8 +41,11 @@ static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms, bool 
                                   .expires_ms = is_session ? COMMAND_LEASE_SESSION : 0};
     struct state_lease lease;
     int status;
+    if (id == 0) {
+        return 0;
+    }
     command_id_encode(id, key);
-    return id != 0 ? lease_set(store, &op, &lease, &status) : 0;
+    return lease_set(store, &op, &lease, &status);
 }
 
 /* ---- Keys ---- */
@@ -54,11 +57,15 @@ static int row_supply(struct store *store, enum store_row kind, uint64_t number,
 {
     unsigned char row[STORE_ROW_KEY_BYTES];
     struct tiers_meta meta;
+    if (number == 0) {
+        return 0;
+    }
     store_row_key(kind, number, key, key_len, row);
-    const int error =
-        number != 0 ? tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, row, sizeof(row), &meta)
-                    : 0;
-    return error == TIERS_NOT_FOUND ? store_row_put(store, row, sizeof(row), key, key_len) : error;
+    const int error = tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, row, sizeof(row), &meta);
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
+    return store_row_put(store, row, sizeof(row), key, key_len);
 }
 
 /* Handles a locked key that is not listed among the keys of its holder. If the holder's lease is
@@ -68,10 +75,15 @@ static int holder_reconcile(struct store *store, uint64_t holder, const void *ke
 {
     bool lasts = false, is_over = false;
     int error = store_lease_exists(store, holder, &lasts);
-    error = error ? error : session_has_orphans(store, holder, &is_over);
-    return error ? error
-                 : row_supply(store, lasts && !is_over ? STORE_ROW_LEASE_KEY : STORE_ROW_ORPHAN,
-                              holder, key, key_len);
+    if (error != 0) {
+        return error;
+    }
+    error = session_has_orphans(store, holder, &is_over);
+    if (error != 0) {
+        return error;
+    }
+    return row_supply(store, lasts && !is_over ? STORE_ROW_LEASE_KEY : STORE_ROW_ORPHAN, holder,
+                      key, key_len);
 }
 
 /* Recreates the missing leases and rows of one user key. A lock's holder is recreated as a session.
@@ -81,15 +93,26 @@ static int key_reconcile(struct store *store, const void *key, size_t key_len)
 {
     struct store_key found;
     int error = store_look(store, key, key_len, &found);
-    error = error ? error : lease_supply(store, found.claims.lease, LEASE_TTL_MS, false);
-    error = error ? error : lease_supply(store, found.claims.holder, LEASE_TTL_MS, true);
-    error =
-        error ? error : row_supply(store, STORE_ROW_LEASE_KEY, found.claims.lease, key, key_len);
-    error =
-        error ? error : row_supply(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
-    return error || found.former_holder == 0
-               ? error
-               : holder_reconcile(store, found.former_holder, key, key_len);
+    if (error != 0) {
+        return error;
+    }
+    error = lease_supply(store, found.claims.lease, LEASE_TTL_MS, false);
+    if (error != 0) {
+        return error;
+    }
+    error = lease_supply(store, found.claims.holder, LEASE_TTL_MS, true);
+    if (error != 0) {
+        return error;
+    }
+    error = row_supply(store, STORE_ROW_LEASE_KEY, found.claims.lease, key, key_len);
+    if (error != 0) {
+        return error;
+    }
+    error = row_supply(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
+    if (error != 0 || found.former_holder == 0) {
+        return error;
+    }
+    return holder_reconcile(store, found.former_holder, key, key_len);
 }
 
 static int key_collect(void *context, const struct tiers_row *row)
@@ -98,7 +121,10 @@ static int key_collect(void *context, const struct tiers_row *row)
     if (row->meta.expires_ms == 0 && row->claims.lease == 0 && row->claims.holder == 0) {
         return 0;
     }
-    return keys->n == BATCH_KEYS ? 1 : store_keys_add(keys, row->key, row->key_len);
+    if (keys->n == BATCH_KEYS) {
+        return 1;
+    }
+    return store_keys_add(keys, row->key, row->key_len);
 }
 
 /* Reconciles all user keys that have a lease, a lock or an expiry time, in batches. Each batch
@@ -151,9 +177,10 @@ static int item_reconcile(struct store *store, struct naming_catalog *kept,
     if (error || stays) {
         return error;
     }
-    return naming_catalog_replace(kept, item, NULL)
-               ? store_row_delete(store, key, names_row_key(item, key))
-               : TIERS_NO_MEMORY;
+    if (!naming_catalog_replace(kept, item, NULL)) {
+        return TIERS_NO_MEMORY;
+    }
+    return store_row_delete(store, key, names_row_key(item, key));
 }
 
 /* Reconciles services, then checks, then session checks. One pass is enough, because each kind of
@@ -185,9 +212,15 @@ int reconcile_run(struct store *store, uint64_t index)
     store->taken = true; /* Keeps the changes below from taking a new revision */
     tiers_amend_begin(store->tiers);
     int error = keys_reconcile(store);
-    error = error ? error : catalog_reconcile(store);
-    error = error ? error
-                  : store_row_put(store, SALVAGED_KEY, strlen(SALVAGED_KEY), value, sizeof(value));
+    if (error != 0) {
+        goto done;
+    }
+    error = catalog_reconcile(store);
+    if (error != 0) {
+        goto done;
+    }
+    error = store_row_put(store, SALVAGED_KEY, strlen(SALVAGED_KEY), value, sizeof(value));
+done:
     tiers_apply_end(store->tiers);
     store->taken = false;
     return error;

@@ -53,19 +53,30 @@ static int claims_check(struct store *store, const struct rollback_key *earlier,
 {
     struct store_key present = {0};
     bool lasts = true, holds = true;
-    int error = claims->lease != 0 ? store_lease_exists(store, claims->lease, &lasts) : 0;
-    if (error == 0 && claims->holder != 0) {
-        error = store_lease_exists(store, claims->holder, &holds);
+    if (claims->lease != 0) {
+        const int error = store_lease_exists(store, claims->lease, &lasts);
+        if (error != 0) {
+            return error;
+        }
     }
-    if (error == 0 && !holds) {
-        error = store_look(store, earlier->key, earlier->key_len, &present);
+    if (claims->holder != 0) {
+        const int error = store_lease_exists(store, claims->holder, &holds);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (!holds) {
+        const int error = store_look(store, earlier->key, earlier->key_len, &present);
+        if (error != 0) {
+            return error;
+        }
     }
     const bool has_stayed =
         present.exists && present.meta.create_revision <= earlier->meta.mod_revision;
     claims->holder = holds ? claims->holder : 0;
     claims->lock_token = holds ? claims->lock_token : 0;
     *ret_ends = !lasts || (!holds && !has_stayed);
-    return error;
+    return 0;
 }
 
 static int key_put(struct store *store, const struct rollback_key *earlier,
@@ -78,7 +89,9 @@ static int key_put(struct store *store, const struct rollback_key *earlier,
     struct tiers_meta meta = earlier->meta;
     meta.create_revision = meta.create_revision != 0 ? meta.create_revision : meta.mod_revision;
     meta.version = meta.version != 0 ? meta.version : 1;
-    meta.expires_ms = meta.expires_ms != 0 ? store_time(store, meta.expires_ms) : 0;
+    if (meta.expires_ms != 0) {
+        meta.expires_ms = store_time(store, meta.expires_ms);
+    }
     return store_put_meta(store, &op, &meta, claims, NULL);
 }
 
@@ -95,17 +108,29 @@ int rollback_put(struct store *store, uint64_t index, const struct rollback_key 
     store->taken = true; /* Keeps the changes below from taking a new revision */
     tiers_apply_begin(store->tiers, index);
     int error = claims_check(store, earlier, &claims, &ends);
-    error = error == 0 ? store_delete(store, earlier->key, earlier->key_len, &existed) : error;
-    if (error == 0 && earlier->value != NULL && !ends) {
+    if (error != 0) {
+        goto done;
+    }
+    error = store_delete(store, earlier->key, earlier->key_len, &existed);
+    if (error != 0) {
+        goto done;
+    }
+    if (ends) {
+        error = ROLLBACK_ENDED;
+    } else if (earlier->value != NULL) {
         error = key_put(store, earlier, &claims);
     }
+done:
     tiers_apply_end(store->tiers);
-    return error == 0 && ends ? ROLLBACK_ENDED : error;
+    return error;
 }
 
 static int leased_add(void *keys, const struct tiers_row *row)
 {
-    return row->claims.lease != 0 ? store_keys_add(keys, row->key, row->key_len) : 0;
+    if (row->claims.lease == 0) {
+        return 0;
+    }
+    return store_keys_add(keys, row->key, row->key_len);
 }
 
 int rollback_rollouts(struct tiers *tiers)
@@ -118,13 +143,19 @@ int rollback_rollouts(struct tiers *tiers)
     tiers_position_applied(tiers, &position);
     int error = tiers_scan_keys(tiers, TIERS_SPACE_USER, FORM_STAGE, FORM_STAGE_BYTES, end,
                                 FORM_STAGE_BYTES, leased_add, &keys);
-    error = error == 0 && keys.n > 0 ? rollback_open(tiers, &store) : error;
+    if (error != 0 || keys.n == 0) {
+        goto done;
+    }
+    error = rollback_open(tiers, &store);
     for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
         struct rollback_key absent = {0};
         absent.key = store_keys_next(&keys, &at, &absent.key_len);
         error = rollback_put(&store, ++position.index, &absent);
-        error = error == 0 && !tiers_apply_ready(tiers) ? tiers_flush(tiers) : error;
+        if (error == 0 && !tiers_apply_ready(tiers)) {
+            error = tiers_flush(tiers);
+        }
     }
+done:
     store_keys_free(&keys);
     return error;
 }

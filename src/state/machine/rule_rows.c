@@ -45,13 +45,16 @@ int rule_rows_open(struct rule_rows *rows, struct store *store)
     rows->store = store;
     rules_publish_first(&rows->published);
     int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, &loading);
-    if (error == 0) {
-        rows->rules = rules_new(loading.version, loading.items, loading.n);
-        error = rows->rules != NULL ? 0 : TIERS_NO_MEMORY;
+    if (error != 0) {
+        goto done;
     }
-    if (error == 0) {
-        rules_publish(&rows->published, rows->rules);
+    rows->rules = rules_new(loading.version, loading.items, loading.n);
+    if (rows->rules == NULL) {
+        error = TIERS_NO_MEMORY;
+        goto done;
     }
+    rules_publish(&rows->published, rows->rules);
+done:
     for (size_t i = 0; i < loading.n; i++) {
         rule_release(loading.items[i]);
     }
@@ -80,10 +83,15 @@ static int change_store(struct store *store, const struct rules_change *change, 
     bytes_put(&out, version, VERSION_BYTES);
     bytes_put_string(&out, change->row, change->row_bytes);
     int error = store_row_put(store, key, 1, value, VERSION_BYTES);
-    if (error == 0) {
-        error = change->row != NULL ? store_row_put(store, key, key_len, value, bytes)
-                                    : store_row_delete(store, key, key_len);
+    if (error != 0) {
+        goto done;
     }
+    if (change->row != NULL) {
+        error = store_row_put(store, key, key_len, value, bytes);
+    } else {
+        error = store_row_delete(store, key, key_len);
+    }
+done:
     free(value);
     return error;
 }
@@ -100,9 +108,10 @@ int rule_rows_apply(struct rule_rows *rows, struct command_view command,
     const struct rules *after = NULL;
     /* A change sorts all rules, so its cost grows with their number. */
     rows->store->entry_work += rows->rules->n;
-    const int refusal = rules_change_decode(op.value, op.value_len, &change)
-                            ? rules_change_apply(rows->rules, &change, &after)
-                            : RULES_INVALID;
+    int refusal = RULES_INVALID;
+    if (rules_change_decode(op.value, op.value_len, &change)) {
+        refusal = rules_change_apply(rows->rules, &change, &after);
+    }
     if (refusal == RULES_NO_MEMORY) {
         return TIERS_NO_MEMORY;
     }

@@ -96,8 +96,11 @@ static int delay_remove(struct store *store, const void *key, size_t key_len)
     }
     store_row_key(STORE_ROW_DELAY, 0, key, key_len, row);
     error = store_row_delete(store, row, sizeof(row));
+    if (error != 0) {
+        return error;
+    }
     store_row_key(STORE_ROW_DELAY, end_ms, key, key_len, row);
-    return error == 0 ? store_row_delete(store, row, sizeof(row)) : error;
+    return store_row_delete(store, row, sizeof(row));
 }
 
 int session_delay_begin(struct store *store, const void *key, size_t key_len, uint64_t delay_ms)
@@ -105,11 +108,17 @@ int session_delay_begin(struct store *store, const void *key, size_t key_len, ui
     unsigned char row[STORE_ROW_KEY_BYTES], end[COMMAND_ID_BYTES];
     uint64_t end_ms = store->time_ms + delay_ms;
     int error = delay_remove(store, key, key_len);
+    if (error != 0) {
+        return error;
+    }
     command_id_encode(end_ms, end);
     store_row_key(STORE_ROW_DELAY, end_ms, key, key_len, row);
-    error = error == 0 ? store_row_put(store, row, sizeof(row), key, key_len) : error;
+    error = store_row_put(store, row, sizeof(row), key, key_len);
+    if (error != 0) {
+        return error;
+    }
     store_row_key(STORE_ROW_DELAY, 0, key, key_len, row);
-    return error == 0 ? store_row_put(store, row, sizeof(row), end, sizeof(end)) : error;
+    return store_row_put(store, row, sizeof(row), end, sizeof(end));
 }
 
 int session_is_delayed(const struct store *store, const void *key, size_t key_len,
@@ -127,7 +136,10 @@ static int delayed_collect(void *context, const struct tiers_row *row)
     if (row->value == NULL) {
         return TIERS_CORRUPT;
     }
-    return keys->n == COMMAND_RANGE_KEYS_MAX ? 1 : store_keys_add(keys, row->value, row->value_len);
+    if (keys->n == COMMAND_RANGE_KEYS_MAX) {
+        return 1;
+    }
+    return store_keys_add(keys, row->value, row->value_len);
 }
 
 int session_delays_sweep(struct store *store)

@@ -116,8 +116,10 @@ static int row_set(struct store *store, enum store_row row, uint64_t number, con
         return 0;
     }
     store_row_key(row, number, key, key_len, row_key);
-    return exists ? store_row_put(store, row_key, sizeof(row_key), key, key_len)
-                  : store_row_delete(store, row_key, sizeof(row_key));
+    if (!exists) {
+        return store_row_delete(store, row_key, sizeof(row_key));
+    }
+    return store_row_put(store, row_key, sizeof(row_key), key, key_len);
 }
 
 /* The properties of a user key under which system rows list it. 0 means none. */
@@ -139,10 +141,14 @@ static int rows_change(struct store *store, const void *key, size_t key_len,
                        const struct bonds *old, const struct bonds *new)
 {
     int error = row_set(store, STORE_ROW_ORPHAN, old->former_holder, key, key_len, false);
-    if (error == 0 && old->expires_ms != new->expires_ms) {
+    if (error != 0) {
+        return error;
+    }
+    if (old->expires_ms != new->expires_ms) {
         error = row_set(store, STORE_ROW_EXPIRES, old->expires_ms, key, key_len, false);
-        error = error == 0 ? row_set(store, STORE_ROW_EXPIRES, new->expires_ms, key, key_len, true)
-                           : error;
+        if (error == 0) {
+            error = row_set(store, STORE_ROW_EXPIRES, new->expires_ms, key, key_len, true);
+        }
         if (new->expires_ms != 0 && new->expires_ms < store->expires_first_ms) {
             store->expires_first_ms = new->expires_ms;
         }
@@ -213,8 +219,13 @@ static int key_bind(struct store *store, const struct command_op *op, const stru
 {
     const struct bonds new = {
         .expires_ms = expires_ms, .lease = claims->lease, .holder = claims->holder};
-    int error = new.expires_ms != 0 || new.lease != 0 || new.holder != 0 ? store_bind(store) : 0;
-    return error != 0 ? error : rows_change(store, op->key, op->key_len, old, &new);
+    if (new.expires_ms != 0 || new.lease != 0 || new.holder != 0) {
+        const int error = store_bind(store);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return rows_change(store, op->key, op->key_len, old, &new);
 }
 
 /* Scan callback: whether a STORE_ROW_LEASE_KEY row is for the same user key as the row key in
@@ -237,8 +248,10 @@ static int put_doubt(struct store *store, const struct command_op *op)
     const bool may_have_kept =
         (op->options & (COMMAND_KEEP_LEASE | COMMAND_KEEP_FLAGS | COMMAND_KEEP_EXPIRY)) != 0 ||
         tiers_scan_keys(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_matches, row) != 0;
-    return may_have_kept ? tiers_hide(store->tiers, op->key, op->key_len, store->revision)
-                         : doubts_anew_add(&store->doubts, store->revision);
+    if (may_have_kept) {
+        return tiers_hide(store->tiers, op->key, op->key_len, store->revision);
+    }
+    return doubts_anew_add(&store->doubts, store->revision);
 }
 
 int store_put(struct store *store, const struct command_op *op, uint64_t flags,
@@ -249,16 +262,25 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
         /* Write no expiry row, because expiry must not delete a key whose state is unknown. The
          * lease's row is safe: ending a lease only takes a revision for a hidden key. */
         const int error = key_bind(store, op, &was, 0, claims);
-        return error != 0 ? error : tiers_hide(store->tiers, op->key, op->key_len, store->revision);
+        if (error != 0) {
+            return error;
+        }
+        return tiers_hide(store->tiers, op->key, op->key_len, store->revision);
     }
     uint64_t revision = store_revision(store);
     int error = key_bind(store, op, &was, op->expires_ms, claims);
-    error = error != 0
-                ? error
-                : tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
-                                    op->value_len, flags, op->expires_ms, claims, revision);
-    return error == 0 && store->replays && old != NULL && old->is_hidden ? put_doubt(store, op)
-                                                                         : error;
+    if (error != 0) {
+        return error;
+    }
+    error = tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
+                              op->value_len, flags, op->expires_ms, claims, revision);
+    if (error != 0) {
+        return error;
+    }
+    if (store->replays && old != NULL && old->is_hidden) {
+        return put_doubt(store, op);
+    }
+    return 0;
 }
 
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
@@ -268,9 +290,11 @@ int store_put_meta(struct store *store, const struct command_op *op, const struc
     assert(store->taken);
     const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
     int error = key_bind(store, op, &was, meta->expires_ms, claims);
-    return error != 0 ? error
-                      : tiers_put_meta(store->tiers, TIERS_SPACE_USER, op->key, op->key_len,
-                                       op->value, op->value_len, meta, claims);
+    if (error != 0) {
+        return error;
+    }
+    return tiers_put_meta(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
+                          op->value_len, meta, claims);
 }
 
 int store_delete(struct store *store, const void *key, size_t key_len, bool *ret_existed)
@@ -285,14 +309,20 @@ int store_delete(struct store *store, const void *key, size_t key_len, bool *ret
     if (store->is_doubtful) {
         return tiers_hide(store->tiers, key, key_len, store->revision);
     }
-    uint64_t revision = old.is_hidden ? store_revision_guess(store) : store_revision(store);
+    uint64_t revision;
+    if (old.is_hidden) {
+        revision = store_revision_guess(store);
+    } else {
+        revision = store_revision(store);
+    }
     if (store->bound) {
         const struct bonds was = bonds_of(&old);
         error = rows_change(store, key, key_len, &was, &(struct bonds){0});
+        if (error != 0) {
+            return error;
+        }
     }
-    return error != 0
-               ? error
-               : tiers_delete(store->tiers, TIERS_SPACE_USER, key, key_len, revision, ret_existed);
+    return tiers_delete(store->tiers, TIERS_SPACE_USER, key, key_len, revision, ret_existed);
 }
 
 /* ---- Lists of keys ---- */

@@ -62,8 +62,11 @@ static bool compares(uint64_t value, enum command_comparison comparison, uint64_
 
 static int check_lease(struct store *store, uint64_t lease, int *ret_status)
 {
+    if (lease == 0) {
+        return 0;
+    }
     bool exists = true;
-    int error = lease != 0 ? store_lease_exists(store, lease, &exists) : 0;
+    const int error = store_lease_exists(store, lease, &exists);
     if (!exists && store_may_have_lost(store, 0)) {
         store->is_doubtful = true;
     } else if (!exists) {
@@ -77,11 +80,15 @@ static int check_lease(struct store *store, uint64_t lease, int *ret_status)
 static int check_lock(struct store *store, const struct command_op *op, int *ret_status)
 {
     bool delayed = false;
-    int error = (op->options & COMMAND_LOCK_ENDS) == 0
-                    ? session_is_delayed(store, op->key, op->key_len, &delayed)
-                    : 0;
+    int error = 0;
+    if ((op->options & COMMAND_LOCK_ENDS) == 0) {
+        error = session_is_delayed(store, op->key, op->key_len, &delayed);
+    }
     *ret_status = delayed ? STATE_REFUSED : 0;
-    return error == 0 ? check_lease(store, op->lease, ret_status) : error;
+    if (error != 0) {
+        return error;
+    }
+    return check_lease(store, op->lease, ret_status);
 }
 
 /* Whether a guard may originally have had another result than in this replay. A guard whose
@@ -110,7 +117,10 @@ static int check_key(struct store *store, const struct command_op *op, struct st
         (key.is_hidden || store_may_have_lost(store, key.meta.create_revision) ||
          is_doubtful(store, op, &key))) {
         store->is_doubtful = true;
-        return op->type == COMMAND_OP_LOCK ? check_lease(store, op->lease, &result->status) : 0;
+        if (op->type == COMMAND_OP_LOCK) {
+            return check_lease(store, op->lease, &result->status);
+        }
+        return 0;
     }
     if (key.is_hidden) {
         return TIERS_CORRUPT;
@@ -124,9 +134,13 @@ static int check_key(struct store *store, const struct command_op *op, struct st
                 (op->type == COMMAND_OP_LOCK && key.claims.holder == 0);
     }
     result->status = holds ? 0 : STATE_REFUSED;
-    return error == 0 && op->type == COMMAND_OP_LOCK && holds
-               ? check_lock(store, op, &result->status)
-               : error;
+    if (error != 0) {
+        return error;
+    }
+    if (op->type == COMMAND_OP_LOCK && holds) {
+        return check_lock(store, op, &result->status);
+    }
+    return 0;
 }
 
 static bool is_put(const struct command_op *op)
@@ -139,9 +153,10 @@ static bool is_put(const struct command_op *op)
 static int check(struct store *store, struct ranges *ranges, const struct command_op *op,
                  struct state_result *result)
 {
-    const int error = ranges->n > 0 && (ranges_has(op) || is_put(op))
-                          ? ranges_check(ranges, store, op, &result->status)
-                          : 0;
+    int error = 0;
+    if (ranges->n > 0 && (ranges_has(op) || is_put(op))) {
+        error = ranges_check(ranges, store, op, &result->status);
+    }
     switch (op->type) {
     case COMMAND_OP_GUARD:
     case COMMAND_OP_LOCK:
@@ -245,16 +260,18 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
         struct command_op op;
         command_view_next(&ops, &op);
         ret_result->present = 0; /* Clear the value that the previous operation has set */
-        int error = 0;
         if (ranges_has(&op) && ranges->n == 0) {
             if (store_entry_is_full(store)) {
                 ret_result->status = STATE_POSTPONED;
                 return 0;
             }
             store->entry_work += RANGES_WORK;
-            error = ranges_open(ranges, command);
+            const int error = ranges_open(ranges, command);
+            if (error != 0) {
+                return error;
+            }
         }
-        error = error == 0 ? check(store, ranges, &op, ret_result) : error;
+        const int error = check(store, ranges, &op, ret_result);
         if (store_endures(store, error) && !store->replays) {
             ret_result->status = STATE_HIDDEN;
         } else if (error != 0) {

@@ -250,8 +250,11 @@ static enum naming_refusal item_register(struct catalog_txn *txn, const struct n
     const uint64_t bytes_before = txn->catalog.bytes;
     enum naming_refusal refusal = NAMING_ACCEPTED;
     if (item->kind == NAMING_SESSION_CHECK) {
-        refusal = session_has_ended(txn, item->lease) ? NAMING_INVALID
-                                                      : session_check_register(txn, item);
+        if (session_has_ended(txn, item->lease)) {
+            refusal = NAMING_INVALID;
+        } else {
+            refusal = session_check_register(txn, item);
+        }
     } else if (item->kind == NAMING_NODE) {
         node_register(txn, before, item);
     } else if (txn_find(txn, NAMING_NODES, item->node, NULL) == NULL) {
@@ -270,6 +273,18 @@ static bool is_listed(void *context, const char *service)
     return *service == '\0' || naming_has_tag(context, service);
 }
 
+static enum naming_refusal refusal_for_missing(const struct naming_item *item)
+{
+    switch (item->kind) {
+    case NAMING_NODE:
+        return NAMING_NO_NODE;
+    case NAMING_SERVICE:
+        return NAMING_NO_SERVICE;
+    default:
+        return NAMING_NO_CHECK;
+    }
+}
+
 enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb verb,
                                      const struct naming_item *item)
 {
@@ -283,7 +298,10 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
     case NAMING_SET:
         return item_register(txn, before, item);
     case NAMING_ADD:
-        return before == NULL ? item_register(txn, NULL, item) : NAMING_ACCEPTED;
+        if (before != NULL) {
+            return NAMING_ACCEPTED;
+        }
+        return item_register(txn, NULL, item);
     case NAMING_DEFINE:
     case NAMING_PROBE:
         if (before != NULL) {
@@ -313,10 +331,7 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
             return naming_reach_of_txn(txn, is_listed, &defined) ? NAMING_ACCEPTED
                                                                  : NAMING_BEYOND_LIMIT;
         }
-        return before != NULL                 ? NAMING_ACCEPTED
-               : item->kind == NAMING_NODE    ? NAMING_NO_NODE
-               : item->kind == NAMING_SERVICE ? NAMING_NO_SERVICE
-                                              : NAMING_NO_CHECK;
+        return before != NULL ? NAMING_ACCEPTED : refusal_for_missing(item);
     case NAMING_REMOVE:
         item_remove(txn, before);
         return NAMING_ACCEPTED;

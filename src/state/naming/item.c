@@ -66,7 +66,10 @@ static size_t texts_size(struct naming_texts texts)
 
 static unsigned char *texts_put(unsigned char *at, struct naming_texts texts)
 {
-    return texts.n > 0 ? mempcpy(at, texts.first, texts_size(texts)) : at;
+    if (texts.n == 0) {
+        return at;
+    }
+    return mempcpy(at, texts.first, texts_size(texts));
 }
 
 /* Consumes `n` NUL-terminated strings, and returns the first. */

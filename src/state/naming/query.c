@@ -170,9 +170,11 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
             match.status = naming_worst(catalog, &match);
         }
         if (is_wanted(query, &match) && is_shown(catalog, query->filter, &match)) {
-            goes_on = query->subject == NAMING_OF_SERVICE_CHECKS
-                          ? checks_visit(catalog, match, match_offer, &selection)
-                          : match_offer(&selection, &match);
+            if (query->subject == NAMING_OF_SERVICE_CHECKS) {
+                goes_on = checks_visit(catalog, match, match_offer, &selection);
+            } else {
+                goes_on = match_offer(&selection, &match);
+            }
         }
     }
 }

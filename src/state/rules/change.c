@@ -105,7 +105,9 @@ int rule_row_decode(const char *name, uint64_t version, const void *row, size_t 
     rule->prefix = text_copy(&room, prefix, read.prefix_len);
     rule->suffix = text_copy(&room, suffix, read.suffix_len);
     rule->name = text_copy(&room, name, strlen(name));
-    rule->schema = schema_len > 0 ? text_copy(&room, schema, schema_len) : NULL;
+    if (schema_len > 0) {
+        rule->schema = text_copy(&room, schema, schema_len);
+    }
     *ret_rule = rule;
     return RULES_ACCEPTED;
 }
@@ -162,10 +164,13 @@ enum rules_refusal rules_change_check(const struct rules *before, const struct r
     if (change->none_match != 0 && has_version(present, change->none_match)) {
         return RULES_EXISTS;
     }
-    return present != NULL          ? RULES_ACCEPTED
-           : change->row == NULL    ? RULES_NO_RULE
-           : before->n == RULES_MAX ? RULES_TOO_MANY
-                                    : RULES_ACCEPTED;
+    if (present != NULL) {
+        return RULES_ACCEPTED;
+    }
+    if (change->row == NULL) {
+        return RULES_NO_RULE;
+    }
+    return before->n == RULES_MAX ? RULES_TOO_MANY : RULES_ACCEPTED;
 }
 
 int rules_change_apply(const struct rules *before, const struct rules_change *change,

@@ -201,10 +201,11 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
                    const struct rule *ret_matches[static RULES_MAX])
 {
     const size_t n = matches_add(rules, kinds, key, key_len, ret_matches, 0);
-    return text_begins(key, key_len, FORM_STAGE)
-               ? matches_add(rules, kinds & RULE_SECRET, (const char *)key + FORM_STAGE_BYTES,
-                             key_len - FORM_STAGE_BYTES, ret_matches, n)
-               : n;
+    if (!text_begins(key, key_len, FORM_STAGE)) {
+        return n;
+    }
+    return matches_add(rules, kinds & RULE_SECRET, (const char *)key + FORM_STAGE_BYTES,
+                       key_len - FORM_STAGE_BYTES, ret_matches, n);
 }
 
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)

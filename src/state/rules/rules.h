@@ -89,7 +89,11 @@ void rules_publish(struct published *published, const struct rules *rules);
  * NULL at first. If `published` is NULL, returns the empty snapshot. Any thread may call this. */
 static inline const struct rules *rules_renew(struct published *published, const struct rules **own)
 {
-    *own = published != NULL ? published_renew(published, (void *)(uintptr_t)*own) : rules_empty();
+    if (published != NULL) {
+        *own = published_renew(published, (void *)(uintptr_t)*own);
+    } else {
+        *own = rules_empty();
+    }
     return *own;
 }
 
