@@ -29,7 +29,7 @@ void backup_packer_close(struct backup_packer *packer)
 
 /* Compresses the buffered bytes into one part, and passes it to the callback. An empty buffer
  * yields the empty part that marks the end. */
-static int part_give(struct backup_packer *packer)
+static int emit_part(struct backup_packer *packer)
 {
     size_t room = ZSTD_compressBound(packer->n), stored = 0;
     unsigned char *bytes = malloc(BACKUP_PART_HEAD_BYTES + room);
@@ -62,7 +62,7 @@ int backup_packer_put(void *context, const void *bytes, size_t n)
         from += piece;
         n -= piece;
         if (packer->n == BACKUP_PART_BYTES) {
-            const int error = part_give(packer);
+            const int error = emit_part(packer);
             if (error != 0) {
                 return error;
             }
@@ -74,10 +74,10 @@ int backup_packer_put(void *context, const void *bytes, size_t n)
 int backup_packer_end(struct backup_packer *packer)
 {
     if (packer->n > 0) {
-        const int error = part_give(packer);
+        const int error = emit_part(packer);
         if (error != 0) {
             return error;
         }
     }
-    return part_give(packer);
+    return emit_part(packer);
 }

@@ -46,14 +46,15 @@ static bool op_plain(const struct command_op *op)
     return op->options == 0 && op->lease == 0;
 }
 
-static bool op_bare(const struct command_op *op)
+static bool op_has_only_key(const struct command_op *op)
 {
     return op_plain(op) && op->value_len == 0 && op->flags == 0 && op->expires_ms == 0;
 }
 
 static bool op_of_write(const struct command_op *op)
 {
-    return op->type == COMMAND_OP_PUT ? op_plain(op) : op->type == COMMAND_OP_DELETE && op_bare(op);
+    return op->type == COMMAND_OP_PUT ? op_plain(op)
+                                      : op->type == COMMAND_OP_DELETE && op_has_only_key(op);
 }
 
 /* Whether the operation is valid in a command whose key is an id of 8 bytes, such as the id of a
@@ -81,7 +82,7 @@ static bool op_of_id(enum command_type type, const struct command_op *op)
         return op->expires_ms == 0 && op->value_len == COMMAND_ID_BYTES &&
                command_id_decode(op->value) != 0;
     default:
-        return op_bare(op);
+        return op_has_only_key(op);
     }
 }
 
@@ -108,7 +109,7 @@ static bool op_of_txn(const struct command_op *op)
         return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_HOLDER_CHECKED)) == 0 &&
                op->lease != 0;
     case COMMAND_OP_DELETE:
-        return op_bare(op);
+        return op_has_only_key(op);
     case COMMAND_OP_DELETE_RANGE:
         return op_plain(op) && op->value_len <= TIERS_LONG_KEY_BYTES_MAX && op->flags == 0 &&
                op->expires_ms == 0;
@@ -120,9 +121,9 @@ static bool op_of_txn(const struct command_op *op)
         return (op->options & ~COMMAND_REQUEST_WAITS) == 0 && op->lease == 0 &&
                op->value_len == 0 && op->key_len == COMMAND_REQUEST_BYTES;
     case COMMAND_OP_AUTHOR:
-        return op_bare(op) && op->key_len <= COMMAND_AUTHOR_BYTES_MAX;
+        return op_has_only_key(op) && op->key_len <= COMMAND_AUTHOR_BYTES_MAX;
     case COMMAND_OP_NOTE:
-        return op_bare(op) && op->key_len <= COMMAND_NOTE_BYTES_MAX;
+        return op_has_only_key(op) && op->key_len <= COMMAND_NOTE_BYTES_MAX;
     }
     return false;
 }
@@ -150,7 +151,7 @@ static bool op_of_import(const struct command_op *op)
                ? op->expires_ms >= 1 && op->expires_ms <= op->flags &&
                      op->value_len >= COMMAND_IMPORT_VERSION_BYTES &&
                      little_endian_get(op->value, COMMAND_IMPORT_VERSION_BYTES) != 0
-               : op->type == COMMAND_OP_DELETE && op_bare(op);
+               : op->type == COMMAND_OP_DELETE && op_has_only_key(op);
 }
 
 /* Whether a command of this type may have this operation. */
@@ -164,7 +165,7 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_WRITE:
         return op_of_write(op);
     case COMMAND_TXN:
-    case COMMAND_ERASE: /* order_goes_on restricts the operations of ERASE further */
+    case COMMAND_ERASE: /* order_accepts restricts the operations of ERASE further */
         return op_of_txn(op);
     case COMMAND_NAMING:
     case COMMAND_GRANT:
@@ -211,7 +212,7 @@ struct order {
 
 /* Whether `op` may come next in a command of this type. Updates `order`. The operation must have
  * passed op_valid. */
-static bool order_goes_on(struct order *order, enum command_type type, const struct command_op *op,
+static bool order_accepts(struct order *order, enum command_type type, const struct command_op *op,
                           bool is_last)
 {
     if (type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END) {
@@ -278,7 +279,7 @@ size_t command_size(enum command_type type, const struct command_op *ops, size_t
     uint64_t bytes = HEAD_BYTES;
     struct order order = {0};
     for (size_t i = 0; i < n_ops; i++) {
-        if (!op_valid(type, &ops[i]) || !order_goes_on(&order, type, &ops[i], i + 1 == n_ops)) {
+        if (!op_valid(type, &ops[i]) || !order_accepts(&order, type, &ops[i], i + 1 == n_ops)) {
             return 0;
         }
         bytes += OP_HEAD_BYTES + (ops[i].lease != 0 ? LEASE_BYTES : 0) + ops[i].key_len +
@@ -442,7 +443,7 @@ int command_decode(const void *bytes, size_t size, struct command_view *ret_view
         struct command_op op;
         command_view_next(&cursor, &op);
         if (leased != (op.lease != 0) || !op_valid(view.type, &op) ||
-            !order_goes_on(&order, view.type, &op, i + 1 == view.n_ops)) {
+            !order_accepts(&order, view.type, &op, i + 1 == view.n_ops)) {
             return TIERS_CORRUPT;
         }
     }

@@ -112,7 +112,7 @@ void command_compressor_resume(struct command_compressor *compressor)
 }
 
 /* Backs off after an entry that did not shrink: doubles the number of entries to skip. */
-static void note_in_vain(struct command_compressor *compressor)
+static void back_off(struct command_compressor *compressor)
 {
     unsigned n = compressor->n_skipped > 0 ? 2 * compressor->n_skipped : 1;
     compressor->n_skipped = n < SKIPPED_MAX ? n : SKIPPED_MAX;
@@ -138,7 +138,7 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
         ZSTD_compressCCtx(compressor->context, head + HEAD_BYTES, bound, entry, bytes, LEVEL);
     size_t size = ZSTD_isError(frame) ? bytes : HEAD_BYTES + aligned(frame);
     if (size > bytes - bytes / SAVING_DIVISOR) {
-        note_in_vain(compressor);
+        back_off(compressor);
         return 0;
     }
     compressor->n_skipped = 0;

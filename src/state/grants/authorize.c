@@ -12,7 +12,8 @@
 
 #include <string.h>
 
-static bool proof_holds(const struct grants_user *user, const struct client_identity *identity)
+static bool credentials_are_valid(const struct grants_user *user,
+                                  const struct client_identity *identity)
 {
     switch (identity->kind) {
     case IDENTITY_WRONG:
@@ -41,7 +42,7 @@ static const struct grants_user *user_of(const struct grants *grants,
 
 bool identity_holds(const struct grants *grants, const struct client_identity *identity)
 {
-    return proof_holds(user_of(grants, identity), identity);
+    return credentials_are_valid(user_of(grants, identity), identity);
 }
 
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity)
@@ -78,7 +79,7 @@ bool identity_rights(const struct grants *grants, const struct client_identity *
                        (identity->kind == IDENTITY_NODE ? RIGHT_MONITOR : 0);
     roles_add(grants, user, ret_held);
     roles_add(grants, grants_user(grants, GRANTS_ANONYMOUS), ret_held);
-    return proof_holds(user, identity);
+    return credentials_are_valid(user, identity);
 }
 
 static bool is_before_end(const void *name, size_t n, const void *end, size_t end_len)
@@ -111,7 +112,7 @@ static const struct grant *grant_next(const struct held_rights *held, unsigned r
 
 /* Whether the grant starts at or before the scope. Names are never empty, so a scope without a
  * lower bound counts as starting at "\0". */
-static bool begins_by(const struct grant *grant, const struct scope *scope)
+static bool starts_at_or_before(const struct grant *grant, const struct scope *scope)
 {
     return grant != NULL &&
            key_compare(grant->from, grant->from_len, scope->from_len > 0 ? scope->from : "",
@@ -127,7 +128,7 @@ static const struct grant *grant_last(const struct held_rights *held, unsigned r
         scope.from = grant->to;
         scope.from_len = grant->to_len;
         const struct grant *next = grant_next(held, rights, &scope);
-        if (!begins_by(next, &scope)) {
+        if (!starts_at_or_before(next, &scope)) {
             break;
         }
         grant = next;
@@ -146,7 +147,7 @@ static bool covers(const struct held_rights *held, unsigned rights, const struct
     if (scope->shape == SCOPE_SOME) {
         return grant != NULL;
     }
-    return begins_by(grant, scope) &&
+    return starts_at_or_before(grant, scope) &&
            (scope->shape == SCOPE_ONE ||
             !ends_within(grant_last(held, rights, *scope, grant), scope));
 }
@@ -190,7 +191,7 @@ bool authorize_part(const struct grants *grants, const struct client_identity *i
     if (grant == NULL || !is_before_end(grant->from, grant->from_len, scope->to, scope->to_len)) {
         return false;
     }
-    if (!begins_by(grant, scope)) {
+    if (!starts_at_or_before(grant, scope)) {
         scope->from = grant->from;
         scope->from_len = grant->from_len;
     }

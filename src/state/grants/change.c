@@ -193,7 +193,7 @@ static int result_of(int error)
     return error == GRANTS_DAMAGED ? GRANTS_INVALID : error;
 }
 
-static int done(int jansson_result)
+static int result_of_jansson(int jansson_result)
 {
     return jansson_result == 0 ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
 }
@@ -262,7 +262,7 @@ static int roles_grant(const struct edit *edit, json_t *row)
             return GRANTS_NO_ROLE;
         }
         array_drop(roles, role, json_equal);
-        result = done(json_array_append(roles, role));
+        result = result_of_jansson(json_array_append(roles, role));
     }
     return result;
 }
@@ -301,7 +301,7 @@ static int token_add(const struct edit *edit, json_t *row)
     if (edit->token == NULL) {
         return GRANTS_INVALID;
     }
-    return done(json_array_append(json_object_get(row, "tokens"), edit->token));
+    return result_of_jansson(json_array_append(json_object_get(row, "tokens"), edit->token));
 }
 
 static int same_token(const json_t *a, const json_t *b)
@@ -350,7 +350,7 @@ static int grants_add(const struct edit *edit, json_t *row)
     int result = json_array_size(edit->grants) > GRANTS_ROLE_GRANTS_MAX ? GRANTS_TOO_MANY : 0;
     for (size_t i = 0; i < json_array_size(edit->grants) && result == 0; i++) {
         array_drop(grants, json_array_get(edit->grants, i), same_range);
-        result = done(json_array_append(grants, json_array_get(edit->grants, i)));
+        result = result_of_jansson(json_array_append(grants, json_array_get(edit->grants, i)));
     }
     return result;
 }

@@ -132,7 +132,7 @@ static int row_load(void *context, const struct tiers_row *row)
 }
 
 /* Enables the features that the current cluster version allows. */
-static void cluster_version_follow(struct state *state)
+static void enable_version_features(struct state *state)
 {
     state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
     state->once.is_strict = state->cluster_version >= COMMAND_VERSION_OF_STRICT_IDS;
@@ -150,7 +150,7 @@ static void cluster_version_follow(struct state *state)
 /* Allows writes over a damaged index only while this node is the sole member. In a larger cluster
  * all members must compute the same results, so a node stops at damage, and rebuilds its state from
  * a peer. */
-static void members_follow(struct state *state)
+static void update_sole_member(struct state *state)
 {
     state->store.is_only_state = state->cluster.members.n == 1;
     tiers_index_allow_overwrites(state->store.tiers, state->store.is_only_state);
@@ -193,8 +193,8 @@ static int load_state(struct state *state, uint64_t index)
         error =
             tiers_scan(state->store.tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state);
     }
-    cluster_version_follow(state);
-    members_follow(state);
+    enable_version_features(state);
+    update_sole_member(state);
     if (error != 0) {
         return error;
     }
@@ -265,7 +265,7 @@ void state_close(struct state *state)
     free(state);
 }
 
-static void compacted_tell(const struct state *state)
+static void report_compacted(const struct state *state)
 {
     if (state->hooks.compacted != NULL) {
         state->hooks.compacted(state->hooks.context, state->compacted);
@@ -276,7 +276,7 @@ void state_hooks_set(struct state *state, const struct state_hooks *hooks)
 {
     state->hooks = *hooks;
     effects_want(&state->effects, state->store.tiers, hooks);
-    compacted_tell(state);
+    report_compacted(state);
 }
 
 int state_erasures(struct state *state, state_erasure_visit visit, void *context)
@@ -588,7 +588,7 @@ static int apply_cluster_version(struct state *state, struct command_view *comma
         return TIERS_VERSION;
     }
     state->cluster_version = cluster_version;
-    cluster_version_follow(state);
+    enable_version_features(state);
     state->members_changed = true;
     return store_row_put(&state->store, CLUSTER_VERSION_KEY, strlen(CLUSTER_VERSION_KEY), op.key,
                          op.key_len);
@@ -599,7 +599,7 @@ static int compacted_set(struct state *state, uint64_t revision)
     unsigned char value[COMMAND_ID_BYTES];
     command_id_encode(revision, value);
     state->compacted = revision;
-    compacted_tell(state);
+    report_compacted(state);
     return store_row_put(&state->store, COMPACTED_KEY, strlen(COMPACTED_KEY), value, sizeof(value));
 }
 
@@ -727,7 +727,7 @@ static int apply_command(struct state *state, struct command_view *command,
         if (error == 0) {
             error = names_members_changed(&state->names, &state->cluster.members);
         }
-        members_follow(state);
+        update_sole_member(state);
         break;
     }
     ret_result->revision = state->store.revision;

@@ -131,7 +131,7 @@ static uint64_t timer_new(void *context)
     return id;
 }
 
-static void lease_tell(const struct names *names, const struct state_lease *lease, int status)
+static void report_lease(const struct names *names, const struct state_lease *lease, int status)
 {
     if ((status == 0 || status == STATE_MORE) && names->hooks->lease != NULL) {
         names->hooks->lease(names->hooks->context, lease);
@@ -155,7 +155,7 @@ static int timer_start(struct names *names, const struct naming_item *check)
     int status;
     const int error = lease_set(names->store, &op, &lease, &status);
     if (error == 0) {
-        lease_tell(names, &lease, status);
+        report_lease(names, &lease, status);
     }
     return error;
 }
@@ -167,7 +167,7 @@ static int lease_stop(struct names *names, uint64_t id)
     int status;
     const int error = lease_end(names->store, id, &lease, &status);
     if (error == 0) {
-        lease_tell(names, &lease, status);
+        report_lease(names, &lease, status);
         sessions_touch(names, id);
     }
     return error;
@@ -384,7 +384,7 @@ int names_members_changed(struct names *names, const struct member_table *member
 
 /* Adds the items of the cluster's members to `shown`, except where a client has registered the same
  * item. Returns false if memory runs out. */
-static bool members_show(const struct names *names, struct naming_catalog *shown)
+static bool merge_members(const struct names *names, struct naming_catalog *shown)
 {
     for (enum naming_index index = NAMING_NODES; index <= NAMING_CHECKS; index++) {
         struct naming_cursor cursor;
@@ -406,7 +406,7 @@ int names_publish(struct names *names)
         return 0;
     }
     struct naming_catalog shown = naming_catalog_copy(&names->stored);
-    if (!members_show(names, &shown)) {
+    if (!merge_members(names, &shown)) {
         naming_catalog_free(&shown);
         return TIERS_NO_MEMORY;
     }

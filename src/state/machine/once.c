@@ -62,7 +62,7 @@ static void age_add(struct once *once, uint64_t step_ms)
 
 /* Advances the age by the wall-clock time of a command, as cluster versions below 3 do. The clocks
  * of nodes may differ by hours, so only a time later than all previous ones counts. */
-static void wall_clock_follow(struct once *once, uint64_t time_ms)
+static void age_by_wall_clock(struct once *once, uint64_t time_ms)
 {
     struct requests *clients = &once->clients;
     if (clients->newest != NULL && time_ms > clients->mark) {
@@ -111,8 +111,8 @@ static bool has_counts(struct command_view command)
 /* Adapts the saved result `first` to a repeated command. A result refers to operations by index,
  * and the repetition may add or omit an author or a note, so the indexes are shifted. If the saved
  * counts cannot belong to this command, the status becomes STATE_FORGOTTEN. */
-static int result_fit(const struct state_result *first, const struct command_view *command,
-                      struct state_result *ret_result)
+static int adapt_saved_result(const struct state_result *first, const struct command_view *command,
+                              struct state_result *ret_result)
 {
     const uint32_t n_leading = leading_count(*command);
     const size_t n_own = command->n_ops - n_leading;
@@ -187,7 +187,7 @@ int once_check(struct once *once, const struct store *store, uint64_t index,
     }
     const struct state_result *first = requests_find(table_of(once, &request), request.key);
     if (first != NULL) {
-        return result_fit(first, command, ret_result);
+        return adapt_saved_result(first, command, ret_result);
     }
     *ret_result =
         (struct state_result){.status = absent_status(once, &request), .revision = store->revision};
@@ -207,7 +207,7 @@ int once_save(struct once *once, uint64_t index, const struct command_view *comm
     }
     saved.n_leading = leading_count(*command);
     if (!once->is_strict && table->open == NULL) {
-        wall_clock_follow(once, command->time_ms);
+        age_by_wall_clock(once, command->time_ms);
     }
     const int error = requests_begin(table, index);
     if (error != 0) {

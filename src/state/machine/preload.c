@@ -63,8 +63,8 @@ static void row_add(struct preload *preload, enum store_row row, uint64_t number
 }
 
 /* Announces the system rows for a key's expiry time, lease and lock. */
-static void bonds_add(struct preload *preload, const void *key, size_t key_len, uint64_t expires_ms,
-                      const struct tiers_claims *claims)
+static void key_rows_add(struct preload *preload, const void *key, size_t key_len,
+                         uint64_t expires_ms, const struct tiers_claims *claims)
 {
     if (expires_ms != 0) {
         row_add(preload, STORE_ROW_EXPIRES, expires_ms, key, key_len);
@@ -230,7 +230,7 @@ static void op_add(struct preload *preload, const struct command_op *op)
     if ((op->lease != 0 || op->expires_ms != 0) && tiers_preload_is_needed(preload->engine)) {
         const struct tiers_claims claims = {.lease = op->lease,
                                             .holder = op->type == COMMAND_OP_LOCK ? op->lease : 0};
-        bonds_add(preload, op->key, op->key_len, op->expires_ms, &claims);
+        key_rows_add(preload, op->key, op->key_len, op->expires_ms, &claims);
         if (op->lease != 0) {
             lease_add(preload, op->lease);
         }
@@ -382,7 +382,7 @@ void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
 static int user_row_follow(void *context, const struct tiers_row *row)
 {
     struct preload *preload = context;
-    bonds_add(preload, row->key, row->key_len, row->meta.expires_ms, &row->claims);
+    key_rows_add(preload, row->key, row->key_len, row->meta.expires_ms, &row->claims);
     return --preload->scan_keys_max == 0;
 }
 
@@ -425,7 +425,7 @@ static void keys_follow(struct preload *preload)
         const void *key = store_keys_next(&preload->keys, &at, &key_len);
         if (tiers_lookup(preload->store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims) ==
             0) {
-            bonds_add(preload, key, key_len, meta.expires_ms, &claims);
+            key_rows_add(preload, key, key_len, meta.expires_ms, &claims);
         }
     }
     store_keys_free(&preload->keys);

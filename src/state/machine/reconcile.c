@@ -30,7 +30,7 @@ static const char session_text[] =
     "\"TTL\":\"86400s\",\"NodeChecks\":[],\"ServiceChecks\":null,\"Checks\":[]";
 
 /* Creates the lease `id`, unless it exists or `id` is 0. */
-static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms, bool is_session)
+static int ensure_lease(struct store *store, uint64_t id, uint64_t ttl_ms, bool is_session)
 {
     unsigned char key[COMMAND_ID_BYTES];
     const struct command_op op = {.key = key,
@@ -52,7 +52,7 @@ static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms, bool 
 
 /* Creates the row that lists a user key under `number` (a lease or an expiry time), unless the row
  * exists or `number` is 0. */
-static int row_supply(struct store *store, enum store_row kind, uint64_t number, const void *key,
+static int ensure_row(struct store *store, enum store_row kind, uint64_t number, const void *key,
                       size_t key_len)
 {
     unsigned char row[STORE_ROW_KEY_BYTES];
@@ -82,7 +82,7 @@ static int holder_reconcile(struct store *store, uint64_t holder, const void *ke
     if (error != 0) {
         return error;
     }
-    return row_supply(store, lasts && !is_over ? STORE_ROW_LEASE_KEY : STORE_ROW_ORPHAN, holder,
+    return ensure_row(store, lasts && !is_over ? STORE_ROW_LEASE_KEY : STORE_ROW_ORPHAN, holder,
                       key, key_len);
 }
 
@@ -96,19 +96,19 @@ static int key_reconcile(struct store *store, const void *key, size_t key_len)
     if (error != 0) {
         return error;
     }
-    error = lease_supply(store, found.claims.lease, LEASE_TTL_MS, false);
+    error = ensure_lease(store, found.claims.lease, LEASE_TTL_MS, false);
     if (error != 0) {
         return error;
     }
-    error = lease_supply(store, found.claims.holder, LEASE_TTL_MS, true);
+    error = ensure_lease(store, found.claims.holder, LEASE_TTL_MS, true);
     if (error != 0) {
         return error;
     }
-    error = row_supply(store, STORE_ROW_LEASE_KEY, found.claims.lease, key, key_len);
+    error = ensure_row(store, STORE_ROW_LEASE_KEY, found.claims.lease, key, key_len);
     if (error != 0) {
         return error;
     }
-    error = row_supply(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
+    error = ensure_row(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
     if (error != 0 || found.former_holder == 0) {
         return error;
     }
@@ -170,7 +170,7 @@ static int item_reconcile(struct store *store, struct naming_catalog *kept,
     bool stays = has_parent(kept, item);
     int error = 0;
     if (stays && item->kind == NAMING_CHECK) {
-        error = lease_supply(store, item->lease, naming_timer_ms(item), false);
+        error = ensure_lease(store, item->lease, naming_timer_ms(item), false);
     } else if (stays && item->kind == NAMING_SESSION_CHECK) {
         error = store_lease_exists(store, item->lease, &stays);
     }

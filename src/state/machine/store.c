@@ -123,22 +123,22 @@ static int row_set(struct store *store, enum store_row row, uint64_t number, con
 }
 
 /* The properties of a user key under which system rows list it. 0 means none. */
-struct bonds {
+struct indexed_fields {
     uint64_t expires_ms, lease, holder, former_holder;
 };
 
-static struct bonds bonds_of(const struct store_key *key)
+static struct indexed_fields indexed_fields_of(const struct store_key *key)
 {
-    return (struct bonds){.expires_ms = key->meta.expires_ms,
-                          .lease = key->claims.lease,
-                          .holder = key->claims.holder,
-                          .former_holder = key->former_holder};
+    return (struct indexed_fields){.expires_ms = key->meta.expires_ms,
+                                   .lease = key->claims.lease,
+                                   .holder = key->claims.holder,
+                                   .former_holder = key->former_holder};
 }
 
 /* Updates the system rows of a user key whose expiry time, lease or lock changes from `old` to
  * `new`. If the key's lease also holds its lock, one row serves both. */
 static int rows_change(struct store *store, const void *key, size_t key_len,
-                       const struct bonds *old, const struct bonds *new)
+                       const struct indexed_fields *old, const struct indexed_fields *new)
 {
     int error = row_set(store, STORE_ROW_ORPHAN, old->former_holder, key, key_len, false);
     if (error != 0) {
@@ -214,10 +214,11 @@ int store_look(struct store *store, const void *key, size_t key_len, struct stor
 }
 
 /* Updates the system rows for the expiry time, lease and lock that a put gives to its key. */
-static int key_bind(struct store *store, const struct command_op *op, const struct bonds *old,
-                    uint64_t expires_ms, const struct tiers_claims *claims)
+static int update_rows_for_put(struct store *store, const struct command_op *op,
+                               const struct indexed_fields *old, uint64_t expires_ms,
+                               const struct tiers_claims *claims)
 {
-    const struct bonds new = {
+    const struct indexed_fields new = {
         .expires_ms = expires_ms, .lease = claims->lease, .holder = claims->holder};
     if (new.expires_ms != 0 || new.lease != 0 || new.holder != 0) {
         const int error = store_bind(store);
@@ -240,7 +241,7 @@ static int row_matches(void *context, const struct tiers_row *row)
 /* Finishes a replayed put of a hidden key. If the original put may have kept the key's lock, lease,
  * flags or expiry time, hides the key again, because these are now unknown. Otherwise only records
  * that its create revision and version are unknown. */
-static int put_doubt(struct store *store, const struct command_op *op)
+static int finish_hidden_put(struct store *store, const struct command_op *op)
 {
     static const unsigned char from = STORE_ROW_LEASE_KEY, to = STORE_ROW_LEASE_KEY + 1;
     unsigned char row[STORE_ROW_KEY_BYTES];
@@ -257,18 +258,19 @@ static int put_doubt(struct store *store, const struct command_op *op)
 int store_put(struct store *store, const struct command_op *op, uint64_t flags,
               const struct tiers_claims *claims, const struct store_key *old)
 {
-    const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
+    const struct indexed_fields was =
+        old != NULL ? indexed_fields_of(old) : (struct indexed_fields){0};
     if (store->is_doubtful) {
         /* Write no expiry row, because expiry must not delete a key whose state is unknown. The
          * lease's row is safe: ending a lease only takes a revision for a hidden key. */
-        const int error = key_bind(store, op, &was, 0, claims);
+        const int error = update_rows_for_put(store, op, &was, 0, claims);
         if (error != 0) {
             return error;
         }
         return tiers_hide(store->tiers, op->key, op->key_len, store->revision);
     }
     uint64_t revision = store_revision(store);
-    int error = key_bind(store, op, &was, op->expires_ms, claims);
+    int error = update_rows_for_put(store, op, &was, op->expires_ms, claims);
     if (error != 0) {
         return error;
     }
@@ -278,7 +280,7 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
         return error;
     }
     if (store->replays && old != NULL && old->is_hidden) {
-        return put_doubt(store, op);
+        return finish_hidden_put(store, op);
     }
     return 0;
 }
@@ -288,8 +290,9 @@ int store_put_meta(struct store *store, const struct command_op *op, const struc
 {
     /* The caller handles the store's revision; the key gets those in `meta`. */
     assert(store->taken);
-    const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
-    int error = key_bind(store, op, &was, meta->expires_ms, claims);
+    const struct indexed_fields was =
+        old != NULL ? indexed_fields_of(old) : (struct indexed_fields){0};
+    int error = update_rows_for_put(store, op, &was, meta->expires_ms, claims);
     if (error != 0) {
         return error;
     }
@@ -316,8 +319,8 @@ int store_delete(struct store *store, const void *key, size_t key_len, bool *ret
         revision = store_revision(store);
     }
     if (store->bound) {
-        const struct bonds was = bonds_of(&old);
-        error = rows_change(store, key, key_len, &was, &(struct bonds){0});
+        const struct indexed_fields was = indexed_fields_of(&old);
+        error = rows_change(store, key, key_len, &was, &(struct indexed_fields){0});
         if (error != 0) {
             return error;
         }

@@ -22,7 +22,7 @@ static struct rules empty;
 
 /* ---- References ---- */
 
-static struct rules *counted(const struct rules *rules)
+static struct rules *without_const(const struct rules *rules)
 {
     return (struct rules *)(uintptr_t)rules;
 }
@@ -35,7 +35,7 @@ const struct rules *rules_empty(void)
 const struct rules *rules_retain(const struct rules *rules)
 {
     if (rules != &empty) {
-        atomic_fetch_add(&counted(rules)->references, 1);
+        atomic_fetch_add(&without_const(rules)->references, 1);
     }
     return rules;
 }
@@ -49,13 +49,14 @@ void rule_release(struct rule *rule)
 
 void rules_release(const struct rules *rules)
 {
-    if (rules == NULL || rules == &empty || atomic_fetch_sub(&counted(rules)->references, 1) > 1) {
+    if (rules == NULL || rules == &empty ||
+        atomic_fetch_sub(&without_const(rules)->references, 1) > 1) {
         return;
     }
     for (size_t i = 0; i < rules->n; i++) {
         rule_release(rules->items[i]);
     }
-    free(counted(rules));
+    free(without_const(rules));
 }
 
 static void retain(void *rules)
@@ -76,7 +77,7 @@ void rules_publish_first(struct published *published)
 
 void rules_publish(struct published *published, const struct rules *rules)
 {
-    published_set(published, counted(rules));
+    published_set(published, without_const(rules));
 }
 
 /* ---- Building ---- */
