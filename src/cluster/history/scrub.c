@@ -77,10 +77,10 @@ static int piece_read(struct piece *piece, int folder)
 static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_needed)
 {
     const struct volume *volume = piece->volume;
-    struct log_origin origin;
+    struct log_segment_header segment_header;
     struct log_group group;
-    if (*offset == 0 &&
-        log_origin_decode(volume->number, piece->bytes, VOLUME_FIRST, &origin) != 0) {
+    if (*offset == 0 && log_segment_header_decode(volume->number, piece->bytes, VOLUME_FIRST,
+                                                  &segment_header) != 0) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     *offset = *offset == 0 ? VOLUME_FIRST : *offset;

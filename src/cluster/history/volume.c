@@ -114,15 +114,15 @@ int volume_open(int folder, uint64_t number, struct volume *ret_volume)
 int volume_header_read(int folder, const char *name, uint64_t number, uint64_t *ret_index)
 {
     unsigned char first[VOLUME_FIRST + 1];
-    struct log_origin origin;
+    struct log_segment_header segment_header;
     const ssize_t n = file_load(folder, name, first, sizeof(first));
     if (n < 0) {
         return -errno;
     }
-    if (log_origin_decode(number, first, (size_t)n, &origin) != 0) {
+    if (log_segment_header_decode(number, first, (size_t)n, &segment_header) != 0) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    *ret_index = origin.index;
+    *ret_index = segment_header.index;
     return 0;
 }
 
@@ -144,7 +144,7 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
                             struct volume *ret_volume)
 {
     unsigned char first[VOLUME_FIRST];
-    struct log_origin origin;
+    struct log_segment_header segment_header;
     const off_t bytes = lseek(fd, 0, SEEK_END);
     if (bytes < 0) {
         return -errno;
@@ -160,24 +160,25 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
     if (number + 1 != next->number) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    if (n != sizeof(first) || log_origin_decode(number, first, sizeof(first), &origin) != 0 ||
-        origin.bytes < sizeof(uint64_t)) {
+    if (n != sizeof(first) ||
+        log_segment_header_decode(number, first, sizeof(first), &segment_header) != 0 ||
+        segment_header.bytes < sizeof(uint64_t)) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    if (origin.index > next->index) {
+    if (segment_header.index > next->index) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     /* The tree and the filter point at the header, which is no valid block. So every search reports
      * damage. */
     *ret_volume = (struct volume){.number = number,
                                   .fd = fd,
-                                  .index = origin.index,
+                                  .index = segment_header.index,
                                   .last_index = next->index,
                                   .last_revision = next->tree.revision,
                                   .last_ms = UINT64_MAX,
                                   .entries_end = (uint64_t)bytes,
                                   .bytes = (uint64_t)bytes,
-                                  .tree.revision = little_endian_get(origin.contents, 8),
+                                  .tree.revision = little_endian_get(segment_header.contents, 8),
                                   .filter_blocks = 1,
                                   .unsaved_offset = UINT64_MAX,
                                   .rewrite = VOLUME_QUEUED,

@@ -377,14 +377,15 @@ int writer_begin(struct writer *writer, uint64_t number)
     const struct history_place *place = &writer->place;
     const uint64_t words[HEADER_WORDS] = {htole64(place->revision), htole64(place->cluster_id),
                                           htole64(place->cluster_id_before)};
-    struct log_origin origin = {.index = place->index, .contents = words, .bytes = sizeof(words)};
+    struct log_segment_header segment_header = {
+        .index = place->index, .contents = words, .bytes = sizeof(words)};
     int error = volume_attach(writer, number, O_CREAT | O_TRUNC);
     if (error == 0) {
-        error = buffer_reserve(writer, log_origin_bytes(origin.bytes));
+        error = buffer_reserve(writer, log_segment_header_bytes(segment_header.bytes));
     }
     if (error == 0) {
-        log_origin_encode(number, &origin, writer->buffer);
-        writer->used = log_origin_bytes(origin.bytes);
+        log_segment_header_encode(number, &segment_header, writer->buffer);
+        writer->used = log_segment_header_bytes(segment_header.bytes);
     }
     struct volume *volume = &writer->volume;
     assert(error != 0 || writer->used == VOLUME_FIRST);
@@ -404,18 +405,18 @@ int writer_restart(struct writer *writer, uint64_t number, const struct history_
     return writer_begin(writer, number);
 }
 
-static int load_header(struct writer *writer, const struct log_origin *origin)
+static int load_header(struct writer *writer, const struct log_segment_header *segment_header)
 {
     uint64_t words[HEADER_WORDS];
-    if (origin->bytes != sizeof(words)) {
+    if (segment_header->bytes != sizeof(words)) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    memcpy(words, origin->contents, sizeof(words));
-    writer->place = (struct history_place){.index = origin->index,
+    memcpy(words, segment_header->contents, sizeof(words));
+    writer->place = (struct history_place){.index = segment_header->index,
                                            .revision = le64toh(words[0]),
                                            .cluster_id = le64toh(words[1]),
                                            .cluster_id_before = le64toh(words[2])};
-    writer->volume.index = origin->index;
+    writer->volume.index = segment_header->index;
     writer->volume.tree.revision = writer->place.revision;
     return 0;
 }
@@ -510,7 +511,7 @@ int writer_read(struct writer *writer, uint64_t number)
     struct volume *volume = &writer->volume;
     unsigned char *bytes = NULL;
     size_t n = 0, at = 0;
-    struct log_origin origin;
+    struct log_segment_header segment_header;
     writer->has_cut = false;
     int error = volume_attach(writer, number, 0);
     if (error != 0) {
@@ -520,15 +521,15 @@ int writer_read(struct writer *writer, uint64_t number)
     if (error != 0) {
         goto done;
     }
-    if (log_origin_decode(number, bytes, n, &origin) != 0) {
+    if (log_segment_header_decode(number, bytes, n, &segment_header) != 0) {
         error = DAMAGE_FOUND(-EBADMSG);
         goto done;
     }
-    error = load_header(writer, &origin);
+    error = load_header(writer, &segment_header);
     if (error != 0) {
         goto done;
     }
-    at = log_origin_bytes(origin.bytes);
+    at = log_segment_header_bytes(segment_header.bytes);
     error = entries_resume(writer, bytes, n, &at);
     if (error != 0) {
         goto done;

@@ -75,12 +75,6 @@ void log_segment_header_encode(uint64_t segment, const struct log_segment_header
 int log_segment_header_decode(uint64_t segment, const void *bytes, size_t available,
                               struct log_segment_header *ret_header);
 
-/* Other names for the segment header and its functions, which src/cluster/history uses. */
-#define log_origin        log_segment_header
-#define log_origin_bytes  log_segment_header_bytes
-#define log_origin_encode log_segment_header_encode
-#define log_origin_decode log_segment_header_decode
-
 struct log_receipt {
     uint64_t segment, end;
     struct log_segment_header header;
