@@ -1,4 +1,14 @@
-/* See checker.h. */
+/* The thread that runs health checks (interface in checker.h).
+ *
+ * The thread waits for network events, for operations that return from the replica, and for the
+ * leader's questions. Several times a second it also does one pass of periodic work, called a turn:
+ *
+ * - If this node's leadership has changed, drop all tasks.
+ * - On the leader, keep one task for each check of the catalog that the server runs.
+ * - End the runs that have timed out, and start the runs that are due.
+ * - Ask the other voters about the checks that fail on this node.
+ * - On the leader, record in the catalog which members are down.
+ */
 #include "core/checks/checker.h"
 
 #include "base/clock.h"
@@ -12,11 +22,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TURN_MS      100 /* Runs begin and time out in turns */
+#define TURN_MS      100 /* Time between two turns. Checks start and time out during a turn. */
 #define IDLE_TURN_MS 200
-#define PAUSE_MS     1000 /* Of this thread */
+#define PAUSE_MS     1000 /* A longer time between two turns means that this thread was stalled. */
 #define MEMBERS_MS   500
-/* After a refusal, which costs a log entry. */
+/* Retry delay after a write of a member's health was refused. Each refused write costs a log entry.
+ */
 #define MEMBERS_AGAIN_MS 60000
 #define DOWN_MS_MIN      10000
 #define DOWN_TIMEOUTS    5
@@ -29,10 +40,11 @@ struct checker {
     uint64_t turned_ms;
     bool writes_members;
 
-    /* While this node leads */
-    uint64_t stamp; /* Of the checks that the tasks stand for */
+    /* The fields below are used only while this node leads. */
+    uint64_t stamp; /* The catalog's change stamp for checks when `tasks` was built */
     uint64_t members_ms;
-    struct task **tasks; /* In the order of NAMING_CHECKS */
+    /* Sorted like the catalog's index NAMING_CHECKS: by node, then by check id. */
+    struct task **tasks;
     size_t n_tasks, next;
 };
 
@@ -44,7 +56,9 @@ static int check_compare(const struct naming_item *a, const struct naming_item *
     return order != 0 ? order : strcasecmp(a->id, b->id);
 }
 
-/* Returns the task of this check, or NULL. Passes over the tasks from *at on, and drops those before it. */
+/* Returns the existing task of `check`, or a new one; NULL if none can be created. Advances *at
+ * through the old, sorted task list, and drops the tasks that it skips, whose checks are gone or
+ * redefined. */
 static struct task *task_follow(struct checker *checker, size_t *at,
                                 const struct naming_item *check)
 {
@@ -63,7 +77,7 @@ static struct task *task_follow(struct checker *checker, size_t *at,
     return task_new(&checker->shared, check);
 }
 
-/* Drops the tasks from `at` on, and takes the new list. */
+/* Drops the old tasks from index `at` on, and takes ownership of the new list `tasks`. */
 static void tasks_replace(struct checker *checker, size_t at, struct task **tasks, size_t n)
 {
     while (at < checker->n_tasks) {
@@ -74,6 +88,8 @@ static void tasks_replace(struct checker *checker, size_t at, struct task **task
     checker->n_tasks = n;
 }
 
+/* Rebuilds the task list if the catalog's checks have changed. If the list cannot be allocated, the
+ * next turn tries again. */
 static void tasks_follow(struct checker *checker)
 {
     struct naming_registry *registry = replica_naming(checker->shared.replica);
@@ -99,7 +115,8 @@ static void tasks_follow(struct checker *checker)
     naming_catalog_free(&catalog);
 }
 
-/* The next turn begins with the first task that has found no place. */
+/* Lets each task evaluate its results, and start a run if one is due. For fairness, the next turn
+ * begins with the first task that found no free slot for its run. */
 static void tasks_turn(struct checker *checker)
 {
     const size_t first = checker->next < checker->n_tasks ? checker->next : 0;
@@ -118,8 +135,9 @@ static void tasks_turn(struct checker *checker)
     checker->shared.is_crowded = one_waits;
 }
 
-/* ---- The replica ---- */
+/* ---- Writes, member health and leadership ---- */
 
+/* Handles and frees the operations that the replica has completed. */
 static void operations_take(struct checker *checker)
 {
     for (struct inbox_item *item = inbox_take(checker->shared.inbox); item != NULL;) {
@@ -157,6 +175,7 @@ static void members_turn(struct checker *checker)
     naming_catalog_free(&catalog);
 }
 
+/* Resets the checker's state if this node's leadership has changed. */
 static void leading_follow(struct checker *checker)
 {
     struct task_context *shared = &checker->shared;

@@ -1,4 +1,5 @@
-/* See definition.h. */
+/* Converts the definition of a health check to and from JSON, and derives a check's status from its
+ * consecutive results. */
 #include "core/checks/definition.h"
 
 #include <string.h>
@@ -65,7 +66,8 @@ enum naming_status check_streak_add(struct check_streak *streak,
     if (++streak->failures >= definition->failures_before_critical) {
         return NAMING_CRITICAL;
     }
-    /* A new leader counts from zero, which must not improve a status. */
+    /* A new leader counts failures from zero. That low count must not improve a critical check to a
+     * warning. */
     return (status == NAMING_PASSING || streak->is_whole) &&
                    streak->failures >= definition->failures_before_warning
                ? NAMING_WARNING

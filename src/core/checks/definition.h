@@ -1,5 +1,8 @@
-/* What the leader needs to run a check. It is stored as JSON in the check's `details`, which no API shows:
- * headers and URLs may have secrets. No I/O; any thread. */
+/* The definition of a health check: the parameters that the leader needs to run it.
+ *
+ * The definition is stored as JSON in the check's field `details`. No API shows that field, because
+ * headers and URLs may contain secrets. The functions do no I/O, and any thread may call them.
+ */
 #ifndef TIERKV_CORE_CHECKS_DEFINITION_H
 #define TIERKV_CORE_CHECKS_DEFINITION_H
 
@@ -9,21 +12,26 @@
 
 #define CHECK_OUTPUT_BYTES_MAX 4096
 
-/* X(member). Their names are stored. */
+/* X-macro lists of the string and number fields. The field names are the keys of the stored JSON,
+ * so they must not change.
+ *
+ * `member_host` is set if the client registered the check over loopback. It is then the host in the
+ * peer address of the member that received the request.
+ */
 #define CHECK_DEFINITION_TEXTS(X)                                                                  \
-    X(url)         /* Of a TCP or gRPC check: only the scheme, the host and the port */            \
-    X(method)      /* Of HTTP */                                                                   \
-    X(headers)     /* Of HTTP: "Name: value", each followed by a line feed */                      \
-    X(body)        /* Of HTTP. For gRPC: the name of the service */                                \
-    X(server_name) /* For TLS; empty: the URL's host */                                            \
-    X(from)        /* See struct check_rule */                                                     \
-    X(member_host) /* If the client came by loopback: of that member's peer address; else empty */
+    X(url)         /* For TCP and gRPC checks, only scheme, host and port */                       \
+    X(method)      /* The HTTP method */                                                           \
+    X(headers)     /* HTTP headers as "Name: value", each followed by a line feed */               \
+    X(body)        /* The HTTP request body, or the gRPC service name */                           \
+    X(server_name) /* The TLS server name; if empty, the URL's host is used */                     \
+    X(from)        /* The addresses of the client that registered the check */                     \
+    X(member_host) /* Empty unless the check was registered over loopback */
 #define CHECK_DEFINITION_NUMBERS(X)                                                                \
     X(interval_ms)                                                                                 \
     X(timeout_ms)                                                                                  \
     X(skips_verify)                                                                                \
     X(stops_at_redirect)                                                                           \
-    X(output_bytes) /* Of a response's body */                                                     \
+    X(output_bytes) /* Most bytes of the response body to put in the output */                     \
     X(successes_before_passing)                                                                    \
     X(failures_before_warning)                                                                     \
     X(failures_before_critical)
@@ -37,20 +45,26 @@ struct check_definition {
 #undef X
 };
 
-/* The caller frees the text. NULL: out of memory. */
+/* Encodes the definition as a JSON string, which the caller frees. Returns NULL if out of memory.
+ */
 char *check_definition_write(const struct check_definition *definition);
-/* Returns what holds the texts, for json_decref(). NULL: it is no definition, or out of memory. */
+/* Parses a definition. Returns the JSON object that owns the strings of *ret_definition; release it
+ * with json_decref(). Returns NULL if `text` is invalid, or if out of memory. */
 json_t *check_definition_read(const char *text, struct check_definition *ret_definition);
-/* Equal on two nodes if they mean the same by this check. Not negative. */
+/* Returns a non-negative hash of the check's type and definition. Two nodes compare it to make sure
+ * that they run the same check. */
 json_int_t check_fingerprint(const struct naming_item *check);
 
-/* Results in a row. A new leader begins with zeros for a check that has had results. */
+/* Counts the consecutive successes or failures of a check. If the check already has results, a new
+ * leader starts both counts at zero. */
 struct check_streak {
     uint64_t successes, failures;
-    bool is_whole; /* No failure of this row came before the counting began */
+    /* A success was seen, so `failures` misses no failure from before counting began. */
+    bool is_whole;
 };
 
-/* For a check that has had no result. As in Consul, the first one counts at once. */
+/* Returns the initial counts for a check that has never had a result. As in Consul, the first
+ * result sets the status at once. */
 struct check_streak check_streak_first(const struct check_definition *definition);
 /* Counts a result, and returns the status that the check then has. As in Consul, a warning is a success. */
 enum naming_status check_streak_add(struct check_streak *streak,

@@ -1,12 +1,22 @@
-/* See inquiry.h. */
+/* The leader's side of an inquiry, in which the other voters run a health check that fails on the
+ * leader.
+ *
+ * Each other voter has a "seat": its index in the arrays of voters and of votes. inquiries_turn()
+ * sends each voter one question that lists the open inquiries. inquiries_take() records the votes
+ * in the answer. inquiry_judge() then decides by the rules in inquiry.h. A question that fails is
+ * sent again by a later inquiries_turn().
+ */
 #include "core/checks/inquiry.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define SILENCE_MS  3000 /* One question may get lost in this time */
-#define GRACE_MS    2000
-#define UNKNOWN_MAX 30 /* Answers of a voter whose catalog lags */
+/* How long to wait for a silent voter. This leaves time for one lost question. */
+#define SILENCE_MS 3000
+#define GRACE_MS   2000
+/* A voter whose catalog lags counts as abstaining after it has answered "unknown check" this many
+ * times. */
+#define UNKNOWN_MAX 30
 
 static uint64_t later(uint64_t a_ms, uint64_t b_ms)
 {
@@ -15,7 +25,7 @@ static uint64_t later(uint64_t a_ms, uint64_t b_ms)
 
 /* ---- Voters ---- */
 
-/* Returns n_seats if there is none. */
+/* Returns the seat of the voter with this Raft id, or n_seats if it has none. */
 static size_t seat_find(const struct inquiries *inquiries, uint64_t raft_id)
 {
     size_t seat = 0;
@@ -38,7 +48,8 @@ static void seat_votes_set(struct inquiries *inquiries, size_t seat, enum witnes
     }
 }
 
-/* A voter that moves to another seat is asked again. */
+/* Updates the seats from the current member list, at most once for each value of `now_ms`. If a
+ * voter moves to another seat, its votes are reset and it is asked again. */
 static void seats_follow(struct inquiries *inquiries)
 {
     struct replica_status status;
@@ -141,6 +152,8 @@ enum inquiry_verdict inquiry_judge(const struct inquiries *inquiries, struct inq
 
 /* ---- Questions ---- */
 
+/* Builds the JSON list of the checks whose vote this voter still owes. A check that the voter has
+ * already accepted is named only by its ticket number. */
 static json_t *checks_list(const struct inquiries *inquiries, size_t seat)
 {
     json_t *checks = json_array();
@@ -164,7 +177,8 @@ static json_t *checks_list(const struct inquiries *inquiries, size_t seat)
     return checks;
 }
 
-/* If it cannot be sent, the next turn tries again. */
+/* Sends one voter a question about the checks that it has not voted on. If sending fails, the next
+ * inquiries_turn() tries again. */
 static void seat_ask(struct inquiries *inquiries, size_t seat, const char *host)
 {
     json_t *checks = checks_list(inquiries, seat);

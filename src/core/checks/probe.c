@@ -1,4 +1,5 @@
-/* See probe.h. */
+/* Prepares the libcurl transfer for one run of an HTTP, TCP or gRPC health check, and turns its
+ * outcome into a result and an output text. */
 #include "core/checks/probe.h"
 
 #include "base/authorities.h"
@@ -16,7 +17,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define HEADERS_BYTES_MAX 32768 /* Of a response. Further ones are not read */
+/* Limit for the headers of a response. Headers beyond it are not read. */
+#define HEADERS_BYTES_MAX 32768
 
 enum probe_kind probe_kind_of(const char *type)
 {
@@ -49,6 +51,8 @@ static int resolver_starts(void *resolver, void *reserved, void *context)
     return 0;
 }
 
+/* libcurl's callback for opening a socket. Refuses an address that the check may not call. If the
+ * address came from a host name, remembers the socket for probe_address_skip(). */
 static curl_socket_t socket_open(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
     struct probe *probe = context;
@@ -96,7 +100,9 @@ static bool is_redirected(const struct probe *probe)
            redirect_is_followed(status_of(probe));
 }
 
-/* Nobody waits for the body of a redirect. */
+/* libcurl's callback for a response header. Notes when the headers are complete. Aborts the
+ * transfer if they are too long, or if the response is a redirect to follow, whose body is not
+ * needed. */
 static size_t header_take(const char *bytes, size_t size, size_t n, void *context)
 {
     struct probe *probe = context;
@@ -167,7 +173,7 @@ static bool http_prepare(struct probe *probe)
     if (strcmp(method, "HEAD") == 0) {
         done = done && SET(NOBODY, 1L);
     } else if (!probe->redirect.is_get && (*body != '\0' || strcmp(method, "GET") != 0)) {
-        /* These two lines turn off headers that libcurl would add. */
+        /* The empty "Content-Type:" and "Expect:" suppress the headers that libcurl would add. */
         done = done && SET(POSTFIELDS, body) && line_add(&probe->headers, "Content-Type:") &&
                line_add(&probe->headers, "Expect:") &&
                (strcmp(method, "POST") == 0 || SET(CUSTOMREQUEST, method));
@@ -175,7 +181,8 @@ static bool http_prepare(struct probe *probe)
     return done;
 }
 
-/* The message is a HealthCheckRequest, whose only field is the service. */
+/* Prepares a gRPC health request. Its message is a HealthCheckRequest, whose only field is the
+ * service name. */
 static bool grpc_prepare(struct probe *probe)
 {
     const size_t n = strnlen(probe->definition->body, PROBE_SERVICE_BYTES_MAX);
@@ -191,8 +198,9 @@ static bool grpc_prepare(struct probe *probe)
            SET(POSTFIELDSIZE, (long)(5 + size)) && SET(COPYPOSTFIELDS, frame);
 }
 
-/* libcurl takes the name for TLS from the URL. So the URL gets that name, and the connection and the Host header
- * keep the target. Of two Host headers libcurl sends the first, which is the user's. */
+/* Makes the transfer use the check's TLS server name. libcurl takes that name from the URL, so the
+ * URL's host is replaced. The connection and the Host header keep the original host. If the user
+ * has set a Host header too, libcurl sends the user's, because it comes first. */
 static bool server_name_prepare(struct probe *probe)
 {
     const char *name = probe->definition->server_name;
@@ -208,7 +216,8 @@ static bool server_name_prepare(struct probe *probe)
     return done;
 }
 
-/* Without a folder of authorities, libcurl reads their file once for all transfers. */
+/* Configures certificate verification. If no CA directory is set, libcurl reads the CA file only
+ * once for all transfers. */
 static bool tls_prepare(struct probe *probe)
 {
     if (probe->definition->skips_verify) {
@@ -300,7 +309,7 @@ void probe_close(struct probe *probe)
     redirect_free(&probe->redirect);
 }
 
-/* ---- Results. These functions add to the output what has happened ---- */
+/* ---- Results, and the output text that describes them ---- */
 
 __attribute__((format(printf, 2, 3))) static void output_add(char *output, const char *format, ...)
 {
@@ -311,7 +320,8 @@ __attribute__((format(printf, 2, 3))) static void output_add(char *output, const
     va_end(arguments);
 }
 
-/* A URL's user, password and query may be secrets. */
+/* Appends the check's target to `output`. Omits the URL's user, password and query, which may be
+ * secrets. */
 static void target_tell(enum probe_kind kind, const struct check_definition *definition,
                         char *output)
 {

@@ -1,9 +1,12 @@
-/* One run of an HTTP, TCP or gRPC check, as a transfer of libcurl.
+/* A probe: one run of an HTTP, TCP or gRPC health check, as a libcurl transfer.
  *
- * Each run has connections of its own and uses no proxy. The rule is applied whenever a socket is opened, so it
- * holds after name resolution and for redirects. The owner drives the transfer, and ends it when its time is
- * over. HTTP follows Consul, whose client is Go's: only the status is judged, whatever becomes of the body.
- * The checker's thread. */
+ * Each run has its own connections and uses no proxy. The allowed addresses (rule.h) are checked
+ * whenever a socket is opened, so the check also covers resolved names and redirects. The owner
+ * drives the transfer, and ends it at the timeout. HTTP behaves as in Consul, which uses Go's
+ * client: only the status code counts, even if reading the body fails.
+ *
+ * Only the checker's thread may use a probe.
+ */
 #ifndef TIERKV_CORE_CHECKS_PROBE_H
 #define TIERKV_CORE_CHECKS_PROBE_H
 
@@ -15,7 +18,7 @@
 #include <netinet/in.h>
 
 #define PROBE_SERVICE_BYTES_MAX                                                                    \
-    255 /* Of gRPC. Its length as a varint is then itself, or itself and 1 */
+    255 /* Longest gRPC service name. Its length fits in a varint of two bytes. */
 
 #define PROBE_RESOLVER_SILENT "the resolver does not answer"
 
@@ -25,8 +28,8 @@ enum probe_result {
     PROBE_PASSING,
     PROBE_WARNING,
     PROBE_CRITICAL,
-    PROBE_REFUSED, /* By the rule */
-    PROBE_VOID,    /* This node had no socket or memory: it says nothing about the target */
+    PROBE_REFUSED, /* The check may not call the target's address (rule.h) */
+    PROBE_VOID,    /* This node ran out of sockets or memory, so the target's health is unknown. */
 };
 
 static inline enum naming_status probe_status_of(enum probe_result result)
@@ -36,10 +39,11 @@ static inline enum naming_status probe_status_of(enum probe_result result)
                                      : NAMING_CRITICAL;
 }
 
-/* Of a check with this type. */
+/* Returns the kind of probe for a check's type: "http", "tcp", or else gRPC. */
 enum probe_kind probe_kind_of(const char *type);
 
-/* The owner sets the first three members; their texts must outlive the probe. The rest begins as zeros. */
+/* The owner sets `kind`, `definition` and `rule`, and zeroes the rest. The strings in `definition`
+ * and `rule` must outlive the probe. */
 struct probe {
     enum probe_kind kind;
     const struct check_definition *definition;
@@ -48,41 +52,48 @@ struct probe {
     struct redirect redirect;
     CURL *transfer;
     CURLU *url;
-    bool is_resolving; /* Ending the transfer now would leave the resolver's thread behind */
+    /* A DNS lookup is running. Ending the transfer now would leave the resolver's thread behind. */
+    bool is_resolving;
     bool is_connected;
-    /* The newest socket, while it connects to an address of a host name. libcurl may have closed it */
+    /* The latest attempt to connect to a resolved address. libcurl may have closed `fd` since,
+     * which `inode` detects. */
     struct {
         int fd;
         ino_t inode;
-        uint64_t began_ms; /* 0: there is none */
+        uint64_t began_ms; /* 0 if there was no such attempt */
     } attempt;
-    bool is_void;         /* This node had no socket */
-    bool is_cut;          /* The body was longer than the output */
-    uint64_t answered_ms; /* When the status and the headers of HTTP had come; 0: not yet */
+    bool is_void;         /* This node could not create a socket */
+    bool is_cut;          /* The response body was truncated to fit `body` */
+    uint64_t answered_ms; /* When the HTTP status and all headers had arrived; 0 until then */
     char refused[INET6_ADDRSTRLEN]; /* The last address that the rule has refused */
-    bool is_allowed;                /* It has allowed an address of the present host */
+    bool is_allowed;                /* The rule has allowed an address of the current host */
     char error[CURL_ERROR_SIZE];
     struct curl_slist *headers, *connect_to;
     size_t headers_bytes, body_bytes;
     char body[CHECK_OUTPUT_BYTES_MAX + 1];
 };
 
-/* Makes the transfer, in place of an earlier one. False: out of memory. probe_close() follows in either case. */
+/* Creates the libcurl transfer, and frees the previous one. Returns false if out of memory. The
+ * caller must call probe_close() in either case. */
 bool probe_open(struct probe *probe);
 /* Gives up an address that has been silent for a quarter of the timeout, so that libcurl tries the name's next one.
  * Returns whether it did. */
 bool probe_address_skip(struct probe *probe);
-/* After a transfer. True: it has ended with a redirect, and probe_open() makes the next one. */
+/* Follows a redirect after a transfer has ended. Returns true if there is one; the caller then
+ * calls probe_open() for the next request. */
 bool probe_follow(struct probe *probe);
-/* The result of a transfer that has ended with this code, and its cause. */
+/* Returns the result of a transfer that ended with `code`, and writes an explanation to
+ * `ret_cause`. */
 enum probe_result probe_result(struct probe *probe, CURLcode code,
                                char ret_cause[static CHECK_OUTPUT_BYTES_MAX + 1]);
-/* The target and the cause, in UTF-8, without the secrets of the definition. */
+/* Writes the check's output text: the target, followed by `cause`. The text is valid UTF-8, and
+ * omits the secrets of the definition. */
 void probe_output(enum probe_kind kind, const struct check_definition *definition,
                   const char *cause, char ret_output[static CHECK_OUTPUT_BYTES_MAX + 1]);
 void probe_close(struct probe *probe);
 
-/* A part of an http or https URL, for curl_free(). NULL: there is none, or it is no such URL. */
+/* Returns one part of an http or https URL; free it with curl_free(). Returns NULL if the part is
+ * absent, or if `url` is not a valid URL of these schemes. */
 char *probe_url_part(const char *url, CURLUPart part);
 
 #endif

@@ -1,4 +1,5 @@
-/* See redirect.h. */
+/* Follows the redirects of an HTTP health check by the rules of Go's HTTP client, as Consul does.
+ */
 #include "core/checks/redirect.h"
 
 #include "core/checks/probe.h"
@@ -19,7 +20,8 @@ static bool is_in_domain(const char *host, const char *domain)
            (n == n_domain || host[n - n_domain - 1] == '.');
 }
 
-/* For curl_free(). NULL: it is none. */
+/* Resolves `location` relative to the URL `base`. Free the result with curl_free(). Returns NULL if
+ * either URL is invalid. */
 static char *url_resolve(const char *base, const char *location)
 {
     CURLU *parsed = curl_url();

@@ -1,26 +1,32 @@
-/* Where the redirects of an HTTP check lead, and what its request keeps on the way. These are the rules of Go's
- * client, which Consul uses. libcurl's own differ: they keep a method such as PUT after a 303. Pure except for
- * memory. */
+/* Decides where a redirect of an HTTP health check leads, and which method, body and headers the
+ * next request keeps.
+ *
+ * These are the rules of Go's client, which Consul uses. libcurl's rules differ: it keeps a method
+ * such as PUT after a 303. The functions allocate memory, but do no I/O.
+ */
 #ifndef TIERKV_CORE_CHECKS_REDIRECT_H
 #define TIERKV_CORE_CHECKS_REDIRECT_H
 
 #include <stdbool.h>
 
-/* Begins as zeros. */
+/* The state of a chain of redirects. Initialise it with zeros. */
 struct redirect {
-    char *url; /* Of the next request; NULL: there was no redirect */
+    char *url; /* URL of the next request; NULL before the first redirect */
     unsigned n;
-    bool is_get;        /* The body is left out, and the method is GET unless it was HEAD */
-    bool drops_host;    /* A location was absolute */
-    bool drops_secrets; /* A location was outside the domain of the first URL */
+    bool is_get;     /* The body is left out, and the method is GET unless it was HEAD */
+    bool drops_host; /* Omit the user's Host header, because a Location was absolute. */
+    /* Omit credentials and cookies, because a Location was outside the first URL's domain. */
+    bool drops_secrets;
 };
 
 bool redirect_is_followed(long status);
-/* Takes a response with such a status. False, and nothing changes: it is the tenth, the location is no http or
- * https URL, or memory is short. */
+/* Updates `redirect` for a response whose status redirect_is_followed() accepts. Returns false and
+ * changes nothing if this is the tenth redirect, if `location` is not an http or https URL, or if
+ * out of memory. */
 bool redirect_follow(struct redirect *redirect, const char *first_url, long status,
                      const char *location);
-/* For a header of the check's definition. The line begins with its name. */
+/* Returns whether the next request still sends a header from the check's definition. `line` begins
+ * with the header's name. */
 bool redirect_keeps_header(const struct redirect *redirect, const char *line);
 void redirect_free(struct redirect *redirect);
 

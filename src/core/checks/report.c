@@ -1,4 +1,5 @@
-/* See report.h. */
+/* Builds and submits the catalog writes that record the results of health checks and the health of
+ * members. */
 #include "core/checks/report.h"
 
 #include "core/kv/write.h"
@@ -7,7 +8,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
-/* A step, and before it the adding of its node unless that is NULL. */
+/* Builds a catalog write that applies `verb` to `item`. If `node` is not NULL, the write first adds
+ * that node. */
 static struct replica_operation *
 operation_new(const struct naming_item *node, enum naming_verb verb, const struct naming_item *item)
 {
@@ -73,7 +75,8 @@ static bool is_silent(const struct replica_status *status, const char *name, uin
     return false;
 }
 
-/* The stored node goes with its check. */
+/* Builds the write that marks a member as down. The write also stores the member's catalog node,
+ * with a flag that removes the node again when its last check or service is removed. */
 static struct replica_operation *down_report(const struct naming_catalog *catalog,
                                              const struct naming_item *check)
 {

@@ -1,24 +1,32 @@
-/* The writes of the checker. The functions that make one return NULL if memory is short. No I/O; any thread. */
+/* The catalog writes by which the health checker records its findings. The functions that build a
+ * write return NULL if out of memory. They do no I/O, and any thread may call them. */
 #ifndef TIERKV_CORE_CHECKS_REPORT_H
 #define TIERKV_CORE_CHECKS_REPORT_H
 
 #include "cluster/replica/replica.h"
 #include "state/naming/catalog.h"
 
-/* Gives the check this status, unless it has changed meanwhile. */
+/* Builds a write that sets the check's status and output. The write has no effect if the check has
+ * been modified in the meantime. */
 struct replica_operation *report_result(const struct naming_item *check, enum naming_status status,
                                         const char *output);
 
-/* A member that is down has a stored, critical check serfHealth, which hides the passing one that all members have.
- * This write corrects that for one node. NULL: all are right.
+/* Builds a write that corrects the recorded health of one member. Returns NULL if all members are
+ * recorded correctly.
  *
- * `status` is the leader's, which has listened to the members for `listened_ms`. A member is down after `down_ms` of
- * silence, and stays so until a leader hears it. */
+ * Every member has an implicit, passing check named serfHealth. For a member that is down, a
+ * stored, critical check of that name overrides it.
+ *
+ * `status` is the leader's status, and `listened_ms` is how long the leader has been listening to
+ * the members. A member is down after `down_ms` of silence, and stays down until a leader hears
+ * from it.
+ */
 struct replica_operation *report_members(const struct naming_catalog *catalog,
                                          const struct replica_status *status, uint64_t listened_ms,
                                          uint64_t down_ms);
 
-/* Sends a write, which returns to `inbox`. False: it is NULL, or was not taken and is freed. */
+/* Submits `write` to the replica, which posts it to `inbox` when it completes. Returns false if
+ * `write` is NULL, or if the replica rejects it; a rejected write is freed. */
 bool report_submit(struct replica *replica, struct replica_operation *write, struct inbox *inbox,
                    void *owner);
 

@@ -1,4 +1,4 @@
-/* See rule.h. */
+/* Decides which network addresses a health check may call. rule.h states the rule. */
 #include "core/checks/rule.h"
 
 #include "runtime/networks.h"

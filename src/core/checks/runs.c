@@ -1,4 +1,10 @@
-/* See runs.h. */
+/* Runs many health checks at once, with libcurl's multi interface and epoll.
+ *
+ * Each running check occupies a "place": one of a limited number of slots, which holds its probe
+ * (probe.h). When a transfer ends, the place follows a redirect, retries the connection, or reports
+ * the result. runs_turn() enforces the timeouts. A place whose DNS lookup still runs is freed only
+ * after the lookup.
+ */
 #include "core/checks/runs.h"
 
 #include "base/clock.h"
@@ -13,22 +19,25 @@
 
 #define EVENTS_MAX 256
 #define AGAIN_MS   100
-#define BODY_MS    500 /* After the status: the body is only for the output */
+/* How long to wait for the body after the HTTP status has arrived. The body is needed only for the
+ * check's output text. */
+#define BODY_MS 500
 
 struct run_place {
-    struct run *run; /* NULL: it is forgotten */
+    struct run *run; /* NULL after run_forget() */
     size_t index;
-    bool has_skipped; /* A silent address was given up */
-    bool
-        is_patient; /* No other address has answered, so the rest of the time goes to the silent one */
+    bool has_skipped; /* An address that did not respond was skipped */
+    /* No other address worked, so the probe has restarted, and now waits for the unresponsive
+     * address until the timeout. */
+    bool is_patient;
     struct check_definition definition;
-    json_t *texts; /* Of the definition */
+    json_t *texts; /* Owns the strings of `definition` */
     struct probe probe;
 };
 
 struct runs {
     const char *networks;
-    struct address address; /* For peers */
+    struct address address; /* This node's peer address */
     char own[sizeof(NETWORKS_LOOPBACK) + NETWORKS_OWN_BYTES];
     int epoll;
     CURLM *transfers;
@@ -74,6 +83,8 @@ static bool place_request(struct runs *runs, struct run_place *place)
            curl_multi_add_handle(runs->transfers, place->probe.transfer) == CURLM_OK;
 }
 
+/* Handles the end of a transfer. Starts another request after a redirect, or if connecting failed
+ * after an address was skipped. Otherwise reports the result and frees the place. */
 static void place_transfer_end(struct runs *runs, struct run_place *place, CURLcode code)
 {
     const bool begins_again =
@@ -102,7 +113,9 @@ bool runs_are_idle(const struct runs *runs)
 
 /* ---- Runs ---- */
 
-/* Loopback means the machine of the member that took the registration, or else that of the leader. */
+/* Builds the rule for which addresses this run may call. In a check, loopback means the machine of
+ * the member where the check was registered over loopback. If there is no such member, it means the
+ * leader's machine. */
 static struct check_rule rule_of(const struct runs *runs, const struct check_definition *definition,
                                  const char *leader_host)
 {
@@ -168,7 +181,7 @@ void run_forget(struct runs *runs, struct run *run)
     }
 }
 
-/* Moves the probes that still connect to a host name on to its next address, where that is due. */
+/* Makes each probe that has waited too long for one address of a host name try the next address. */
 static void addresses_advance(struct runs *runs)
 {
     bool is_connecting = false;
@@ -185,7 +198,8 @@ static void addresses_advance(struct runs *runs)
     if (!is_connecting) {
         return;
     }
-    /* Between two addresses, libcurl 7.88 has neither a socket nor a timer. Only this call reaches such a transfer. */
+    /* Make libcurl process all transfers. Between two addresses, a transfer of libcurl 7.88 has
+     * neither a socket nor a timer, so only this deprecated call continues it. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
     curl_multi_socket_all(runs->transfers, &(int){0});
@@ -215,7 +229,8 @@ void runs_turn(struct runs *runs, uint64_t paused_ms)
 
 /* ---- libcurl ---- */
 
-/* If the socket cannot be watched, its run times out. */
+/* libcurl's callback to add, change or remove a socket in the epoll set. Errors are ignored: the
+ * socket's run then times out. */
 static int socket_watch(CURL *transfer, curl_socket_t fd, int what, void *context, void *own)
 {
     const struct runs *runs = context;
@@ -228,7 +243,8 @@ static int socket_watch(CURL *transfer, curl_socket_t fd, int what, void *contex
     } else if (own != NULL) {
         epoll_ctl(runs->epoll, EPOLL_CTL_MOD, fd, &event);
     } else if (epoll_ctl(runs->epoll, EPOLL_CTL_ADD, fd, &event) == 0) {
-        curl_multi_assign(runs->transfers, fd, context); /* It becomes `own` */
+        /* Makes `own` non-NULL in later calls for this socket. */
+        curl_multi_assign(runs->transfers, fd, context);
     }
     return 0;
 }
@@ -259,7 +275,8 @@ void runs_work(struct runs *runs)
         curl_multi_socket_action(runs->transfers, events[i].data.fd, 0, &left);
     }
     if (clock_now_ms() >= runs->due_ms) {
-        /* libcurl does not set the timer again if it is called a little early. */
+        /* Set a fallback timer, because libcurl does not set its timer again if it is called
+         * slightly early. */
         runs->due_ms = runs->n > 0 ? clock_now_ms() + AGAIN_MS : UINT64_MAX;
         curl_multi_socket_action(runs->transfers, CURL_SOCKET_TIMEOUT, 0, &left);
     }
@@ -272,7 +289,7 @@ void runs_work(struct runs *runs)
     }
 }
 
-/* ---- The whole ---- */
+/* ---- Setup and teardown ---- */
 
 void runs_locate(struct runs *runs, const char *raft_address)
 {

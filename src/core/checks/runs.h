@@ -1,7 +1,11 @@
-/* Drives the probes of this node: those of its own checks as the leader, and those that the leader asks it for.
+/* Runs the health checks of this node: its own checks while it leads, and otherwise the checks that
+ * the leader asks for.
  *
- * Each probe takes one of a fixed number of places. A probe that waits for the resolver keeps its place after its
- * run is over, so that the resolver's threads are bounded, too. The checker's thread. */
+ * Each run occupies one of a fixed number of slots, called places. A run that ends during a DNS
+ * lookup keeps its place until the lookup ends. This limits the number of resolver threads too.
+ *
+ * Only the checker's thread may call these functions.
+ */
 #ifndef TIERKV_CORE_CHECKS_RUNS_H
 #define TIERKV_CORE_CHECKS_RUNS_H
 
@@ -11,43 +15,49 @@
 
 struct runs;
 
-/* One run of a check. Part of its owner, who sets `ended`; the rest begins as zeros. */
+/* One run of a check. The owner embeds the struct, sets `ended`, and zeroes the rest. */
 struct run {
-    /* Called once for each run that is not stopped. May begin, stop and forget no run. */
+    /* Called once with the result, unless the run was stopped. The callback must not call
+     * run_begin(), run_stop() or run_forget(). */
     void (*ended)(struct run *run, enum probe_result result, const char *cause);
-    struct run_place *place; /* NULL: it has none, and may begin */
-    uint64_t began_ms;       /* Pauses of this thread move it */
+    struct run_place *place; /* The occupied place. Must be NULL for run_begin(). */
+    uint64_t began_ms; /* Start time, moved forward by any time that this thread was stalled */
     bool is_under_way;
 };
 
-/* Borrows the setting check-networks. NULL: out of memory or descriptors. */
+/* Creates an empty set of runs. Borrows `networks`, which is the setting check-networks. Returns
+ * NULL if out of memory or descriptors. */
 struct runs *runs_new(const char *networks, size_t places);
-/* After all runs are forgotten. `runs` may be NULL. */
+/* Frees `runs`, which may be NULL. Call run_forget() for every run first. */
 void runs_free(struct runs *runs);
-/* Reads the addresses of this machine, for the rule. */
+/* Stores this node's peer address, and reads the network addresses of this machine. Both are needed
+ * to decide which addresses a check may call. */
 void runs_locate(struct runs *runs, const char *raft_address);
-/* The host of that address. */
+/* Returns the host part of the address given to runs_locate(). */
 const char *runs_host(const struct runs *runs);
 
-/* Whether a run may begin, if `taken` more places are in use. One that `yields` leaves a quarter to the others. */
+/* Returns whether a place is free, counting `taken` additional places as occupied. With `yields`,
+ * the last quarter of the places is reserved for other runs. */
 bool runs_have_place(const struct runs *runs, size_t taken, bool yields);
 bool runs_are_idle(const struct runs *runs);
-/* Needs a place. Copies what it needs of the check. `leader_host` is NULL unless the leader asks for this run.
- * False: out of memory. */
+/* Starts a run of `check`, and copies the data that it needs. A place must be free. `leader_host`
+ * is NULL unless this node runs the check at the leader's request. Returns false if out of memory.
+ */
 bool run_begin(struct runs *runs, struct run *run, const struct naming_item *check,
                const char *leader_host);
-/* Of a run that is under way. */
+/* Returns whether the run has connected to its target. The run must be in progress. */
 bool run_is_connected(const struct run *run);
-/* Ends the run without a result. It may keep its place. */
+/* Ends the run without a result. During a DNS lookup, the run keeps its place. */
 void run_stop(struct runs *runs, struct run *run);
-/* The same, and the owner may free it. */
+/* Like run_stop(), but also detaches `run` from its place, so that the owner may free it. */
 void run_forget(struct runs *runs, struct run *run);
 
-/* Call runs_work() when this descriptor is readable, and at this time. */
+/* Call runs_work() when the descriptor runs_fd() is readable, and at the time runs_due_ms(). */
 int runs_fd(const struct runs *runs);
 uint64_t runs_due_ms(const struct runs *runs);
 void runs_work(struct runs *runs);
-/* Several times a second: ends the runs whose time is over. `paused_ms` does not count for them. */
+/* Ends the runs that have timed out. Call it several times a second. `paused_ms` is how long this
+ * thread was stalled, which does not count towards the timeouts. */
 void runs_turn(struct runs *runs, uint64_t paused_ms);
 
 #endif

@@ -1,4 +1,13 @@
-/* See task.h. */
+/* Schedules one health check on the leader, and turns its results into status changes.
+ *
+ * - task_turn() starts a run when one is due.
+ * - A success counts at once. A failed or overdue run opens an inquiry, in which the other voters
+ *   run the check (inquiry.h).
+ * - task_judge() counts the inquiry's verdict. If another voter has reached the service, the leader
+ *   is "overruled", and is "blind" for this check until its own next success.
+ * - result_count() writes a changed status to the catalog. If the write fails, the next result
+ *   tries again.
+ */
 #include "core/checks/task.h"
 
 #include "base/clock.h"
@@ -11,28 +20,33 @@
 #include <string.h>
 #include <xxhash.h>
 
-#define SLOW_MS         1000 /* Of a run, and of its delay */
-#define BLIND_SLOW_MS   200  /* The same for a connection, if this node was overruled last time */
-#define OVERDUE_TIMES   4    /* Of the time that the last success took */
+/* A run that takes this long is slow. A run that is delayed this long is late. */
+#define SLOW_MS 1000
+/* If this node was overruled last time, it asks the voters after this long without a connection. */
+#define BLIND_SLOW_MS 200
+/* A run is overdue only after this many times the duration of the last success. */
+#define OVERDUE_TIMES   4
 #define LOG_INTERVAL_MS 60000
 
 struct task {
-    struct run run; /* First */
+    struct run run; /* Must be first: task_run_ended() casts the run to its task */
     struct task_context *context;
-    const struct naming_item *check; /* NULL: it is dropped */
+    const struct naming_item *check; /* NULL after task_drop() */
     struct check_definition definition;
-    json_t *texts; /* Of the definition */
+    json_t *texts; /* Owns the strings of `definition` */
     struct check_streak streak;
     uint64_t due_ms;
-    uint64_t success_ms; /* The time that this node's last success took; 0: it had none */
-    bool is_blind;       /* It was overruled after that success */
+    uint64_t success_ms; /* Duration of this node's last successful run; 0 if there was none */
+    bool is_blind;       /* Another voter has overruled this node since its last success */
     bool was_slow, is_writing, has_written;
 
     struct inquiry inquiry;
-    uint64_t ask_ms;     /* During a run the voters are asked at most once in an interval */
-    bool has_counted;    /* Their failure stands for that of this run */
-    uint64_t n_failures; /* Of this node, which wait for the inquiry */
-    char *cause;         /* Of the last of them; may be NULL */
+    /* Earliest time to ask the voters again during the current run. They are asked at most once per
+     * check interval. */
+    uint64_t ask_ms;
+    bool has_counted;    /* The voters' failure was already counted for the current run */
+    uint64_t n_failures; /* Failed runs on this node that wait for the inquiry's verdict */
+    char *cause;         /* Why the last run failed; may be NULL */
 };
 
 static void task_schedule(struct task *task, uint64_t now_ms)
@@ -52,7 +66,8 @@ static void task_inquiry_close(struct task *task)
     task->n_failures = 0;
 }
 
-/* The voters have answered for it. */
+/* Stops the current run, if any, and schedules the next. Used when the voters' verdict has replaced
+ * the run's result. */
 static void run_give_up(struct task *task, uint64_t now_ms)
 {
     if (task->run.is_under_way) {
@@ -64,7 +79,8 @@ static void run_give_up(struct task *task, uint64_t now_ms)
 
 /* ---- Results ---- */
 
-/* Counts a result `n` times, and ends the inquiry. */
+/* Counts a result `n` times, and closes the inquiry. Writes the check's status to the catalog if
+ * the status has changed, or if this is the first result. */
 static void result_count(struct task *task, enum naming_status result, uint64_t n,
                          const char *cause)
 {
@@ -86,6 +102,8 @@ static void result_count(struct task *task, enum naming_status result, uint64_t 
     task_inquiry_close(task);
 }
 
+/* Counts the result of another voter that has reached the service, and logs a rate-limited warning.
+ */
 static void overruling_take(struct task *task)
 {
     struct task_context *context = task->context;
@@ -110,7 +128,8 @@ static void overruling_take(struct task *task)
     result_count(task, inquiry->result, 1, cause);
 }
 
-/* The verdict waits if this node's own run may still tell more. */
+/* Applies the verdict of the task's inquiry. Postpones the verdict while this node's own run is
+ * connected, and may still give a result. */
 void task_judge(struct task *task, uint64_t now_ms)
 {
     struct inquiry *inquiry = &task->inquiry;
@@ -124,14 +143,16 @@ void task_judge(struct task *task, uint64_t now_ms)
         (!has_failed && runs && run_is_connected(&task->run))) {
         return;
     }
-    /* Of a node that was overruled, the voters know better why the check fails. */
+    /* If this node was overruled, its own error is misleading, so prefer the cause that the voters
+     * report. */
     const char *cause = task->is_blind && inquiry->cause != NULL ? inquiry->cause : task->cause;
     if (verdict == INQUIRY_REACHED) {
         overruling_take(task);
     } else if (has_failed || (inquiry->n_failures > 0 && (task->is_blind || !runs))) {
         cause = cause != NULL ? cause : inquiry->cause;
         task->has_counted = !has_failed;
-        /* Otherwise the run goes on: this node may be the only one that sees again. */
+        /* Stop the run only if other checks wait for a slot. Otherwise let it finish, because this
+         * node may be the only one that reaches the service again. */
         if (!has_failed && task->context->is_crowded) {
             run_give_up(task, now_ms);
         }
@@ -144,7 +165,7 @@ void task_judge(struct task *task, uint64_t now_ms)
 
 /* ---- Runs ---- */
 
-/* The verdict waits for the next turn. */
+/* Records a failed run, and opens an inquiry. The failure is counted later, by task_judge(). */
 static void failure_take(struct task *task, const char *cause)
 {
     task->n_failures++;
@@ -161,7 +182,7 @@ static void task_run_ended(struct run *run, enum probe_result result, const char
     task->was_slow = took_ms >= SLOW_MS;
     task_schedule(task, now_ms);
     if (task->is_writing) {
-        return; /* The status that it would count against is outdated */
+        return; /* Drop the result: the pending write makes the known status outdated */
     }
     if (result == PROBE_VOID) {
         inquiry_open(&task->context->inquiries, &task->inquiry, task->check);
@@ -176,7 +197,8 @@ static void task_run_ended(struct run *run, enum probe_result result, const char
     }
 }
 
-/* A service that is always slow is never overdue. */
+/* Returns whether the run has taken so long that the voters should be asked. The limit grows with
+ * the duration of the last success, so a service that is always slow is never overdue. */
 static bool run_is_overdue(const struct task *task, uint64_t now_ms)
 {
     const uint64_t began_ms = task->run.began_ms;
@@ -215,7 +237,7 @@ bool task_turn(struct task *task, uint64_t now_ms)
     return true;
 }
 
-/* ---- The life of a task ---- */
+/* ---- Creating, updating and freeing a task ---- */
 
 struct task *task_new(struct task_context *context, const struct naming_item *check)
 {

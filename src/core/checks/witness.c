@@ -1,4 +1,10 @@
-/* See witness.h. */
+/* Runs health checks at the leader's request, and answers with the results. witness.h describes the
+ * messages.
+ *
+ * An "errand" is one requested run, identified by the leader's ticket number. Each question
+ * replaces the list of errands: known tickets are kept, new ones are added, and the rest are
+ * cancelled. witness_work() starts the errands as slots become free.
+ */
 #include "core/checks/witness.h"
 
 #include "base/clock.h"
@@ -10,11 +16,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FORGET_MS       4000 /* Longer than a lost question takes */
+/* All errands are dropped after this long without a question. The leader repeats a lost question
+ * sooner. */
+#define FORGET_MS       4000
 #define CAUSE_BYTES_MAX 255
 
 struct witness_errand {
-    struct run run; /* First */
+    struct run run; /* Must be first: errand_ended() casts the run to its errand */
     json_int_t ticket;
     const struct naming_item *check;
     bool is_urgent, waits;
@@ -34,14 +42,15 @@ static void errand_ended(struct run *run, enum probe_result result, const char *
     struct witness_errand *errand = (struct witness_errand *)run;
     errand->vote = votes[result];
     metrics_add(METRIC_CHECKS_WITNESSED, 1);
-    /* The leader needs a cause only for a new output. */
+    /* Send the cause only if the leader may have to write a new output for the check. */
     if (probe_status_of(result) != errand->check->status || *errand->check->output == '\0') {
         snprintf(errand->cause, sizeof(errand->cause), "%s", cause);
         utf8_repair(errand->cause, strlen(errand->cause));
     }
 }
 
-/* NULL: the entry names no check of this catalog, or memory is short. */
+/* Creates an errand for one entry of a question. Returns NULL if the local catalog has no check
+ * with that name and definition, or if out of memory. */
 static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
                                          const struct naming_catalog *catalog)
 {
@@ -77,7 +86,8 @@ static void errand_free(struct witness *witness, struct witness_errand *errand)
     free(errand);
 }
 
-/* Returns the errand with this ticket, or NULL. Passes over the errands from *at on, and frees those before it. */
+/* Returns the errand with this ticket, or NULL. Advances *at through the old list, and frees the
+ * errands that it skips, which the leader no longer asks for. */
 static struct witness_errand *errand_follow(struct witness *witness, size_t *at, json_int_t ticket)
 {
     while (*at < witness->n_errands && witness->errands[*at]->ticket <= ticket) {
@@ -90,7 +100,7 @@ static struct witness_errand *errand_follow(struct witness *witness, size_t *at,
     return NULL;
 }
 
-/* Frees the errands from `at` on, and takes the new list. */
+/* Frees the old errands from index `at` on, and takes ownership of the new list `errands`. */
 static void errands_replace(struct witness *witness, size_t at, struct witness_errand **errands,
                             size_t n)
 {
@@ -140,7 +150,8 @@ static void leader_follow(struct witness *witness, json_int_t run, const char *h
     witness->asked_ms = now_ms;
 }
 
-/* What memory is lacking for is left out, and the leader asks again. */
+/* Replaces the errands by those in `checks`, and appends their votes to `answer`. If memory runs
+ * out, votes are omitted, and the leader asks again. */
 static void checks_take(struct witness *witness, const json_t *checks, json_t *answer)
 {
     struct naming_catalog catalog;
@@ -172,7 +183,8 @@ static void checks_take(struct witness *witness, const json_t *checks, json_t *a
     errands_replace(witness, at, errands, n);
 }
 
-/* NULL: it is no question, or memory is short. */
+/* Handles one question, and returns the answer as JSON, which the caller frees. Returns NULL if the
+ * question is malformed, or if out of memory. */
 static char *question_answer(struct witness *witness, const char *text, size_t bytes)
 {
     json_t *question = json_loadb(text, bytes, 0, NULL), *answer = json_array(), *checks;

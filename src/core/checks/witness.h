@@ -1,35 +1,42 @@
-/* A voter's side of an inquiry (inquiry.h): it runs the checks that the leader names, and tells the results.
+/* A voter's side of an inquiry (inquiry.h): the voter runs the health checks that the leader names,
+ * and reports the results.
  *
- * It runs only checks that its own catalog has with the same definition, and its own rule decides about their
- * addresses. Each question lists all that the leader still wants, and is answered at once. So a message may get
- * lost, and a run that is not listed again ends. Both are JSON:
+ * The voter runs a check only if its own catalog has the same definition, and its own settings
+ * decide which addresses the check may call. Each question lists all checks that the leader still
+ * waits for, and is answered at once. So a lost message does no harm, and a run that is no longer
+ * listed is cancelled. Both messages are JSON:
  *
- *   question   {"run": of the leader's process, "host": of its peer address, "checks": [CHECK, …]}
- *   CHECK      [ticket, is_urgent, node, id, check_fingerprint()], or only the ticket once it was taken
- *   answer     [[ticket, enum witness_vote, cause], …], without those that were taken earlier and have no result
+ *   question   {"run": id of the leader's process, "host": its peer host, "checks": [CHECK, …]}
+ *   CHECK      [ticket, is_urgent, node, id, check_fingerprint()],
+ *              or only the ticket once the voter has answered WITNESS_TAKEN
+ *   answer     [[ticket, enum witness_vote, cause], …]
  *
- * Tickets ascend in both. The checker's thread. */
+ * A ticket is the number of an inquiry. Both lists are sorted by ticket. The answer omits the
+ * checks that were accepted earlier and have no result yet.
+ *
+ * Only the checker's thread may call these functions.
+ */
 #ifndef TIERKV_CORE_CHECKS_WITNESS_H
 #define TIERKV_CORE_CHECKS_WITNESS_H
 
 #include "cluster/replica/replica.h"
 #include "core/checks/runs.h"
 
-#define WITNESS_CHECKS_MAX 2048 /* In a question */
-/* A message takes no further names or causes beyond this size. They wait for the next one. */
+#define WITNESS_CHECKS_MAX 2048 /* Most checks in one question */
+/* Limit for the check names or causes in one message. Further entries wait for the next message. */
 #define WITNESS_TEXT_BYTES 32768
 
-/* The numbers stand in answers. */
+/* A voter's answer for one check. The numeric values are sent between nodes. */
 enum witness_vote {
-    WITNESS_UNKNOWN, /* It does not know the ticket, or its catalog lacks the check */
+    WITNESS_UNKNOWN, /* The voter does not know the ticket, or its catalog lacks the check */
     WITNESS_TAKEN,
-    WITNESS_ABSTAINS, /* It may not call the address, or has no socket */
+    WITNESS_ABSTAINS, /* The voter may not call the address, or is out of sockets or memory */
     WITNESS_PASSING,
     WITNESS_WARNING,
     WITNESS_CRITICAL,
 };
 
-/* The owner sets the first two members; the rest begins as zeros. */
+/* The owner sets `replica` and `runs`, and zeroes the rest. */
 struct witness {
     struct replica *replica;
     struct runs *runs;
@@ -37,13 +44,14 @@ struct witness {
     json_int_t leader_run;
     char leader_host[256];
     uint64_t asked_ms;
-    struct witness_errand **errands; /* By ticket */
-    size_t n_errands, n_waiting;     /* The latter wait for a place */
+    struct witness_errand **errands; /* The requested runs, sorted by ticket */
+    size_t n_errands, n_waiting;     /* `n_waiting` of the errands have not started yet */
 };
 
-/* Answers what has come to replica_check_questions(). */
+/* Answers all questions that wait in the inbox replica_check_questions(). */
 void witness_answer(struct witness *witness);
-/* Begins the runs that find a place. Ends all if the leader no longer asks. */
+/* Starts the requested runs for which a slot is free. Cancels all runs if the leader has stopped
+ * asking. */
 void witness_work(struct witness *witness);
 void witness_clear(struct witness *witness);
 

@@ -1,4 +1,5 @@
-/* See arena.h. */
+/* An arena allocator for the memory of one request. Allocations ("pieces") are cut from a list of
+ * blocks, and each block is charged to the request's memory account. */
 #include "core/kv/arena.h"
 
 #include <stdalign.h>
@@ -6,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* With its head, the smallest block is 1 KiB. Most requests need no second one. */
+/* Including its header, the smallest block is 1 KiB. Most requests need only one block. */
 #define BLOCK_BYTES_MIN 1008
 #define BLOCK_BYTES_MAX (256u << 10)
 
@@ -47,7 +48,8 @@ static void block_free(struct arena *arena, struct arena_block **link)
     free(block);
 }
 
-/* Blocks grow with the request. A large piece gets one that it fills, so that little is wasted. */
+/* Adds a block with room for `size` bytes. Blocks grow with the arena's total size. A large
+ * allocation gets a block of exactly its size, so that little is wasted. */
 static bool block_add(struct arena *arena, size_t size)
 {
     size_t n = arena->bytes < BLOCK_BYTES_MIN   ? BLOCK_BYTES_MIN
@@ -71,7 +73,8 @@ static bool block_add(struct arena *arena, size_t size)
     return true;
 }
 
-/* Empty pieces have an address, too. */
+/* Returns the aligned size for an allocation of `n` bytes. The result is never 0, so that an empty
+ * allocation has an address too. */
 static size_t piece_size(size_t n)
 {
     return (n / alignof(max_align_t) + 1) * alignof(max_align_t);
@@ -117,7 +120,7 @@ bool arena_reserve(struct arena *arena, void **items, size_t n, size_t *capacity
     if (n > 0) {
         memcpy(grown, *items, n * size);
     }
-    /* A large array has a block of its own. */
+    /* Free the old array if it is large and has a block of its own. */
     for (struct arena_block **link = &arena->blocks;
          n * size > BLOCK_BYTES_MAX / 16 && *link != NULL; link = &(*link)->before) {
         if ((*link)->bytes == *items && (*link)->n == piece_size(n * size)) {

@@ -1,4 +1,5 @@
-/* Memory of one request: pieces that are freed together, and counted in its account. No I/O. */
+/* An arena allocator for one request. All allocations are freed together, and are charged to the
+ * request's memory account. No I/O. */
 #ifndef TIERKV_CORE_KV_ARENA_H
 #define TIERKV_CORE_KV_ARENA_H
 
@@ -6,28 +7,30 @@
 
 struct arena_block;
 
-/* Begins as zeros, but for the first two members. */
+/* The owner sets `account` and `forces`, and zeroes the rest. */
 struct arena {
-    struct account *account; /* NULL: nothing is counted */
-    bool forces;             /* The budget cannot refuse it */
+    struct account *account; /* The account to charge, or NULL for none */
+    bool forces;             /* Allocate even if the memory budget is exhausted */
 
-    size_t bytes; /* Of all blocks */
+    size_t bytes; /* Total size of all blocks */
     struct arena_block *blocks;
     char *next;
     size_t left;
 };
 
-/* Returns `n` bytes, aligned for any type. NULL: out of memory, or the account has no room. */
+/* Allocates `n` bytes, aligned for any type. Returns NULL if out of memory, or if the account's
+ * budget is exhausted. */
 void *arena_take(struct arena *arena, size_t n);
-/* The same, filled with zeros. */
+/* Like arena_take(), for a zero-filled array of `count` elements. */
 void *arena_take_zeros(struct arena *arena, size_t count, size_t size);
 void *arena_copy(struct arena *arena, const void *bytes, size_t n);
-/* Makes room for one more item in an array that has `n`. The array may move, and its old place may be
- * freed. False: as above. */
+/* Makes room for one more item in an array that holds `n` items. The array may move, and its old
+ * memory may be freed. Returns false if arena_take() fails. */
 bool arena_reserve(struct arena *arena, void **items, size_t n, size_t *capacity, size_t size);
-/* Frees some of the pieces that were taken before this one. If it is no piece of the arena, none. */
+/* Frees the blocks that are older than the block of the allocation `piece`. So any earlier
+ * allocation may become invalid. Does nothing if `piece` is not from this arena. */
 void arena_trim(struct arena *arena, const void *piece);
-/* Frees all pieces. The arena can be used again. */
+/* Frees all allocations. The arena can be used again. */
 void arena_clear(struct arena *arena);
 
 #endif

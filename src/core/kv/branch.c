@@ -1,5 +1,15 @@
-/* kv_branch(): the rights of a transaction, which of its operations run, and what must be read for that. The
- * compares of inner branches see the keys as they were before the outermost one. No I/O. */
+/* Implements kv_branch(), the "if, then, else" transaction, as a plan for kv_txn() (see txn.h). The
+ * steps are:
+ *
+ * - Flatten and validate the request (branch_layout.c).
+ * - Check the caller's rights for both branches: permit().
+ * - Evaluate the comparisons, choose the operations that run, and request their reads: decide().
+ * - Build the command for the Raft log (branch_command.c).
+ * - Build the result of each operation (branch_results.c).
+ *
+ * Comparisons in nested transactions see the keys as they were before the outermost transaction. No
+ * I/O.
+ */
 #include "core/kv/branch.h"
 
 #include "core/kv/folder.h"
@@ -7,7 +17,7 @@
 
 #include <assert.h>
 
-/* ---- Rights: they follow from the request alone, so that a refusal tells nothing about the keys ---- */
+/* ---- Rights: they depend only on the request, so a denial reveals nothing about the keys ---- */
 
 static bool op_permit(struct kv_call *call, const struct branch_op *op)
 {
@@ -17,7 +27,7 @@ static bool op_permit(struct kv_call *call, const struct branch_op *op)
     switch (request->type) {
     case KV_BRANCH:
         return true;
-    case KV_PUT: /* One that keeps something fails if the key is absent */
+    case KV_PUT: /* A put that keeps the value or lease reveals whether the key exists */
         reads = request->put.prev_kv || request->put.ignore_value || request->put.ignore_lease;
         break;
     case KV_DELETE:
@@ -54,7 +64,7 @@ static enum kv_error permit(struct kv_call *call)
     return KV_OK;
 }
 
-/* ---- Compares ---- */
+/* ---- Comparisons ---- */
 
 static bool result_holds(enum kv_compare_result result, int order)
 {
@@ -124,9 +134,10 @@ static const struct branch_compare *first_failed(const struct branch_op *op)
     return NULL;
 }
 
-/* ---- The path ---- */
+/* ---- Choosing the operations that run ---- */
 
-/* False: there is no room. */
+/* Requests the reads for all comparisons, and sets txn.is_undecided if any of them is still
+ * pending. Returns false if out of memory. */
 static bool compares_need(struct kv_call *call)
 {
     const struct branching *branching = call->branching;
@@ -151,7 +162,8 @@ static bool compares_need(struct kv_call *call)
     return true;
 }
 
-/* Whether an operation before this one may change one of its keys. */
+/* Returns whether an operation that runs before `reader` may change one of the keys that `reader`
+ * reads. */
 static bool follows_change(const struct branching *branching, const struct branch_op *reader)
 {
     for (const struct branch_op *op = branching->ops; op < reader; op++) {
@@ -164,7 +176,8 @@ static bool follows_change(const struct branching *branching, const struct branc
     return false;
 }
 
-/* Notes what an operation has to know of the keys before it. False: there is no room. */
+/* Requests the read that an operation needs, if any, and stores it in op->read. Returns false if
+ * out of memory. */
 static bool op_need(struct kv_call *call, struct branch_op *op)
 {
     const struct kv_op *request = op->request;
@@ -177,7 +190,8 @@ static bool op_need(struct kv_call *call, struct branch_op *op)
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
         need.may_be_folder = folder_is_asked(&request->range, &op->span);
-        /* Otherwise changes may be laid over the rows, which must then be complete. */
+        /* Limit the read only if no change of this transaction will be applied to its rows.
+         * Applying changes needs all rows of the range. */
         if (!call->txn.writes || need.at != 0 ||
             (request->range.limit > 0 && !op->span.single &&
              !follows_change(call->branching, op))) {
@@ -209,6 +223,8 @@ static bool lacks_key(const struct branch_op *op)
            op->read != NULL && op->read->is_known && op->read->count == 0;
 }
 
+/* Evaluates the comparisons, marks the operations that run, and requests their reads. kv_txn()
+ * calls it again until all reads are done. */
 static enum kv_error decide(struct kv_call *call)
 {
     struct branching *branching = call->branching;
@@ -242,9 +258,10 @@ static enum kv_error decide(struct kv_call *call)
     return KV_OK;
 }
 
-/* ---- The beginning ---- */
+/* ---- Entry point ---- */
 
-/* Fills in what follows from the layout. False: out of memory. */
+/* Derives the remaining transaction options from the flattened request: the leases that it uses,
+ * its size limits, and whether stale reads suffice. Returns false if out of memory. */
 static bool options_complete(struct kv_call *call)
 {
     struct branching *branching = call->branching;

@@ -1,4 +1,5 @@
-/* What the files of the plan "if, then, else" share: see kv_branch(). */
+/* Private declarations shared by the files that implement kv_branch(), the "if, then, else"
+ * transaction. */
 #ifndef TIERKV_CORE_KV_BRANCH_H
 #define TIERKV_CORE_KV_BRANCH_H
 
@@ -10,31 +11,35 @@ struct branch_compare {
     struct kv_read *read;
 };
 
-/* An operation. All of a request stand in one array: a branch, its success, then its failure. */
+/* One operation of the transaction. All operations of a request are in one array. Each KV_BRANCH is
+ * followed by its success operations, and then by its failure operations. */
 struct branch_op {
     const struct kv_op *request;
     struct kv_span span;
-    struct branch_op *parent; /* Its branch. NULL: this is the whole request */
+    struct branch_op *parent; /* The enclosing KV_BRANCH; NULL for the outermost one */
 
-    bool runs;            /* It lies on the chosen path. Only then the following count */
-    struct kv_read *read; /* NULL: it needs none */
-    size_t change;        /* Its number in the command, if it changes keys */
+    /* The comparisons have selected this operation. `read` and `change` are valid only if this is
+     * set. */
+    bool runs;
+    struct kv_read *read; /* NULL if the operation reads nothing */
+    size_t change;        /* For a put or delete, its index among the command's changes */
 
-    /* Of a branch */
+    /* The fields below are used only by a KV_BRANCH operation. */
     struct branch_op *failure, *end;
     struct branch_compare *compares;
-    const struct branch_compare *failed; /* The first that does not hold. NULL: all hold */
+    const struct branch_compare *failed; /* The first false comparison; NULL if all are true */
     struct kv_result *answer;
 };
 
-/* In call->arena. */
+/* The state of one kv_branch() call, allocated in call->arena. */
 struct branching {
     struct kv_op request;
     struct kv_branch_options options;
     struct branch_op *ops, *end;
     struct branch_compare *compares;
     size_t n_compares;
-    bool lacks_key; /* The chosen path keeps the value or lease of an absent key */
+    /* A selected put wants to keep the value or lease of a key that does not exist. */
+    bool lacks_key;
 };
 
 static inline bool branch_op_writes(const struct branch_op *op)
@@ -42,12 +47,12 @@ static inline bool branch_op_writes(const struct branch_op *op)
     return op->request->type == KV_PUT || (op->request->type == KV_DELETE && !op->span.empty);
 }
 
-/* branch_layout.c: lays the request out in `ops` and `compares`, and checks it. */
+/* Flattens the request into the arrays `ops` and `compares`, and validates it. */
 enum kv_error branch_layout(struct kv_call *call);
-/* branch_command.c and branch_results.c: see struct kv_plan. */
+/* These two functions are the `command` and `answer` callbacks of struct kv_plan. */
 enum kv_error branch_command(struct kv_call *call);
 enum kv_error branch_results(struct kv_call *call);
-/* What a put on the chosen path writes. */
+/* Returns the change that a selected put operation writes. */
 struct kv_change branch_put_change(const struct branch_op *op);
 
 #endif

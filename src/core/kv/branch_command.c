@@ -1,5 +1,9 @@
-/* The command for the chosen path of a transaction: see branch.h. Its guards ask as little as they can, so that
- * the writes of others rarely refuse it. No I/O. */
+/* Builds the Raft command for the selected operations of an "if, then, else" transaction.
+ *
+ * The command has guards: conditions that the state machine checks before it applies the changes.
+ * They ensure that the comparisons still have the same outcome. The guards are as weak as possible,
+ * so that concurrent writes rarely force a retry. No I/O.
+ */
 #include "core/kv/branch.h"
 
 /* ---- Guards ---- */
@@ -10,8 +14,9 @@ static void key_guard(struct kv_call *call, const struct kv_span *span,
     kv_txn_guard(call, &(struct kv_guard){span->from, target, result, number});
 }
 
-/* The compare must hold, or fail, as it did here. False: the state machine cannot tell, because it sees no
- * values and orders numbers without their sign. */
+/* Adds a guard that requires the comparison to still have the outcome `holds`. Returns false if no
+ * guard can express that. The state machine sees no values, compares numbers as unsigned, and can
+ * check only the newest revision of a range. */
 static bool outcome_guard(struct kv_call *call, const struct branch_compare *compare, bool holds)
 {
     const struct kv_compare *request = compare->request;
@@ -40,7 +45,8 @@ static bool outcome_guard(struct kv_call *call, const struct branch_compare *com
     return true;
 }
 
-/* A direct transaction has read nothing. */
+/* Guards the outcome of a comparison. If that is impossible, requires instead that the compared
+ * keys are unchanged. compare->read is NULL with the option `is_direct`, which reads nothing. */
 static void compare_guard(struct kv_call *call, const struct branch_compare *compare, bool holds)
 {
     if ((compare->read == NULL || !compare->read->is_guarded) && !compare->span.empty &&
@@ -49,7 +55,9 @@ static void compare_guard(struct kv_call *call, const struct branch_compare *com
     }
 }
 
-/* What the path and the changes depend on. At most two guards, beside one for each compare. */
+/* Adds guards for the state that an operation depends on: the comparisons of a branch, or the value
+ * or lease that a put keeps. A put needs at most two guards, and a branch one for each comparison.
+ */
 static void op_guard(struct kv_call *call, const struct branch_op *op)
 {
     const struct kv_op *request = op->request;

@@ -1,4 +1,5 @@
-/* Lays a transaction out, and checks it before anything is read: see branch.h. No I/O. */
+/* Flattens a nested "if, then, else" transaction into the arrays of branch.h, and validates it
+ * before any key is read. No I/O. */
 #include "core/kv/branch.h"
 
 #include <stdlib.h>
@@ -17,9 +18,10 @@ static enum kv_error put_check(const struct kv_call *call, const struct kv_put *
     return put->value.n > call->value_bytes_max ? KV_TOO_LARGE : KV_OK;
 }
 
-/* ---- The layout ---- */
+/* ---- Flattening ---- */
 
-/* Adds the operations and compares of a transaction, those of inner ones included. */
+/* Counts the operations and comparisons of a transaction, including nested ones, and adds them to
+ * *n_ops and *n_compares. */
 static void branch_measure(const struct kv_branch *request, size_t *n_ops, size_t *n_compares)
 {
     const struct kv_ops *branches[] = {&request->success, &request->failure};
@@ -99,7 +101,8 @@ static enum kv_error op_add(struct kv_call *call, const struct kv_op *request,
 
 /* ---- Keys that are written twice ---- */
 
-/* False: they lie in different branches of some transaction. */
+/* Returns whether both operations can run in the same request. They cannot if one is in the success
+ * part of a transaction and the other is in its failure part. */
 static bool may_both_run(const struct branch_op *a, const struct branch_op *b)
 {
     const struct branch_op *common = a->parent;
@@ -110,7 +113,8 @@ static bool may_both_run(const struct branch_op *a, const struct branch_op *b)
     return (a < common->failure) == (b < common->failure);
 }
 
-/* By key, then by place. If any two puts of a key may both run, two neighbours in this order may. */
+/* Orders puts by key, then by position in the request. If any two puts of a key can both run, then
+ * two adjacent puts in this order can, so only neighbours need to be compared. */
 static int puts_compare(const void *left, const void *right)
 {
     const struct branch_op *a = *(const struct branch_op *const *)left;
@@ -140,7 +144,8 @@ static bool deletes_a_put(const struct branch_op *op, const struct branch_op **p
     return false;
 }
 
-/* No path may put a key twice, nor put and delete it. */
+/* Checks that the operations from `ops` to `end` are not too many. With `refuses_duplicates`, also
+ * checks that they can never put a key twice, or both put and delete it. */
 static enum kv_error duplicates_check(struct kv_call *call, const struct branch_op *ops,
                                       const struct branch_op *end)
 {

@@ -1,5 +1,6 @@
-/* What each operation of a transaction has done: see branch.h. Reads show the keys as they were before the
- * transaction, with the changes of the operations before the read. No I/O. */
+/* Builds the result of each operation of an "if, then, else" transaction. A read returns the keys
+ * as they were before the transaction, with the changes of the preceding operations applied. No
+ * I/O. */
 #include "core/kv/branch.h"
 #include "core/kv/select.h"
 #include "runtime/expiry_time.h"
@@ -16,7 +17,8 @@ static void delete_show(struct kv_rows *rows, const struct kv_span *span)
     rows->n = kept;
 }
 
-/* Only the first rows are in order. The key keeps its lock. False: there is no room. */
+/* Applies a put to `rows`: updates the key's row, or appends a new one. The key keeps its lock.
+ * Only the first `n_sorted` rows are sorted and searched. Returns false if out of memory. */
 static bool put_show(struct kv_call *call, struct kv_rows *rows, size_t n_sorted,
                      const struct branch_op *op)
 {
@@ -37,8 +39,12 @@ static bool put_show(struct kv_call *call, struct kv_rows *rows, size_t n_sorted
     return old != NULL || kv_rows_add(&call->work, rows, row);
 }
 
-/* The keys of an operation's read, after the operations before it. A single key follows them in order. For a
- * range the deletes can come first: it is read only where no key is written twice. False: there is no room. */
+/* Sets *rows to the keys that `reader` sees: the rows that were read, with the changes of the
+ * preceding operations applied. Returns false if out of memory.
+ *
+ * For a single key, the changes are applied in order. For a range, all deletes are applied first.
+ * That is correct because ranges are read only in transactions that write no key twice.
+ */
 static bool read_show(struct kv_call *call, const struct branch_op *reader, struct kv_rows *rows)
 {
     const struct branching *branching = call->branching;
@@ -72,7 +78,8 @@ static bool read_show(struct kv_call *call, const struct branch_op *reader, stru
     return true;
 }
 
-/* *revision is that of the operations before, and becomes this one's. False: there is no room. */
+/* Fills in the result of one operation. *revision is the revision after the preceding operations,
+ * and is updated if this operation changes a key. Returns false if out of memory. */
 static bool op_result(struct kv_call *call, struct branch_op *op, uint64_t *revision,
                       struct kv_result *result)
 {

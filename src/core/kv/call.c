@@ -1,4 +1,6 @@
-/* See call.h. */
+/* The life cycle of a call, which is the work on one request (see call.h). Also has the steps that
+ * all calls share: failing, submitting an operation, satisfying the read level, and checking
+ * rights. */
 #include "core/kv/call.h"
 
 #include "core/kv/kv.h"
@@ -7,9 +9,10 @@
 #include <assert.h>
 #include <stdatomic.h>
 
-/* Of KV_STEP_WAIT, after REPLICA_TOO_EARLY. */
+/* Most retries after REPLICA_TOO_EARLY. Each follows one KV_STEP_WAIT. */
 #define WAITS_MAX 30
-/* After so many, a call asks the leader for precedence. Most end before: a failed compare needs no second command. */
+/* After this many conflicts in a row, a call asks the leader to reserve its keys. Most calls end
+ * sooner, because a comparison that has become false needs no second command. */
 #define CONFLICTS_BORNE 2
 
 void kv_call_open(struct kv_call *call)
@@ -50,7 +53,9 @@ enum kv_step kv_next(struct kv_call *call)
         const enum kv_step step = call->resume(call);
         if (step == KV_STEP_DONE && call->error == KV_OK && call->then != NULL) {
             call->resume = call->then;
-            call->then = call->again = NULL; /* A lack of memory must not repeat what is done */
+            /* Clear `again` too, so that a retry for lack of memory cannot repeat the finished
+             * work. */
+            call->then = call->again = NULL;
             call->account.forces = call->txn.is_committed = false;
         } else if (step != KV_STEP_AGAIN) {
             return step;
@@ -89,7 +94,7 @@ void kv_call_answered(struct kv_call *call)
 
 struct blob *kv_call_blob(struct kv_call *call, struct text *text)
 {
-    call->account.forces = true; /* It exists already */
+    call->account.forces = true; /* The text is already allocated, so the budget must accept it */
     struct blob *blob = blob_new(&call->account);
     if (blob == NULL || !blob_add(blob, text)) {
         blob_release(blob);
@@ -114,7 +119,8 @@ enum kv_step kv_fail(struct kv_call *call, enum kv_error error)
         }
         error = KV_NO_ROOM;
     }
-    /* Any other error would tell the client that nothing was changed. */
+    /* After a commit, report KV_UNCERTAIN. Any other error would tell the client that nothing was
+     * changed. */
     call->error = call->txn.is_committed ? KV_UNCERTAIN : error;
     return KV_STEP_DONE;
 }
@@ -145,7 +151,7 @@ uint64_t kv_floor(const struct kv_call *call)
 enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation,
                        kv_resume *replied)
 {
-    if (operation == NULL) { /* Or there is no memory for it */
+    if (operation == NULL) { /* The command was too large, or its allocation failed */
         return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_LARGE);
     }
     operation->forward = operation->forward || !call->redirects;

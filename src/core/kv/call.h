@@ -1,11 +1,13 @@
-/* The work on one request, whichever API it came by. A call does no I/O: it says step by step what it needs,
- * and its runner does that. front/loop/runner.h is the server's runner; tests have others.
+/* A call is the work on one request, from any API. It is a state machine that does no I/O. Each
+ * step says what the call needs next, and a "runner" carries that out. The server's runner is in
+ * front/loop/runner.h; tests have their own.
  *
- * Open a call, begin it with a function of kv.h, and carry out what kv_next() returns until that is
- * KV_STEP_DONE. The call can then be begun again. One thread.
+ * Open a call, start it with a function of kv.h, and carry out each step that kv_next() returns
+ * until KV_STEP_DONE. The call can then be started again. Only one thread may use a call.
  *
- * Memory: all that a call reads counts in its account first. If there is no room, the call frees what it has
- * read, waits for its turn, and begins the reading again. */
+ * Memory is charged to the call's account before data is read. If the budget is exhausted, the call
+ * frees the data that it has read, waits for memory, and restarts its reads.
+ */
 #ifndef TIERKV_CORE_KV_CALL_H
 #define TIERKV_CORE_KV_CALL_H
 
@@ -14,109 +16,126 @@
 
 struct rules;
 
-/* What a call asks of its runner between the steps. */
+/* Synchronous callbacks that the runner provides to a call. */
 struct kv_host {
-    /* Valid until the next call of one of these functions. */
+    /* Returns the users and roles. The result is valid until any of these callbacks is called
+     * again. */
     const struct grants *(*grants)(struct kv_call *call);
-    /* Valid until the next call of this one, or the next step. */
+    /* Returns the rules for prefixes. The result is valid until this callback is called again, or
+     * until the next step. */
     const struct rules *(*rules)(struct kv_call *call);
-    /* As authorize(), but a refusal is counted and audited. */
+    /* Checks rights like authorize(), and also counts and audits a denial. */
     enum verdict (*check)(struct kv_call *call, unsigned rights, struct scope scope);
-    /* See replica_status.state_age_ms. */
+    /* Returns how far this node's state may lag behind the cluster, as in
+     * replica_status.state_age_ms. */
     uint64_t (*state_age_ms)(struct kv_call *call);
-    /* Whether this node has yet to get its first data. */
+    /* Returns whether this node has not yet received any data. */
     bool (*lacks_state)(struct kv_call *call);
 };
 
 enum kv_watch_end {
-    KV_WATCH_CHANGED,   /* `after` is the revision of the change */
-    KV_WATCH_RIGHTS,    /* The grants have changed. No key has, up to `after` */
+    KV_WATCH_CHANGED,   /* A key has changed; `after` is the revision of the change */
+    KV_WATCH_RIGHTS,    /* Users or roles have changed. No key has changed up to `after`. */
     KV_WATCH_UNKNOWN,   /* The history cannot tell in time whether a key has changed */
-    KV_WATCH_AHEAD,     /* This node still lacks the revision */
-    KV_WATCH_TIME_OVER, /* Or the client has gone */
-    KV_WATCH_STOPPING,  /* The server stops */
-    KV_WATCH_FAILED,    /* call->error is set */
+    KV_WATCH_AHEAD,     /* This node has not yet reached the revision `after` */
+    KV_WATCH_TIME_OVER, /* The deadline has passed, or the client has disconnected */
+    KV_WATCH_STOPPING,  /* The server is shutting down */
+    KV_WATCH_FAILED,    /* An error occurred; see call->error */
 };
 
 struct kv_watch {
-    const struct kv_view *view; /* Not empty. It wakes for these keys */
+    const struct kv_view *view; /* The key ranges to watch; must not be empty */
     uint64_t after;
-    uint64_t until_ms; /* Monotonic. UINT64_MAX: never */
+    uint64_t until_ms; /* Deadline on the monotonic clock; UINT64_MAX for none */
     enum kv_watch_end end;
 };
 
 struct kv_call {
-    /* From the runner. Pointers are borrowed. */
+    /* Fields that the runner sets. Pointers are borrowed. */
     const struct kv_host *host;
     struct tiers *tiers;
-    struct tiers_reader *reader;   /* Counts reads by folder. NULL: nobody does */
-    struct list_sizes *list_sizes; /* With a reader */
+    struct tiers_reader *reader;   /* Counts the keys of lists as accesses; NULL for no counting */
+    struct list_sizes *list_sizes; /* Sizes of recent lists; required if `reader` is set */
     const struct replica *replica;
     const struct client_identity *identity;
-    /* The client's, or empty. The runner gives it to the call's writes: see replica_operation_id_add() */
+    /* The client's request id, or empty. The runner adds it to the call's writes with
+     * replica_operation_id_add(). */
     struct kv_bytes request_id;
     size_t value_bytes_max;
     struct account account;
 
-    /* From the API, before it begins the call */
+    /* Fields that the API sets before it starts the call. */
     struct kv_freshness freshness;
-    bool redirects;      /* REPLICA_NOT_LEADER, where the call would otherwise ask the leader */
-    bool peeks;          /* Its reads count as no access, and move no value */
-    bool awaits_upgrade; /* It tries again for a while after REPLICA_TOO_EARLY */
-    bool gives_way;      /* After conflicts, its plan does without guards. It holds up nobody */
-    const _Atomic uint64_t *floor; /* Revisions before this one count as compacted; may be NULL */
-    uint64_t login_end_ms;     /* Unix time at which a wait ends with KV_UNKNOWN_CALLER; 0: never */
-    kv_resume *then;           /* Goes on after a success, if the work is a part of a larger one */
-    void *context;             /* For the API's own steps */
-    struct kv_bytes abandoned; /* A key to delete if the client goes away, or loses its right */
+    bool redirects;      /* Fail with REPLICA_NOT_LEADER instead of forwarding to the leader */
+    bool peeks;          /* Reads do not count as accesses, and move no value between tiers */
+    bool awaits_upgrade; /* Retry for a few seconds after REPLICA_TOO_EARLY */
+    /* Never ask the leader to reserve keys after conflicts. Set for a transaction that retries
+     * without conditions, and so need not block other writers. */
+    bool gives_way;
+    const _Atomic uint64_t *floor; /* Revisions below *floor count as compacted; may be NULL */
+    /* Unix time at which the caller's session token expires; 0 for never. A wait then fails with
+     * KV_UNKNOWN_CALLER. */
+    uint64_t login_end_ms;
+    kv_resume *then; /* Optional function with which the call continues after it has succeeded */
+    void *context;   /* User data for the API's own step functions */
+    /* A key to delete if the client disconnects or loses its permission. */
+    struct kv_bytes abandoned;
 
-    /* The outcome */
+    /* Results of the call. */
     enum kv_error error;
     int cause;
     unsigned rights_lacked;
-    bool wants_secret; /* It has failed for an earlier value of a secret key */
+    bool wants_secret; /* The call failed because it needs an earlier value of a secret key */
     uint64_t oldest;
-    uint64_t revision; /* Of the store, for the answer */
-    uint64_t recalled; /* After REPLICA_FORGOTTEN: see recall.h. 0: not known */
-    bool is_confirmed; /* This node has applied all that was committed when the reading began */
-    /* If a stale read needed no leader: this node's state before it. `index` 0: it was none */
+    uint64_t revision; /* The store's revision, to be reported in the response */
+    /* After REPLICA_FORGOTTEN, the revision of the earlier request with the same id (recall.h); 0
+     * if unknown. */
+    uint64_t recalled;
+    /* This node has applied every entry that was committed when the read began. */
+    bool is_confirmed;
+    /* For a stale read that did not contact the leader: the applied log index and the age of this
+     * node's state before the read. For other reads, `index` is 0. */
     struct {
         uint64_t index, age_ms;
     } stale;
-    const struct tiers_record *record; /* The call owns a reference */
+    const struct tiers_record *record; /* The record of a single key. The call owns a reference. */
     struct kv_page page;
     struct kv_result result;
     struct kv_written written;
     struct kv_lease lease, *leases;
     size_t n_leases;
-    bool is_over; /* Of a wait: nothing newer has come in time */
+    bool is_over; /* kv_wait() has timed out without a change */
 
-    /* The step that the runner carries out */
+    /* Arguments and results of the step that the runner carries out; see enum kv_step. */
     struct kv_bytes key, question;
-    struct kv_span span; /* Of `question` */
+    struct kv_span span; /* The key range of the list that `question` identifies */
     struct tiers_range range;
     struct replica_operation *operation;
     struct kv_watch watch;
-    /* A write whose result nobody waits for, or NULL. The runner takes it when the call is done, or when its
-     * client goes away */
+    /* A final write whose result nobody waits for, or NULL. The runner submits it when the call is
+     * done, or when the client disconnects. */
     struct replica_operation *farewell;
     void (*outside)(struct kv_call *call);
     int status;
-    const struct replica_operation *reply; /* Borrowed */
+    const struct replica_operation *reply; /* The completed operation; the runner owns it */
 
-    /* The rest is for those that write steps. */
-    struct arena arena; /* Of the request. It lasts as long as the call */
-    struct arena work;  /* Of one attempt */
-    struct arena read;  /* The same, for the bytes of rows, in the order of their keys */
+    /* The remaining fields are for the code that implements steps. */
+    struct arena arena; /* Memory that lasts until the call is closed */
+    struct arena work;  /* Memory of the current attempt; kv_attempt() frees it */
+    struct arena read;  /* Like `work`, for the keys and values of rows, allocated in key order */
     struct arena scratch;
     kv_resume *resume;
-    kv_resume *confirmed; /* Follows kv_confirm() */
-    kv_resume *again;     /* Begins the attempt anew, after a wait for memory. NULL: it cannot */
-    bool has_no_result;   /* Of an earlier request with its id: see recall.h */
+    kv_resume *confirmed; /* Where the call continues after kv_confirm() */
+    kv_resume *again; /* Restarts the attempt after a wait for memory; NULL if that is impossible */
+    /* No result is saved for an earlier request with the same id; see recall.h. */
+    bool has_no_result;
     unsigned waits, losses;
-    unsigned conflicts; /* Commands in a row that a write of others has overtaken */
-    uint64_t contender; /* Of its commands, after a few of these: see struct replica_operation */
-    uint64_t grants_version; /* Of the last check of rights, plus 1 */
+    unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */
+    /* Random id under which the leader reserves keys for this call after repeated conflicts;
+     * otherwise 0. See struct replica_operation. */
+    uint64_t contender;
+    /* Version of the users and roles at the last kv_grants_changed(), plus 1. */
+    uint64_t grants_version;
     struct fetch fetch;
     struct rebase rebase;
     struct kv_txn txn;
@@ -125,22 +144,24 @@ struct kv_call {
     struct leasing *leasing;
 };
 
-/* `call` is zeros but for the members from the runner. */
+/* Initialises a call. The runner's fields must be set, and all others must be zero. */
 void kv_call_open(struct kv_call *call);
 void kv_call_close(struct kv_call *call);
 enum kv_step kv_next(struct kv_call *call);
-/* In place of the present step: frees what the call has read, so that it can wait without memory. The next
- * kv_next() begins the reading again. False: it cannot, and the step is still due. */
+/* Cancels the current step and frees the data that the call has read, so that the call can wait
+ * without holding memory. The next kv_next() restarts the reads. Returns false if the call cannot
+ * restart; the runner must then still carry out the step. */
 bool kv_call_rewind(struct kv_call *call);
-/* Before a call is closed: a write that frees the keys which the leader may have reserved for it. Nobody needs its
- * result. NULL: there are none. */
+/* Returns a write that releases the keys which the leader may have reserved for this call, or NULL
+ * if there are none. Submit it before closing the call, and ignore its result. */
 struct replica_operation *kv_call_withdraw(struct kv_call *call);
-/* After KV_STEP_DONE: frees the results, so that a slow client does not hold them. */
+/* Frees the results after KV_STEP_DONE, so that a slow client does not keep them in memory. */
 void kv_call_answered(struct kv_call *call);
-/* The same, and moves the encoded answer into a blob, which the caller releases. NULL: the text had failed. */
+/* Moves the encoded response `text` into a blob, and then calls kv_call_answered(). The caller
+ * releases the blob. Returns NULL if memory ran out for the text or the blob. */
 struct blob *kv_call_blob(struct kv_call *call, struct text *text);
 
-/* ---- For those that write steps ---- */
+/* ---- Helpers for the code that implements steps ---- */
 
 static inline enum kv_step kv_go(struct kv_call *call, kv_resume *resume, enum kv_step step)
 {
@@ -148,32 +169,38 @@ static inline enum kv_step kv_go(struct kv_call *call, kv_resume *resume, enum k
     return step;
 }
 
-/* The last step, unless the account has refused memory: the call then waits for it. */
+/* Ends the call with `error`. Exception: if the memory budget has refused an allocation, a call
+ * that can restart waits for memory and tries again. */
 enum kv_step kv_fail(struct kv_call *call, enum kv_error error);
 enum kv_step kv_fail_with(struct kv_call *call, enum kv_error error, int cause);
-/* After a function of arena.h has failed. */
+/* Calls kv_fail() for lack of memory. Use it after an allocation from an arena has failed. */
 enum kv_step kv_fail_memory(struct kv_call *call);
-/* Frees what the last attempt has read. `again` begins the one that follows. */
+/* Starts a new attempt: frees the data that the previous attempt has read. `again` is the function
+ * that restarts the attempt after a wait for memory, or NULL. */
 void kv_attempt(struct kv_call *call, kv_resume *again);
 
-/* Go on with `then` after a read index; and once this node's state satisfies call->freshness. */
+/* kv_confirm() waits for a Raft read index, which makes reads linearizable. kv_fresh() waits only
+ * if this node's state does not satisfy call->freshness. Both continue with `then`. */
 enum kv_step kv_confirm(struct kv_call *call, kv_resume *then);
 enum kv_step kv_fresh(struct kv_call *call, kv_resume *then);
-/* `replied` finds call->status. The operation may be NULL. */
+/* Submits `operation` to the replica, and continues with `replied`, which finds the result in
+ * call->status. If `operation` is NULL, the call fails with REPLICA_TOO_LARGE. */
 enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation,
                        kv_resume *replied);
-/* A new cluster refuses some commands until all its members are known to have them. Follows
- * REPLICA_TOO_EARLY. */
+/* Handles REPLICA_TOO_EARLY, with which a cluster refuses a command until all members are known to
+ * support it. With call->awaits_upgrade, retries `again` for a few seconds. Otherwise the call
+ * fails. */
 enum kv_step kv_too_early(struct kv_call *call, kv_resume *again);
 uint64_t kv_applied(const struct kv_call *call);
 uint64_t kv_floor(const struct kv_call *call);
 
-/* Whether the caller has one of these rights on the whole scope. False: call->error is set. */
+/* Returns whether the caller has one of `rights` on the whole scope. If not, sets call->error. */
 bool kv_permit(struct kv_call *call, unsigned rights, struct scope scope);
 bool kv_permit_span(struct kv_call *call, unsigned rights, const struct kv_span *span);
-/* The same, but nothing fails and nothing is audited. */
+/* Like kv_permit(), but a denial neither sets call->error nor is audited. */
 bool kv_has(struct kv_call *call, unsigned rights, struct scope scope);
-/* Whether the grants differ from those at the last call of this function. True at first. */
+/* Returns whether the users or roles have changed since this function was last used for `call`. The
+ * first use returns true. */
 bool kv_grants_changed(struct kv_call *call);
 
 #endif

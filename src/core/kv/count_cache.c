@@ -1,4 +1,5 @@
-/* See count_cache.h. */
+/* A small per-thread LRU cache of how many keys a range had at a revision. Paginated lists use it
+ * to avoid counting again for each page. A cache entry is called a mark. */
 #include "core/kv/count_cache.h"
 
 #include "tiers/tiers.h"
@@ -9,9 +10,11 @@
 
 struct mark {
     uint64_t revision, count;
-    uint64_t used; /* By `uses`; 0: the mark is free */
+    uint64_t used; /* The counter `uses` when the mark was last set; 0 if the mark is free */
     size_t from_len, to_len;
-    char bounds[2 * TIERS_KEY_BYTES_MAX]; /* `to`, then `from`. Longer ones get no mark */
+    /* The range's upper bound, followed by its lower bound. A range with longer bounds is not
+     * cached. */
+    char bounds[2 * TIERS_KEY_BYTES_MAX];
 };
 
 static _Thread_local struct mark marks[MARKS_MAX];
@@ -23,7 +26,8 @@ static bool mark_fits(const struct mark *mark, uint64_t revision, const struct k
            bytes_compare((struct kv_bytes){mark->bounds, mark->to_len}, span->to) == 0;
 }
 
-/* The mark that fits, or else the one unused for longest. */
+/* Returns the mark with this revision and upper bound. If there is none, returns the least recently
+ * set mark. */
 static struct mark *mark_choose(uint64_t revision, const struct kv_span *span)
 {
     struct mark *oldest = &marks[0];

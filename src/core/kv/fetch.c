@@ -1,19 +1,32 @@
-/* See fetch.h.
+/* Reads a range of keys (a "span") as a consistent snapshot at one revision.
  *
- * The engine gives pages, each as of the revision of its moment. The rows read so far are rebased forward to
- * each new page. If the client has named a revision, each page is rebased back to it instead. So it is with a
- * separator, since a row then stands for keys that were skipped. Once there are enough rows, further pages
- * are only counted: at a named revision by their rows, else by rebasing their numbers.
+ * The storage engine returns the range in pages, and each page reflects the revision at which it
+ * was read. To "rebase" rows is to convert them to another revision with the changes in the history
+ * (rebase.h). The steps are:
  *
- * A page on its way back ends earlier if its span has had many changes. With a separator the engine gives only the first key
- * of each folder. That proves the folder unless the key is too new. The page then ends there, and the next one skips nothing.
+ * - Read the next page of fetch->rest, which is the unread part of the span.
+ * - Normally, rebase the earlier rows forward to the revision of that page. If the client has named
+ *   a revision, rebase the page back to that revision instead. A list with a separator also rebases
+ *   back, because a folder's row stands for keys that were never read.
+ * - Repeat until there are enough rows.
+ * - If the total count is wanted, count the remaining pages. At a named revision, their rows are
+ *   rebased back. Otherwise only their number is corrected.
  *
- * A search goes through the whole span, and keeps only the best rows so far. Its pages are rebased back, since a
- * dropped row cannot return. Only its first pages have values. The winners among the others get theirs at the end.
- * Without a limit it is an ordinary read, which drops the values of the rows that its filters leave out.
+ * Rebasing back may shorten a page whose range has had many changes. With a separator, the engine
+ * returns only the first key of each folder. If that key was created after the wanted revision, it
+ * does not prove that the folder existed. The page then ends at this key, and the next page is read
+ * without skipping.
  *
- * Failure: the history may lack what a rebase needs. The answer is then lost. Only the count of a read of the
- * present does without: it is off by the changes made during the read. */
+ * A "search" is a read with a sort order or filters. With a limit, it scans the whole span, and
+ * keeps only the best rows so far. Its pages are rebased back, because a dropped row could not be
+ * restored. Only its first pages are read with values; missing values are looked up at the end.
+ * Without a limit, a search is an ordinary read that drops the values of the rows that fail its
+ * filters.
+ *
+ * Failure: the history may lack the changes that a rebase needs. The result is then "lost"
+ * (fetch->is_lost), and the caller may retry. Only the count of a read at the current revision
+ * tolerates this: it is then off by the changes made during the read.
+ */
 #include "core/kv/fetch.h"
 
 #include "base/number.h"
@@ -24,21 +37,24 @@
 
 #include <assert.h>
 
-/* A page's memory is counted before it is read. After a loss, pages are as large as can be: a single one needs
- * no history. */
+/* Page sizes. A page's memory is charged before the page is read. A retry after a failed rebase
+ * uses the _MAX sizes, because a result that fits in one page needs no history. */
 #define PAGE_KEYS      4096
 #define PAGE_BYTES     (1u << 20)
 #define PAGE_KEYS_MAX  10000
 #define PAGE_BYTES_MAX (4u << 20)
-/* See fetch.borrows_page. */
+/* Largest page whose rows are used in place, without a copy; see fetch.borrows_page. */
 #define BORROWED_BYTES_MAX (64u << 10)
-/* With a separator, most keys of a page may count as one. */
+/* Smaller page size for lists with a separator, where most keys of a page may collapse into one
+ * folder row. */
 #define FOLDED_KEYS_MAX 256
-/* Reading so many more keys costs less than a second page for their count. */
+/* Number of extra keys to read beyond the limit. They cost less than reading a second page only to
+ * count them. */
 #define SLACK 8
-/* A page with values costs about as much as so many look-ups. */
+/* Reading a page with values costs about as much as this many single-key lookups. */
 #define PAGE_LOOKUPS 16
-/* Without a history, a read of several pages needs a moment in which nobody writes. */
+/* Most attempts of a read whose rebase fails. Without a history, a read of several pages succeeds
+ * only if nobody writes meanwhile. */
 #define LOSSES_MAX 8
 
 static enum kv_step fetch_end(struct kv_call *call, bool is_lost)
@@ -64,7 +80,8 @@ static bool keeps_best(const struct fetch *fetch)
     return fetch->search != NULL && fetch->search->limit > 0;
 }
 
-/* Whether pages are worth their values. */
+/* Returns whether to read pages with their values. A search with a limit stops doing so once
+ * looking up the final rows one by one is cheaper. */
 static bool wants_values(const struct fetch *fetch)
 {
     const struct kv_range *search = fetch->search;
@@ -75,7 +92,8 @@ static bool wants_values(const struct fetch *fetch)
 
 static enum kv_step rows_counted(struct kv_call *call);
 
-/* Between the revision of the answer and that of the last page. */
+/* Starts a rebase of `span` between the result's revision and the last page's revision. The call
+ * continues with `then`. */
 static enum kv_step span_rebase(struct kv_call *call, enum rebase_way way,
                                 const struct kv_span *span, kv_resume *then)
 {
@@ -104,7 +122,8 @@ static enum kv_step span_rebase(struct kv_call *call, enum rebase_way way,
     return rebase_begin(call);
 }
 
-/* Gives back to the rest what the rebase has cut off the page. */
+/* If the rebase has shortened the page, moves the start of fetch->rest back, so that the dropped
+ * keys are read again. */
 static void rest_resume(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -136,7 +155,8 @@ static enum kv_step page_ask(struct kv_call *call, size_t keys_max, size_t bytes
     return kv_go(call, taken, KV_STEP_READ);
 }
 
-/* The separator that makes a key part of a folder. NULL: it has none. */
+/* Returns the first separator in `key` after the list's prefix, or NULL. A key with a separator
+ * belongs to a folder. */
 static const char *separator_find(const struct fetch *fetch, struct kv_bytes key)
 {
     return fetch->separator.n == 0 ? NULL
@@ -144,7 +164,9 @@ static const char *separator_find(const struct fetch *fetch, struct kv_bytes key
                                             fetch->separator.at, fetch->separator.n);
 }
 
-/* Ends a page of first keys behind one that is too new to prove its folder. */
+/* Shortens a page that has only the first key of each folder. The page ends at the first such key
+ * that was created after the wanted revision, because that key does not prove that its folder
+ * existed. */
 static void names_cut(struct fetch *fetch, const struct tiers_range *range)
 {
     for (size_t i = 0; i < fetch->n_read; i++) {
@@ -156,7 +178,9 @@ static void names_cut(struct fetch *fetch, const struct tiers_range *range)
     }
 }
 
-/* Cuts the span of the page off the rest, and notes its revision and its rows. Returns KV_STEP_AGAIN unless it fails. */
+/* Accounts for the page that was just read: records its revision and its number of rows, and
+ * advances fetch->rest past it. *ret_page receives the key range that the page covers. Returns
+ * KV_STEP_AGAIN on success. */
 static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
 {
     struct fetch *fetch = &call->fetch;
@@ -185,7 +209,8 @@ static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
     return fetch->at > fetch->present ? kv_fail(call, KV_FUTURE_REVISION) : KV_STEP_AGAIN;
 }
 
-/* The rest becomes the first part to read from that key on. */
+/* Sets fetch->rest to the next range to read, starting at or after `key`. Skips the keys outside
+ * fetch->view. */
 static void rest_seek(struct fetch *fetch, struct kv_bytes key)
 {
     const struct kv_view whole = {&fetch->span, 1};
@@ -198,7 +223,7 @@ static void rest_seek(struct fetch *fetch, struct kv_bytes key)
     }
 }
 
-/* ---- The count ---- */
+/* ---- Counting the keys beyond the limit ---- */
 
 static enum kv_step count_taken(struct kv_call *call);
 
@@ -249,7 +274,7 @@ static enum kv_step rows_counted(struct kv_call *call)
     return count_continue(call);
 }
 
-/* Copies the rows that were read to fetch->page. False: there is no room. */
+/* Copies the rows that were read to fetch->page. Returns false if out of memory. */
 static bool page_keep(struct kv_call *call)
 {
     for (size_t i = 0; i < call->fetch.n_read; i++) {
@@ -277,7 +302,9 @@ static enum kv_step count_taken(struct kv_call *call)
     return span_rebase(call, REBASE_COUNT, &page, count_rebased);
 }
 
-/* The cached count begins before the span if other nodes have answered the pages between. */
+/* Starts counting the keys of the span, from a cached count if possible. The cached range starts
+ * before the span if other nodes have served the pages in between. The keys in that gap are then
+ * counted and subtracted. */
 static enum kv_step count_begin(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -297,7 +324,7 @@ static enum kv_step count_begin(struct kv_call *call)
     return count_continue(call);
 }
 
-/* ---- The rows ---- */
+/* ---- Collecting rows ---- */
 
 static enum kv_step rows_end(struct kv_call *call)
 {
@@ -321,7 +348,8 @@ static enum kv_step rows_end(struct kv_call *call)
 
 static enum kv_step page_taken(struct kv_call *call);
 
-/* Lets the engine seek past each folder. */
+/* Requests a page in which the engine returns only the first key of each folder, and skips the
+ * others. */
 static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t bytes_max)
 {
     const struct fetch *fetch = &call->fetch;
@@ -332,6 +360,8 @@ static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t byt
     return step;
 }
 
+/* Finishes the rows if there are enough, or if the span is exhausted. Otherwise chooses the size of
+ * the next page, and requests it. */
 static enum kv_step rows_continue(struct kv_call *call)
 {
     const struct fetch *fetch = &call->fetch;
@@ -340,7 +370,8 @@ static enum kv_step rows_continue(struct kv_call *call)
     if (fetch->bytes + fetch->rows.n * ROW_OVERHEAD_BYTES > fetch->bytes_max) {
         return kv_fail(call, KV_ANSWER_TOO_LARGE);
     }
-    /* After a loss, a client that can ask for the rest gets what one page has. */
+    /* Stop at the end of the span or at a limit. After a failed rebase, also stop at the first page
+     * with rows if the client can ask for the rest. */
     if (fetch->rest.empty || fetch->bytes >= enough ||
         (call->losses > 0 && enough != SIZE_MAX && fetch->rows.n > 0) ||
         (fetch->rows.n >= fetch->keep && fetch->n_pages > 0)) {
@@ -351,7 +382,7 @@ static enum kv_step rows_continue(struct kv_call *call)
     if (fetch->separator.n > 0 && fetch->separator.n <= TIERS_LONG_KEY_BYTES_MAX &&
         fetch->keep > 0 && !fetch->is_page_cut) {
         if ((fetch->at != 0 || fetch->n_pages > 0) && fetch->revision != kv_applied(call)) {
-            n = FOLDED_KEYS_MAX; /* It may be cut */
+            n = FOLDED_KEYS_MAX; /* Read a small page, because much of it may be discarded */
         }
         return names_ask(call, number_least(n, fetch->keep - fetch->rows.n),
                          number_least(bytes, enough - fetch->bytes));
@@ -359,7 +390,8 @@ static enum kv_step rows_continue(struct kv_call *call)
     if (fetch->separator.n > 0) {
         n = call->losses > 0 ? n : FOLDED_KEYS_MAX;
     } else if (fetch->keep - fetch->rows.n < n) {
-        /* The slack grows, since the pages may be full of keys that are too new. */
+        /* Read more extra keys with each page, because the pages may be full of keys that are newer
+         * than the wanted revision. */
         const size_t slack = fetch->counts || fetch->at != 0 || fetch->n_pages > 0
                                  ? (size_t)SLACK << number_least(2 * fetch->n_pages, 10)
                                  : 1;
@@ -368,7 +400,8 @@ static enum kv_step rows_continue(struct kv_call *call)
     return page_ask(call, n, number_least(bytes, enough - fetch->bytes), fetch->values, page_taken);
 }
 
-/* Adds a row behind the others. False: there is no room. */
+/* Appends a copy of `row` to fetch->rows. The keys of one folder collapse into one row, whose
+ * mod_revision is 0. Returns false if out of memory. */
 static bool row_add(struct kv_call *call, struct kv_row row)
 {
     struct fetch *fetch = &call->fetch;
@@ -386,14 +419,15 @@ static bool row_add(struct kv_call *call, struct kv_row row)
         row.value.n = 0;
     }
     fetch->bytes += row.key.n + row.value.n;
-    /* A single key needs no block of its own. */
+    /* Store a single key in call->work, so that call->read need not allocate a block for it. */
     return row_keep(fetch->span.single ? &call->work : &call->read, &row) &&
            kv_rows_add(&call->work, rows, row);
 }
 
-/* ---- A search ---- */
+/* ---- Searches: sorted or filtered reads with a limit ---- */
 
-/* Keeps the rows of the answer, and one more that tells whether it would go on. False: there is no room. */
+/* Reduces fetch->best to the rows within the limit, plus one row that shows that more exist. Copies
+ * them to a new arena to free the others. Returns false if out of memory. */
 static bool best_trim(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -416,7 +450,9 @@ static bool best_trim(struct kv_call *call)
 
 static enum kv_step best_found(struct kv_call *call);
 
-/* Moves the winners to fetch->rows. While one is looked up, it is the question, and `rest` has the span. */
+/* Moves the final rows of a search to fetch->rows, and looks up each missing value. During such a
+ * lookup, fetch->span and fetch->at describe that key. Their original values are saved in `rest`
+ * and `asked_at`. */
 static enum kv_step best_move(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -459,7 +495,9 @@ static enum kv_step best_found(struct kv_call *call)
     return has_room ? best_move(call) : kv_fail_memory(call);
 }
 
-/* Takes fetch->page. Trimming only when the memory has doubled keeps a large limit cheap. */
+/* Adds fetch->page to the best rows, and then reads the next page or finishes the search. Before
+ * the end, the rows are trimmed only when their memory has doubled, which keeps a large limit
+ * cheap. */
 static enum kv_step search_continue(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -484,9 +522,10 @@ static enum kv_step search_continue(struct kv_call *call)
     return best_move(call);
 }
 
-/* ---- A page has come ---- */
+/* ---- Handling a page that was read ---- */
 
-/* Goes on behind the page, behind all keys for which the last row stands, or with the next part. */
+/* Continues reading after the current page. Skips the remaining keys of the last row's folder, and
+ * the keys outside fetch->view. */
 static enum kv_step page_end(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -531,7 +570,8 @@ static enum kv_step page_rebased(struct kv_call *call)
     return page_end(call);
 }
 
-/* Whether the page is small, and the answer needs nothing but its rows as they are. */
+/* Returns whether this page is small and is already the complete result, so that its rows can be
+ * used without a copy. */
 static bool page_is_all(const struct kv_call *call)
 {
     const struct fetch *fetch = &call->fetch;
@@ -556,7 +596,8 @@ static enum kv_step page_borrow(struct kv_call *call)
         return kv_fail_memory(call);
     }
     for (size_t i = 0; i < fetch->n_read; i++) {
-        __builtin_prefetch(call->range.rows[i].key); /* Another thread has written it */
+        /* Another thread wrote the key, so it is probably not in this CPU's cache. */
+        __builtin_prefetch(call->range.rows[i].key);
         rows[i] = row_of_page(&call->range.rows[i]);
         rows[i].value.at = rows[i].value.n > 0 ? rows[i].value.at : "";
         fetch->bytes += rows[i].key.n + rows[i].value.n;
@@ -565,6 +606,8 @@ static enum kv_step page_borrow(struct kv_call *call)
     return page_end(call);
 }
 
+/* Handles a page from the engine. Either uses its rows in place, or rebases the page back, or
+ * appends it and rebases the earlier rows forward. */
 static enum kv_step page_taken(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -594,9 +637,11 @@ static enum kv_step page_taken(struct kv_call *call)
     return span_rebase(call, REBASE_FORWARD, &earlier, page_rebased);
 }
 
-/* ---- The beginning ---- */
+/* ---- Single keys, and the entry point ---- */
 
-/* An absent key may have been deleted after the revision noted before. Only a page then has an exact one. */
+/* Turns the result of a single-key lookup into a row. An absent key may have been deleted after
+ * fetch->present was noted. With `wants_absence` it is then read again as a page, because a page
+ * has an exact revision. */
 static enum kv_step key_found(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -641,8 +686,9 @@ enum kv_step fetch_begin(struct kv_call *call)
         assert(!fetch->span.single && fetch->view == NULL && fetch->separator.n == 0);
         return search_continue(call);
     }
-    /* The named revision may be of the entry that is being applied. A page waits for its end, and needs no
-     * history for the present revision. */
+    /* Look up a single key directly, unless the client has named the current or a later revision.
+     * That revision may belong to the log entry that is being applied. A page read waits for the
+     * end of that entry, and needs no history for the current revision. */
     return fetch->span.single && !fetch->avoids_value &&
                    (fetch->at == 0 || fetch->at < fetch->present)
                ? fetch_key(call, key_found)

@@ -1,4 +1,9 @@
-/* Reads keys as all of them were at one revision. It checks no rights. Part of a call. */
+/* Reads a key or a range of keys as a consistent snapshot at one revision. It checks no rights. The
+ * functions run as steps of a call (call.h).
+ *
+ * A long range is read in pages. Rows that change meanwhile are corrected from the history, which
+ * is called rebasing (rebase.h).
+ */
 #ifndef TIERKV_CORE_KV_FETCH_H
 #define TIERKV_CORE_KV_FETCH_H
 
@@ -6,64 +11,77 @@
 #include "core/kv/request.h"
 
 struct fetch {
-    /* Question */
+    /* Input, set by the caller. */
     struct kv_span span;
-    const struct kv_view *view; /* The parts of the span to read. NULL: all of it */
-    uint64_t at;                /* The revision; 0: the present one */
-    bool is_at_own;             /* The call itself has chosen `at`, a moment ago */
+    const struct kv_view *view; /* The parts of `span` to read; NULL for the whole span */
+    uint64_t at;                /* The revision to read at; 0 for the current one */
+    bool is_at_own; /* `at` is a recent revision that the server chose, not the client */
     bool values;
-    bool is_past; /* The client has named `at`, and gets the values: see secret.h */
-    bool relists; /* See kv_list.relists */
-    size_t keep;  /* It needs no more rows */
-    /* In place of `keep`: it needs only the rows that this request selects. It counts. May be NULL */
+    /* The client has named `at` and will receive the values, so the rules for secrets apply
+     * (secret.h). */
+    bool is_past;
+    bool relists; /* Report a denied secret value as KV_COMPACTED; see kv_list.relists */
+    size_t keep;  /* Most rows to return */
+    /* If not NULL, replaces `keep`: only the rows selected by this request's sort order, filters
+     * and limit are needed. All keys are still counted. */
     const struct kv_range *search;
-    /* As in struct kv_list. A separator follows the first `prefix_len` bytes of a key. */
+    /* These options are as in struct kv_list. The separator is searched for after the first
+     * `prefix_len` bytes of a key. */
     struct kv_bytes separator;
     size_t prefix_len, bytes_enough, bytes_max;
     bool counts, details;
-    bool
-        wants_absence; /* Otherwise a single key that is absent may have been deleted just after `revision` */
+    /* If a single key is absent, `revision` must be exact. Without this option, the key may have
+     * been deleted just after `revision`. */
+    bool wants_absence;
     bool borrows; /* The row of a single key may point into call->record */
-    bool
-        borrows_page; /* The rows of a sole, small page may point into it, until the call's next step. False once they do not */
-    bool avoids_value; /* A single key is read by a page: that is slower, but touches no value */
-    bool peeks;        /* The look-up of a single key counts as no access */
-    bool tolerates_damage; /* A single key whose value cannot be read is no failure */
-    bool ignores_changes;  /* The pages stay as they were read */
+    /* If the result is one small page, the rows may point into that page, and are valid only until
+     * the call's next step. The fetch clears this flag if it copies the rows. */
+    bool borrows_page;
+    /* Read a single key with a range read, which is slower but does not load the value. */
+    bool avoids_value;
+    bool peeks; /* The lookup of a single key does not count as an access */
+    /* If a single key's value cannot be read, set `is_unreadable` instead of failing. */
+    bool tolerates_damage;
+    bool ignores_changes; /* Do not rebase: the rows may then come from different revisions */
     kv_resume *then;
 
-    /* Answer */
-    bool is_lost; /* There is none: see rebase.is_lost */
+    /* Output. */
+    bool is_lost; /* There is no result, because the history lacks the needed changes */
     bool is_unreadable;
-    bool is_inexact;      /* Changes were ignored, in the rows or in the count */
-    bool is_cut;          /* Rows that it has counted, or that its search has found, are left out */
-    struct kv_rows rows;  /* By key */
-    size_t bytes;         /* Of their keys and values, about */
-    uint64_t count;       /* Of all keys of the span if it counts, else of the rows */
-    struct kv_bytes next; /* Where further keys may be. Empty: there are none */
+    bool is_inexact;     /* The rows or the count may not match `revision` */
+    bool is_cut;         /* More rows were counted or matched than `rows` holds */
+    struct kv_rows rows; /* Sorted by key */
+    size_t bytes;        /* Approximate size of the keys and values in `rows` */
+    /* With `counts`, the number of keys in the span; otherwise the number of rows. */
+    uint64_t count;
+    struct kv_bytes next; /* The key at which to continue the list; empty at its end */
     uint64_t revision;    /* The rows are as of this revision */
-    uint64_t present;     /* Of the store */
+    uint64_t present;     /* The store's current revision */
 
-    /* For fetch.c and fetch_key.c */
+    /* Private to fetch.c and fetch_key.c. */
     kv_resume *found;
-    struct kv_span rest; /* Of the part that is read or counted */
-    struct kv_rows page; /* In call->scratch, on its way back */
-    struct kv_rows best; /* Of a search, in call->scratch: those that may be in the answer */
-    size_t best_bytes;   /* Of that arena, after the others were last dropped */
-    uint64_t asked_at;   /* `at`, while the value of one of them is read */
+    struct kv_span rest; /* The range that remains to be read or counted */
+    struct kv_rows page; /* The page that is being rebased back, in call->scratch */
+    struct kv_rows best; /* The best rows of a search so far, in call->scratch */
+    size_t best_bytes;   /* Size of call->scratch after `best` was last trimmed */
+    uint64_t asked_at;   /* Saves `at` while the value of a row of `best` is looked up */
     size_t n_pages;
-    size_t n_read;    /* Rows of call->range that count */
+    size_t n_read;    /* Number of rows of call->range that are used */
     bool is_page_cut; /* The last page was used only in part */
-    bool subtracts; /* `count` began with a cached one, and `rest` lies between that and the span */
+    /* `count` started from the cached count of a larger range. `rest` covers the surplus keys,
+     * which are subtracted. */
+    bool subtracts;
 };
 
-/* Works on call->fetch, whose question is filled in and whose rest is zero. Rows lie in the call's arenas. */
+/* Starts the read that call->fetch describes. Its input fields must be set, and all others must be
+ * zero. The rows are allocated in the call's arenas. */
 enum kv_step fetch_begin(struct kv_call *call);
-/* The same for the one key of the span, but the answer is call->record; NULL: it is absent. The revision
- * must be applied. */
+/* Like fetch_begin(), for a span of one key, but continues with `found`. The result is
+ * call->record, which is NULL if the key is absent. This node must already have applied the wanted
+ * revision. */
 enum kv_step fetch_key(struct kv_call *call, kv_resume *found);
-/* Follows fetch->is_lost. A revision that the client has named is compacted. A read of the present begins
- * `again`, a few times. */
+/* Handles fetch->is_lost. A read at a named revision fails with KV_COMPACTED. A read at the current
+ * revision restarts with `again` a few times, and then fails with KV_ANSWER_TOO_LARGE. */
 enum kv_step fetch_lost(struct kv_call *call, kv_resume *again);
 
 #endif

@@ -1,11 +1,18 @@
-/* One key, now or at an earlier revision: see fetch.h.
+/* Reads one key, at the current or at an earlier revision (fetch_key() in fetch.h). The steps are:
  *
- * Most keys have not changed since, so that the engine has the version. Otherwise the history has it, if it
- * covers the revision or the key is quiet. A read of the present first asks for the key's next change, which is
- * usually in memory together with the version before it.
+ * - Look the key up in the storage engine. Most keys have not changed since the wanted revision, so
+ *   this is usually the result.
+ * - If the server itself chose the revision a moment ago, ask for the key's next change. That
+ *   change is usually in memory, together with the version that it replaced.
+ * - Otherwise ask the history for the version. The history has it if it covers the revision, or if
+ *   the key rarely changes.
+ * - If the history has no version, use the key's next change to decide whether the key was absent.
+ *   If that cannot be decided, set fetch->is_lost.
  *
- * Of a key whose value is lost, a page still tells all the rest. That is the answer, with an empty value and
- * `is_unreadable`, if the caller `avoids_value`. A named revision goes to the history, which has its own copy. */
+ * If the key's value is damaged, a range read still returns its metadata. With `avoids_value`, the
+ * result is that metadata with an empty value and `is_unreadable`. A read at a named revision asks
+ * the history, which has its own copy of the value.
+ */
 #include "core/kv/call.h"
 #include "core/kv/secret.h"
 
@@ -45,7 +52,8 @@ static enum kv_step record_make(struct kv_call *call, struct kv_bytes value,
     return call->record != NULL ? key_end(call, false) : kv_fail_memory(call);
 }
 
-/* For the key's first change after the revision. */
+/* Asks the history for the key's first change after the wanted revision, and continues with
+ * `taken`. */
 static enum kv_step next_ask(struct kv_call *call, kv_resume *taken)
 {
     const struct fetch *fetch = &call->fetch;
@@ -61,8 +69,9 @@ static enum kv_step next_ask(struct kv_call *call, kv_resume *taken)
     return kv_submit(call, operation, taken);
 }
 
-/* The history has no version up to the revision. The key was absent if the history begins with the store, if
- * the next change made the key, or if nothing has changed since. */
+/* Decides the result when the history has no version at or before the wanted revision. The key was
+ * absent if the history reaches back to the first revision, if the next change created the key, or
+ * if nothing has changed since. Otherwise the result is unknown. */
 static enum kv_step next_taken(struct kv_call *call)
 {
     if (call->status != 0) {
@@ -74,9 +83,10 @@ static enum kv_step next_taken(struct kv_call *call)
                                               (next->n > 0 && next->changes[0].existed)));
 }
 
+/* Turns the version that the history has found into the result. */
 static enum kv_step version_taken(struct kv_call *call)
 {
-    if (call->record != NULL) { /* Only this version will do, whose value the engine has lost */
+    if (call->record != NULL) { /* The engine's value is damaged: accept only the same version */
         const uint64_t wanted = tiers_record_meta(call->record)->mod_revision;
         record_drop(call);
         if (call->status != 0 || call->reply->history->versions.n == 0 ||
@@ -111,6 +121,8 @@ static enum kv_step version_ask(struct kv_call *call)
                      version_taken);
 }
 
+/* Takes the result from the version that the key's next change has replaced. Falls back to
+ * version_ask() if the reply lacks that version or its value. */
 static enum kv_step recent_taken(struct kv_call *call)
 {
     const struct history_changes *next = call->status == 0 ? call->reply->changes : NULL;
@@ -126,7 +138,8 @@ static enum kv_step recent_taken(struct kv_call *call)
         return version_ask(call);
     }
     if (version->value == NULL) {
-        /* A search can begin again. From now on the engine keeps such values in memory. */
+        /* The replaced value is not in memory. A sorted or filtered list restarts once, because
+         * from now on the engine keeps replaced values in memory. Other reads ask the history. */
         return call->fetch.search != NULL && call->fetch.asked_at == 0 && call->losses == 0
                    ? key_end(call, true)
                    : version_ask(call);
@@ -140,8 +153,13 @@ static enum kv_step recent_taken(struct kv_call *call)
                        &version->claims);
 }
 
-/* A look-up sees an entry while it is being applied. A key that is newer than `present` tells so by its own
- * revision. An absent key does not. */
+/* Decides whether the engine's current version of the key is the result, and asks the history if
+ * not.
+ *
+ * A lookup can see a log entry that is still being applied, and so can be newer than
+ * fetch->present. For an existing key, its mod_revision corrects `present`. An absent key gives no
+ * such hint.
+ */
 static enum kv_step present_judge(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
@@ -179,6 +197,8 @@ static enum kv_step row_taken(struct kv_call *call)
     return present_judge(call);
 }
 
+/* Handles the engine's lookup. If the value is damaged but the call may do without the engine's
+ * copy, reads only the key's metadata. */
 static enum kv_step present_taken(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;

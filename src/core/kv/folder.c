@@ -1,5 +1,11 @@
-/* See folder.h. The notes of a shared answer lie in one part of a blob: a struct sample, and then each key behind a
- * struct note. A cold value follows its key, so that its promotion needs no second read of the disk. */
+/* Reports the keys that a list has read to the storage engine, for its hit rates and for placement.
+ * A "folder" list counts as a read of each key, and a "scan" does not (see folder.h).
+ *
+ * Several calls can share one encoded response. To count those uses too, the response's keys are
+ * saved as "notes" in one part of a blob. That part holds a struct sample, and then a struct note
+ * and the key for each row. A cold value is saved after its key, so that promoting it needs no
+ * second disk read.
+ */
 #include "core/kv/folder.h"
 
 #include "base/clock.h"
@@ -12,30 +18,34 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* Looking a list's keys up costs half as much as reading it. So a thread has a rate limit for that. Beyond it, one list
- * in so many is looked up, and the others only add heat. Cold values are looked up all the same, until they
- * have had their chance of promotion. */
+/* Per-thread rate limit for looking up a list's keys in the engine, which costs half as much as
+ * reading the list. Above the limit, only one list in LOOKUP_STRIDE is looked up, and the others
+ * only raise their keys' access counts. Cold values are always looked up until they have had a
+ * chance to be promoted. */
 #define LOOKUPS_PER_MS  2
 #define LOOKUP_BURST_MS 16000
 #define LOOKUP_STRIDE   64
-/* The sample of a shared answer: its first uses, then one in so many, and one after each pause. */
+/* Only some uses of a shared response touch its keys: the first SAMPLE_FIRST uses, then one in
+ * SAMPLE_STRIDE, and any use SAMPLE_PAUSE_MS or more after the last sample. */
 #define SAMPLE_FIRST    8
 #define SAMPLE_STRIDE   64
 #define SAMPLE_PAUSE_MS 250
-/* Keys that one sample or one abandoned list looks up. The loop does nothing else meanwhile. */
+/* Most keys that one sample or one abandoned list looks up. The lookups block the event loop. */
 #define STEP_KEYS_MAX 8192
-/* A larger part of the budget is not worth notes: such an answer is not cached. */
+/* A response larger than 1/NOTED_PART of the memory budget is not cached, so its keys are not
+ * saved. */
 #define NOTED_PART 16
-/* A list is short up to this part of either tier. */
+/* A list counts as short if it fits in 1/SHORT_PART of both the hot and the warm tier. */
 #define SHORT_PART 16
-/* An abandoned list may evict this part of the hot tier. */
+/* The values of an abandoned list may evict up to 1/STASH_PART of the hot tier. */
 #define STASH_PART 4
 
-/* All threads that share the answer change it. A lost update only shifts the sample. */
+/* The sampling state of a shared response. All threads that use the response update it without a
+ * lock. A lost update only changes which uses are sampled. */
 struct sample {
     struct list_part part;
     _Atomic uint64_t n_answers, touched_ms;
-    _Atomic size_t next; /* The key with which the next sample begins */
+    _Atomic size_t next; /* Index of the key at which the next sample begins */
     atomic_bool is_folder;
 };
 
@@ -43,19 +53,21 @@ struct note {
     uint32_t key_len, value_len;
 };
 
-/* Accesses on their way to the engine. */
+/* Key accesses that are collected, to be reported to the engine together. */
 struct batch {
     struct tiers_reader *reader;
     bool looks_up;
-    enum tiers_tier tier; /* Of those below */
+    enum tiers_tier tier; /* The tier from which the keys in `accesses` were read */
     size_t n;
     struct tiers_access accesses[64];
 };
 
-/* The draw is random, since clients read in cycles. */
+/* Returns whether the rate limit allows looking up `n` keys. Above the limit, lists are picked at
+ * random, because a fixed stride could match the cycle in which clients read. */
 static bool lookups_take(size_t n, uint64_t now_ms)
 {
-    static _Thread_local uint64_t paid, draws; /* Paid up to this time, in look-ups */
+    /* `paid` is the time until which the rate limit is used up, in units of one lookup. */
+    static _Thread_local uint64_t paid, draws;
 
     if (paid > (now_ms + LOOKUP_BURST_MS) * LOOKUPS_PER_MS) {
         draws++;
@@ -85,7 +97,7 @@ static void batch_add(struct batch *batch, enum tiers_tier tier, struct tiers_ac
     batch->accesses[batch->n++] = access;
 }
 
-/* The read of a single key counts by itself. */
+/* A read of a single key is excluded here, because the engine's lookup already counts it. */
 bool folder_is_asked(const struct kv_range *range, const struct kv_span *span)
 {
     return !span->single && !span->empty && !range->keys_only && !range->count_only;
@@ -96,7 +108,8 @@ static bool is_counted(const struct kv_call *call)
     return call->reader != NULL && !call->peeks;
 }
 
-/* Keys that a separator folds are not read. */
+/* Returns false for a row that stands for a subfolder in a list with a separator. The keys behind
+ * such a row were not read. */
 static bool is_key(const struct kv_row *row)
 {
     return row->mod_revision != 0;
@@ -108,7 +121,8 @@ static struct tiers_access access_of(const struct kv_row *row)
                                  row->value.n};
 }
 
-/* A folder leaves room for other values, on the SSD or in memory. */
+/* Returns the size limits for classifying a list. A list counts as a folder only if it leaves room
+ * for other values, on the SSD or in memory. */
 static struct list_limits limits_of(const struct kv_call *call)
 {
     const uint64_t hot = tiers_reader_budget(call->reader, TIERS_TIER_HOT);
@@ -192,7 +206,7 @@ void folder_abandon(struct kv_call *call, bool is_reading)
     }
 }
 
-/* ---- Shared answers ---- */
+/* ---- Responses that several calls share ---- */
 
 bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer)
 {
@@ -266,7 +280,8 @@ static void keys_touch(struct tiers_reader *reader, const struct kv_page *page,
     tiers_reader_hits_add(reader, page->n_keys - (end - first));
 }
 
-/* Shows the observer at most TIERS_OBSERVED_SHARE keys, which stand for their neighbours. */
+/* Reports an evenly spaced sample of the page's keys to the observer of reads (tiers/observer.h).
+ * The sample has at most TIERS_OBSERVED_SHARE keys, each weighted for the keys that are skipped. */
 static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t turn)
 {
     const uint32_t stride = 1 + (uint32_t)(page->n_keys / TIERS_OBSERVED_SHARE);
@@ -295,7 +310,8 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint6
     const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
                             now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
     if (is_sampled) {
-        /* A shared answer is a repeated one, even if thousands of other lists have displaced its first note. */
+        /* Note the list up to twice, so that it counts as repeated. A shared response is always a
+         * repeat, even if other lists have evicted its first entry from list_sizes. */
         bool is_folder = false;
         for (int i = 0; i < 2 && !is_folder; i++) {
             is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));

@@ -1,9 +1,19 @@
-/* See gap.h. */
+/* Checks that a watcher has missed no change in a "gap": revisions that the history has already
+ * dropped. The steps are:
+ *
+ * - Ask the history's summary of deleted keys for deletes in the gap.
+ * - Read the watched range as of the end of the gap, and look for keys that were modified in the
+ *   gap.
+ * - Reconstruct the changes of the gap's first revision from these deletes and keys.
+ *
+ * The call fails with KV_COMPACTED if a key has changed later in the gap, or if the summary or the
+ * read cannot rule that out.
+ */
 #include "core/kv/gap.h"
 
 #include "base/number.h"
 
-/* Of the puts that are made again. */
+/* Limits for the number and total size of the reconstructed puts. */
 #define PUTS_MAX       10000
 #define PUTS_BYTES_MAX (16u << 20)
 
@@ -28,6 +38,9 @@ static enum kv_step puts_ask(struct kv_call *call, size_t n_max, bool values)
     return fetch_begin(call);
 }
 
+/* Checks that no key was modified after the gap's first revision, and adds the puts of that
+ * revision to gap->changes. The first read has no values, so it is repeated with values if it finds
+ * any puts. */
 static enum kv_step puts_taken(struct kv_call *call)
 {
     struct kv_gap *gap = call->context;
@@ -75,8 +88,13 @@ static enum kv_step deletes_ask(struct kv_call *call, const struct kv_span *span
     return kv_submit(call, operation, deletes_taken);
 }
 
-/* The summary cannot tell of a key among many deleted ones, as a lock's is. But one that still exists needs no such
- * word. A question for no keys then shows that the watcher's revision is of this store, and that no restore has lost it. */
+/* Handles a summary that cannot rule out a delete. That happens for a key among many deleted ones,
+ * such as a lock.
+ *
+ * A single key that still exists needs no such proof, because its own revision shows any change.
+ * For it, query an empty range instead. That query only verifies that the watcher's revision
+ * belongs to this store, and was not lost in a restore.
+ */
 static enum kv_step deletes_missed(struct kv_call *call)
 {
     struct kv_gap *gap = call->context;
@@ -88,7 +106,9 @@ static enum kv_step deletes_missed(struct kv_call *call)
     return deletes_ask(call, &(struct kv_span){.to = {"", 1}}, gap->after);
 }
 
-/* An answer has only the first delete of each key. So those of the first revision lead to a second question. */
+/* Adds the deletes of the gap's first revision to gap->changes, and fails on any later delete in
+ * the gap. A reply lists only the first delete of each key, so after finding some, asks again from
+ * the next revision. */
 static enum kv_step deletes_taken(struct kv_call *call)
 {
     struct kv_gap *gap = call->context;

@@ -1,8 +1,11 @@
-/* Proves that a watcher has missed nothing in revisions that the history no longer has. It checks no rights.
+/* Proves that a watcher has missed nothing in a "gap": revisions that the history no longer has. It
+ * checks no rights.
  *
- * Each change leaves a trace: the revision of its key at the end of the gap, or a delete in the history's summary.
- * Changes in the gap's first revision are made again from these traces. That is for clientv3, which resumes a watch
- * without events one revision early. */
+ * Every change leaves evidence. A put shows in its key's revision at the end of the gap, and a
+ * delete in the history's summary of deleted keys. Changes in the gap's first revision are
+ * reconstructed from this evidence. etcd's Go client (clientv3) needs that: it resumes a watch that
+ * has had no events one revision early.
+ */
 #ifndef TIERKV_CORE_KV_GAP_H
 #define TIERKV_CORE_KV_GAP_H
 
@@ -11,16 +14,19 @@
 struct kv_gap {
     struct kv_span span;
     uint64_t after;
-    uint64_t upto; /* The history has the later changes. The answer may lower it */
-    /* The answer: all changes, by key. They are of revision `after` + 1. A delete `is_gone` */
+    /* Last revision of the gap; the history has all later changes. The call may lower it. */
+    uint64_t upto;
+    /* Output: all changes in the gap, sorted by key. Each has the revision `after` + 1. A delete
+     * has `is_gone` set. */
     struct kv_rows changes;
 
-    /* For gap.c */
+    /* Private to gap.c. */
     bool lacks_deletes;
     struct kv_range search;
 };
 
-/* Begins the call, and borrows the gap. KV_COMPACTED: there is no proof. */
+/* Starts a call that checks `gap`, which it borrows. The call fails with KV_COMPACTED if the
+ * watcher may have missed a change. */
 void kv_gap(struct kv_call *call, struct kv_gap *gap);
 
 #endif

@@ -1,4 +1,4 @@
-/* See import.h. */
+/* Encodes one step of an import from another store as a COMMAND_IMPORT for the Raft log. */
 #include "core/kv/import.h"
 
 #include "base/bytes.h"
@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* False: out of memory. */
+/* Encodes one imported key as a put or delete in *ret_op. Returns false if out of memory. */
 static bool key_op(struct arena *arena, const struct kv_import_key *key, struct command_op *ret_op)
 {
     *ret_op =

@@ -1,109 +1,143 @@
-/* All that an API sees of keys and leases. Rights, read levels, memory, retries and waiting are dealt with here,
- * once. Nothing here knows HTTP, gRPC or JSON.
+/* The operations on keys and leases that all APIs share. This layer handles rights, read levels,
+ * memory limits, retries and waiting. It knows nothing of HTTP, gRPC or JSON.
  *
- * Each function begins the work of an open call (call.h), which its runner then carries out. It copies the
- * structs that it gets, but borrows what they point to until the call is closed. Results are valid until the
- * call is begun again or closed.
+ * Each function only starts work on an open call (call.h); the call's runner then carries it out.
+ * The function copies the structs that it is given, but borrows the memory they point to until the
+ * call is closed. Results are valid until the call is started again or closed.
  *
- * Every call may fail with KV_REPLICA, KV_TIERS, KV_UNKNOWN_CALLER, KV_DENIED and KV_NO_ROOM. Rights are checked
- * before a key is looked at, and again before an answer if the grants have changed meanwhile. */
+ * Every call may fail with KV_REPLICA, KV_TIERS, KV_UNKNOWN_CALLER, KV_DENIED or KV_NO_ROOM. Rights
+ * are checked before any key is read. They are checked again before the response if users or roles
+ * have changed meanwhile.
+ */
 #ifndef TIERKV_CORE_KV_KV_H
 #define TIERKV_CORE_KV_KV_H
 
 #include "core/kv/call.h"
 
-/* ---- Reads: as new as call->freshness says. They need RIGHT_READ ---- */
+/* ---- Reads. They use the read level in call->freshness, and need RIGHT_READ ---- */
 
-/* One key, now or at a revision (0: now) -> call->record; NULL: it is absent. Its create_revision and version
- * may be 0 for an earlier version. KV_COMPACTED, KV_FUTURE_REVISION. See secret.h for earlier values. */
+/* Reads one key at `revision`, or its current version if that is 0. The result is call->record,
+ * which is NULL if the key is absent. For an earlier version, create_revision and version may be 0,
+ * and secret.h restricts access. May fail with KV_COMPACTED or KV_FUTURE_REVISION. */
 void kv_get(struct kv_call *call, struct kv_bytes key, uint64_t revision);
 
-/* The keys of a range, as all of them were at one revision -> call->page. KV_EMPTY_KEY, KV_COMPACTED,
- * KV_FUTURE_REVISION, KV_ANSWER_TOO_LARGE. */
+/* Reads a range of keys as a snapshot at one revision. The result is call->page. May fail with
+ * KV_EMPTY_KEY, KV_COMPACTED, KV_FUTURE_REVISION or KV_ANSWER_TOO_LARGE. */
 void kv_range(struct kv_call *call, const struct kv_range *range, const struct kv_list *list);
 
 struct kv_wait {
     uint64_t after;    /* The revision that the client has seen */
-    uint64_t until_ms; /* Monotonic */
-    /* An `after` that the leader has not reached is from another cluster, and is answered at once. Otherwise
-     * it is awaited for a few seconds first */
+    uint64_t until_ms; /* Deadline on the monotonic clock */
+    /* If even the leader has not reached `after`, assume that the revision is from another cluster,
+     * and respond at once. Without this option, the call first waits a few seconds for that
+     * revision. */
     bool doubts_future;
-    bool reads_at_end; /* The answer has the keys even if nothing has changed */
-    bool needs_keys;   /* An empty range is answered at once, if the caller may read all of it */
-    /* After a second, an empty folder is also answered for a readable key of its parent folder that is newer */
+    bool reads_at_end; /* Return the keys even if the wait times out without a change */
+    bool needs_keys;   /* Respond at once if the range is empty and the caller may read all of it */
+    /* If the folder is empty, then after one second also respond to a change of any readable key in
+     * its parent folder. */
     bool widens;
 };
 
-/* Follows kv_get() or kv_range() of the present: the answer comes once a key is newer than `after`. It also
- * comes when nobody can tell, and when the caller's view changes. If the time is over first, call->is_over is
- * set. The caller also needs RIGHT_WATCH on all that it may read. KV_TOO_MANY_WAITERS; KV_FUTURE_REVISION if a
- * stale read ends before this node has reached `after`. */
+/* Turns the preceding kv_get() or kv_range() of the current revision into a blocking read, which
+ * responds once a key is newer than `after`. It also responds if a change cannot be ruled out, or
+ * if the set of keys that the caller may read changes. On a timeout, call->is_over is set.
+ *
+ * The caller also needs RIGHT_WATCH on all keys of the range that it may read. May fail with
+ * KV_TOO_MANY_WAITERS. Fails with KV_FUTURE_REVISION if a stale read ends before this node has
+ * reached `after`.
+ */
 void kv_wait(struct kv_call *call, const struct kv_wait *wait);
 
-/* Reads nothing -> call->revision. For what an API then reads from memory. No rights are checked. */
+/* Waits until this node satisfies call->freshness, and sets call->revision. An API uses this before
+ * it reads other state from memory. No keys are read, and no rights are checked. */
 void kv_catch_up(struct kv_call *call);
 
-/* ---- One operation. The call is to be run at once ---- */
+/* ---- Single operations. Run the call immediately after starting it ---- */
 
-/* Guards, and changes that need no read -> call->revision, call->written. Copies all bytes. It needs RIGHT_WRITE
- * on the changes; kv_lease_permit() checks their leases. KV_REFUSED. */
+/* Applies `changes` if the conditions in `write` hold, without reading any key first. Copies all
+ * bytes. The results are call->revision and call->written. Fails with KV_REFUSED if a condition is
+ * false.
+ *
+ * Needs RIGHT_WRITE on the changed keys. Does not check their leases: use kv_lease_permit() for
+ * that.
+ */
 void kv_write(struct kv_call *call, const struct kv_write *write, const struct kv_change *changes,
               size_t n);
-/* Takes over an operation of any type, or NULL. No rights are checked. Each status but 0 is KV_REPLICA. During
- * the runner's `done`, call->reply is the operation; NULL: the replica did not admit it. */
+/* Submits a replica operation of any type, and takes ownership of it. A NULL operation makes the
+ * call fail. No rights are checked, and any non-zero status becomes KV_REPLICA. In the runner's
+ * `done` callback, call->reply is the completed operation, or NULL if the replica did not admit it.
+ */
 void kv_operate(struct kv_call *call, struct replica_operation *operation);
 
 /* ---- Transactions ---- */
 
-/* Reads, lets the plan (txn.h) decide, and commits its changes if what it has read still holds. Otherwise it
- * tries again, until the request's time is over. -> call->revision, and what the plan notes.
- * With a request id, a plan that reads needs cluster version 3. KV_ANSWER_TOO_LARGE, KV_TOO_MANY_OPS, KV_LEASE_DENIED, KV_REFUSED, KV_UNCERTAIN. */
+/* Runs an optimistic transaction. Reads keys, lets the plan (txn.h) choose the changes, and commits
+ * them if the reads are still valid. Otherwise it retries until the request times out. The results
+ * are call->revision and whatever the plan stores.
+ *
+ * With a request id, a plan that reads keys needs cluster version 3. May fail with
+ * KV_ANSWER_TOO_LARGE, KV_TOO_MANY_OPS, KV_LEASE_DENIED, KV_REFUSED or KV_UNCERTAIN.
+ */
 void kv_txn(struct kv_call *call, const struct kv_plan *plan, const struct kv_txn_options *options);
 
 struct kv_branch_options {
     struct kv_txn_options txn;
-    bool refuses_duplicates; /* No path may put a key twice, nor put and delete it */
-    /* The state machine checks the compares, so that nothing is read. There is no `failure`, no range, and no
-     * compare of a value. Only such a transaction may compare a token */
+    /* Reject a request that could put a key twice, or both put and delete it. */
+    bool refuses_duplicates;
+    /* Read nothing, and let the state machine evaluate the comparisons. The transaction must have
+     * no `failure` operations, no range, and no comparison of a value. Only such a transaction may
+     * compare a fencing token. */
     bool is_direct;
-    /* Only rights and the outermost compares are checked. No operation runs. With txn.is_dry the rules see the puts
-     * and deletes that would run */
+    /* Dry run: check only the rights and the outermost comparisons, and run no operation. If
+     * txn.is_dry is set too, the puts and deletes that would run are checked against the rules for
+     * their prefixes. */
     bool is_dry;
-    bool is_permitted; /* The API has checked the keys by rules of its own */
+    bool is_permitted; /* Skip the check of rights on the keys, because the API has done its own */
 };
 
-/* kv_txn() with the plan "if, then, else" -> call->result. It needs the rights of both branches. Errors also:
- * KV_EMPTY_KEY, KV_KEY_NOT_FOUND, KV_VALUE_PROVIDED, KV_LEASE_PROVIDED, KV_DUPLICATE_KEY, KV_TOO_LARGE,
- * KV_KEY_TOO_LONG, and those of kv_range(). */
+/* Runs an "if, then, else" transaction. The result is call->result. The caller needs the rights for
+ * both branches.
+ *
+ * May fail like kv_txn() and kv_range(), or with KV_EMPTY_KEY, KV_KEY_NOT_FOUND, KV_VALUE_PROVIDED,
+ * KV_LEASE_PROVIDED, KV_DUPLICATE_KEY, KV_TOO_LARGE or KV_KEY_TOO_LONG.
+ */
 void kv_branch(struct kv_call *call, const struct kv_branch *branch,
                const struct kv_branch_options *options);
 
-/* ---- Leases and sessions: -> call->lease, call->revision. lease_rule.h says who may use them ---- */
+/* ---- Leases and Consul sessions ----
+ *
+ * The results are call->lease and call->revision. lease_rule.h says who may use a lease.
+ */
 
 struct kv_grant {
-    uint64_t id; /* 0: one below 2^63, which follows from the request id or is random */
+    uint64_t id; /* If 0, an id below 2^63 is derived from the request id, or chosen at random. */
     uint64_t ttl_ms;
-    const char *kind; /* See lease_rule.h. NULL: none */
-    /* Of a session */
-    bool deletes;      /* The keys that it holds end with it */
-    uint64_t delay_ms; /* Nobody can lock them for so long after its end */
+    const char *kind; /* Marks a lock's lease or a session (see lease_rule.h); may be NULL */
+    /* The fields below apply only to a session. */
+    bool deletes;      /* Delete the keys that the session has locked when it ends */
+    uint64_t delay_ms; /* How long nobody can lock its keys after the session has ended */
 };
 
 uint64_t kv_lease_id_new(void);
-/* KV_TOO_LARGE for a kind of more than about 4000 bytes. */
+/* Creates a lease or session. Fails with KV_TOO_LARGE if `kind` is longer than about 4000 bytes. */
 void kv_lease_grant(struct kv_call *call, const struct kv_grant *grant);
-/* KV_REPLICA with REPLICA_NO_LEASE if it is over. KV_LEASE_DENIED. */
+/* Ends a lease. Fails with KV_REPLICA and the cause REPLICA_NO_LEASE if it has already ended. May
+ * fail with KV_LEASE_DENIED. */
 void kv_lease_revoke(struct kv_call *call, uint64_t id);
-/* A lease that is over is no failure of these two: lease.exists tells. KV_LEASE_DENIED for the first. */
+/* Renews a lease. If it has already ended, the call succeeds, and lease.exists is false. May fail
+ * with KV_LEASE_DENIED. */
 void kv_lease_renew(struct kv_call *call, uint64_t id);
-/* How long it lasts, and at most so many of its keys. */
+/* Gets a lease's TTL, its remaining time, and up to `keys_max` of its keys. If the lease has ended,
+ * the call succeeds, and lease.exists is false. */
 void kv_lease_look(struct kv_call *call, uint64_t id, size_t keys_max, bool skips_hidden);
-/* Its kind and its maker, as new as call->freshness says. No rights are checked. */
+/* Reads a lease's kind and creator, at the read level in call->freshness. No rights are checked. */
 void kv_lease_find(struct kv_call *call, uint64_t id);
-/* The same for all that a list may show -> call->leases. `by_keys`: without
- * those that have a key on which the caller has no right. */
+/* Like kv_lease_find(), for all leases that the caller may list. The result is call->leases. With
+ * `by_keys`, omits each lease that has a key on which the caller has no right. */
 void kv_lease_list(struct kv_call *call, bool by_keys);
-/* Whether the caller may use the lease. One that does not exist passes. KV_LEASE_DENIED. */
+/* Checks that the caller may use the lease, and fails with KV_LEASE_DENIED if not. A lease that
+ * does not exist passes the check. */
 void kv_lease_permit(struct kv_call *call, struct kv_lease_use use);
 
 #endif

@@ -1,5 +1,8 @@
-/* Leases and sessions: see kv.h. The leader measures their time, so that it answers what is asked about that.
- * The rest is read from this node's rows. */
+/* Grants, revokes, renews, reads and lists leases and Consul sessions (interface in kv.h).
+ *
+ * Only the leader runs the lease timers, so renewals and queries for the remaining time go to the
+ * leader. Everything else is read from the lease rows in this node's system key space.
+ */
 #include "core/kv/lease.h"
 
 #include "base/bytes.h"
@@ -38,8 +41,10 @@ bool lease_id_permit(struct kv_call *call, uint64_t id)
     return !naming_is_timer(id) || kv_permit(call, RIGHT_ADMIN, (struct scope){0});
 }
 
-/* ---- Rows of this node's state ---- */
+/* ---- Reading lease rows from this node's state ---- */
 
+/* Passes each row of a page to the callback leasing->take, and then requests the next page, unless
+ * the callback has ended the read. */
 static enum kv_step page_taken(struct kv_call *call)
 {
     struct tiers_range *range = &call->range;
@@ -108,7 +113,7 @@ uint64_t lease_row_id(const struct tiers_row *row)
                                                    : 0;
 }
 
-/* Borrows the row's text. */
+/* Decodes a LEASE_ROW. The result's `kind` and `maker` point into the row. */
 static struct kv_lease lease_of_row(const struct tiers_row *row)
 {
     struct kv_lease lease = {
@@ -223,7 +228,7 @@ uint64_t kv_lease_id_new(void)
     uint64_t id = 0;
 
     while (id == 0 && getrandom(&id, sizeof(id), 0) == sizeof(id)) {
-        id >>= 1; /* Clients take it for a signed number */
+        id >>= 1; /* Keep the top bit clear, because clients treat the id as signed */
     }
     return id;
 }
@@ -244,7 +249,7 @@ void kv_lease_grant(struct kv_call *call, const struct kv_grant *grant)
     }
 }
 
-/* Goes on with `then` if the caller may use call->lease. */
+/* Continues with `then` if the caller may use call->lease. */
 static enum kv_step use_permit(struct kv_call *call, kv_resume *then)
 {
     call->leasing->one = (struct kv_lease_use){.lease = call->lease.id};
@@ -268,7 +273,8 @@ static enum kv_step revoke_confirmed(struct kv_call *call)
     return use_permit(call, revoke_send);
 }
 
-/* Its end deletes the keys that the leader knows of. */
+/* Starts a revocation, which deletes all keys of the lease. This node may not know all of them yet,
+ * so it catches up with the leader before it checks the caller's rights on them. */
 static enum kv_step revoke_begin(struct kv_call *call)
 {
     if (call->lease.id == 0) {
@@ -283,7 +289,7 @@ void kv_lease_revoke(struct kv_call *call, uint64_t id)
     begin(call, id, revoke_begin);
 }
 
-/* ---- Questions to the leader ---- */
+/* ---- Renewals and time queries, which go to the leader ---- */
 
 static enum kv_step over_confirmed(struct kv_call *call)
 {
@@ -294,7 +300,8 @@ static enum kv_step over_confirmed(struct kv_call *call)
 static enum kv_step told(struct kv_call *call, kv_resume *then)
 {
     call->lease = (struct kv_lease){.id = call->lease.id, .exists = call->status == 0};
-    if (call->status == REPLICA_NO_LEASE) { /* This node may lag behind the end of the lease */
+    if (call->status == REPLICA_NO_LEASE) {
+        /* Catch up, so that the reported revision includes the end of the lease. */
         return kv_confirm(call, over_confirmed);
     }
     if (call->status != 0) {
@@ -316,7 +323,8 @@ static enum kv_step renew_send(struct kv_call *call)
     return kv_submit(call, replica_lease_new(REPLICA_LEASE_RENEW, call->lease.id), renewed);
 }
 
-/* A stream of renewals may outlast the right that it had at its beginning. */
+/* Starts a renewal. Rights are checked each time, because a caller may lose them during a long
+ * stream of renewals. */
 static enum kv_step renew_begin(struct kv_call *call)
 {
     call->leasing->renews = true;
@@ -390,7 +398,7 @@ void kv_lease_look(struct kv_call *call, uint64_t id, size_t keys_max, bool skip
     }
 }
 
-/* ---- All leases ---- */
+/* ---- Listing leases ---- */
 
 static int ids_compare(const void *left, const void *right)
 {
@@ -399,7 +407,8 @@ static int ids_compare(const void *left, const void *right)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-/* Marks a lease that has a key on which the caller has no right. */
+/* Clears `exists` in the lease that owns this key if the caller has no right on the key.
+ * foreign_drop() then removes the lease from the list. */
 static enum kv_step foreign_mark(struct kv_call *call, const struct tiers_row *row)
 {
     struct kv_lease *found = bsearch(&(struct kv_lease){.id = lease_row_id(row)}, call->leases,

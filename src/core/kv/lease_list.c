@@ -1,17 +1,23 @@
-/* See lease_list.h.
+/* Lists leases, and locks that are held, one page at a time.
  *
- * Locks have no index. But each is among the keys of leases, which are usually few. So the scan goes from one of
- * those to the next. If there are many, it walks over the whole prefix instead. */
+ * For leases: read their rows, count the keys of each, and ask the leader for their remaining
+ * times.
+ *
+ * For locks: find the locked keys, read their values, and ask the leader for the holders' remaining
+ * times. Locks have no index, but every lock is a key of some lease, and such keys are usually few.
+ * So they serve as "hints", and the scan jumps from one to the next. With more than HINTS_MAX of
+ * them, it walks the whole prefix instead.
+ */
 #include "core/kv/lease_list.h"
 
 #include "core/kv/lease.h"
 #include "state/naming/item.h"
 
 #define HINTS_MAX 4096
-/* A page of locks ends after so many bytes of values. */
+/* A page of locks ends once its values reach this total size. */
 #define VALUE_BYTES_ENOUGH (256u << 10)
 
-/* ---- Times ---- */
+/* ---- Asking the leader for the remaining times ---- */
 
 static enum kv_step time_told(struct kv_call *call);
 
@@ -47,7 +53,8 @@ static enum kv_step times_ask(struct kv_call *call)
     return time_ask(call);
 }
 
-/* Makes room for `n` leases. `timed` is to follow times_ask(). False: there is no room. */
+/* Allocates call->leases for `n` leases. `timed` is where the call continues after times_ask().
+ * Returns false if out of memory. */
 static bool list_open(struct kv_call *call, size_t n, kv_resume *timed)
 {
     call->n_leases = 0;
@@ -149,13 +156,16 @@ static enum kv_step value_ask(struct kv_call *call)
     return kv_go(call, value_taken, KV_STEP_GET);
 }
 
-/* A key that outlasts its holder is data, which RIGHT_LOCK does not show. */
+/* Returns whether the caller may see this locked key. A key that is not deleted when its holder
+ * ends counts as ordinary data, and needs RIGHT_READ; RIGHT_LOCK is not enough. */
 static bool is_shown(struct kv_call *call, const struct kv_row *row)
 {
     return row->claims.lease == row->claims.holder ||
            kv_has(call, RIGHT_READ, scope_key(row->key.at, row->key.n));
 }
 
+/* Replaces a scanned row by the key's current record, notes its holder in call->leases, and
+ * continues with the next key. */
 static enum kv_step value_taken(struct kv_call *call)
 {
     struct kv_locks *locks = call->context;

@@ -1,29 +1,33 @@
-/* Leases and held locks, page by page. As the functions of kv.h; the struct becomes call->context.
+/* Lists leases, and locks that are held, one page at a time. The functions start a call like those
+ * of kv.h, and borrow their struct as call->context.
  *
- * Only the leader knows the times of a lease. A stale read does not ask it, and leaves ttl_ms 0. An item whose
- * lease.exists is false has ended during the call, or is hidden, and is not to be shown. */
+ * Only the leader knows a lease's times. A stale read does not ask the leader, and leaves ttl_ms 0.
+ * The API must skip each item whose lease.exists is false: that lease has ended during the call, or
+ * is hidden from the caller.
+ */
 #ifndef TIERKV_CORE_KV_LEASE_LIST_H
 #define TIERKV_CORE_KV_LEASE_LIST_H
 
 #include "core/kv/scan.h"
 
 struct kv_leases {
-    uint64_t from; /* The first id */
+    uint64_t from; /* The lowest lease id to list */
     size_t limit;
-    uint64_t next; /* Answer: `from` for the rest. 0: there is none */
+    uint64_t next; /* Output: `from` for the next page; 0 if this page is the last */
 };
 
-/* -> call->leases, by id, with `n_keys` but without `keys`. Needs RIGHT_ADMIN. */
+/* Lists leases in call->leases, sorted by id. Sets each lease's `n_keys`, but not its `keys`. Needs
+ * RIGHT_ADMIN. */
 void kv_leases(struct kv_call *call, struct kv_leases *leases);
 
 struct kv_locks {
-    struct kv_scan scan;   /* First. The caller sets prefix, from and limit */
-    struct kv_rows leased; /* For lease_list.c */
+    struct kv_scan scan; /* Must be the first field. The caller sets its prefix, from and limit. */
+    struct kv_rows leased; /* Private to lease_list.c: the keys of all leases */
     size_t value_bytes;
 };
 
-/* -> scan.found, whose rows have values, and call->leases: the holder of each row. It leaves out keys on which the
- * caller has neither RIGHT_READ nor RIGHT_LOCK. */
+/* Lists held locks. scan.found receives their rows with values, and call->leases the holder of each
+ * row. Omits keys on which the caller has neither RIGHT_READ nor RIGHT_LOCK. */
 void kv_locks(struct kv_call *call, struct kv_locks *locks);
 
 #endif

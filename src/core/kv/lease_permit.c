@@ -1,17 +1,21 @@
-/* Applies lease_rule.h to the leases of a call, by this node's rows: see kv_lease_permit().
+/* Checks that the caller may use the leases of a request, by the rules in lease_rule.h. For each
+ * lease it reads the lease's row, checks the caller's rights on the lease's keys, and then checks
+ * the keys to be attached. A denial ends the call with KV_LEASE_DENIED.
  *
- * This node may lag behind the beginning of a lease, or behind the key that keeps others from it. So only the
- * maker of a lease does without a read index. A renewal cannot wait for this node: it asks the leader for the
- * lease's maker and keys.
+ * This node may lag: it may not yet have the lease, or a key that protects the lease from other
+ * users. So it first waits for a Raft read index, unless the caller created the lease. A renewal
+ * cannot wait for this node to catch up, so it asks the leader for the lease's creator and keys
+ * instead.
  *
- * A user who binds key after key to one lease would have all earlier ones checked each time. So each thread
- * remembers a few large leases with the revision up to which they are permitted. The replica's memory then tells
- * which keys have come since. */
+ * If a user attaches many keys to one lease, checking all earlier keys each time would be slow. So
+ * each thread caches a few large leases in "memos", with the revision up to which their keys were
+ * checked. The replica's recent changes in memory then show which keys were added since.
+ */
 #include "core/kv/lease.h"
 
 #include <stdlib.h>
 
-/* A lease with more keys is large. */
+/* A lease with more keys than this counts as large, and the result of its check is cached. */
 #define KEYS_FEW          128
 #define CHANGES_BYTES_MAX (256u << 10)
 #define MEMOS_MAX         16
@@ -43,14 +47,15 @@ static enum kv_step refuse(struct kv_call *call, struct scope lack)
     if (call->leasing->use->denied != NULL) {
         return kv_go(call, call->leasing->use->denied, KV_STEP_AGAIN);
     }
-    (void)kv_permit(call, LEASE_RIGHTS, lack); /* That audits the refusal */
+    (void)kv_permit(call, LEASE_RIGHTS, lack); /* Called to record the denial in the audit log */
     call->error = call->error == KV_UNKNOWN_CALLER ? KV_UNKNOWN_CALLER : KV_LEASE_DENIED;
     return KV_STEP_DONE;
 }
 
 static enum kv_step use_begin(struct kv_call *call);
 
-/* Goes on behind the uses of call->lease. */
+/* Checks the keys that the request attaches to call->lease, and then continues with the next lease.
+ */
 static enum kv_step use_end(struct kv_call *call)
 {
     struct leasing *leasing = call->leasing;
@@ -65,7 +70,7 @@ static enum kv_step use_end(struct kv_call *call)
     return kv_go(call, use_begin, KV_STEP_AGAIN);
 }
 
-/* ---- The keys that a lease has ---- */
+/* ---- Checking the keys that a lease already has ---- */
 
 static enum kv_step keys_permitted(struct kv_call *call)
 {
@@ -84,11 +89,14 @@ static enum kv_step keys_permitted(struct kv_call *call)
 
 static enum kv_step keys_read(struct kv_call *call);
 
+/* Checks the keys that were added to the lease since the cached check. Falls back to reading all
+ * its keys if the changes are incomplete, or if one of them is not permitted. */
 static enum kv_step changes_taken(struct kv_call *call)
 {
     const struct history_changes *found = call->status == 0 ? call->reply->changes : NULL;
 
-    if (found == NULL || found->upto < call->revision) { /* The rows are the shorter way */
+    if (found == NULL || found->upto < call->revision) {
+        /* The recent changes are incomplete, so reading all keys of the lease is cheaper. */
         memo_of(call)->replica = NULL;
         call->leasing->reads_all = true;
         return keys_read(call);
@@ -98,7 +106,8 @@ static enum kv_step changes_taken(struct kv_call *call)
         const struct scope scope = scope_key(change->key, change->key_len);
         if (!change->deleted && !kv_has(call, LEASE_RIGHTS, scope) &&
             (change->claims.lease == call->lease.id || change->claims.holder == call->lease.id)) {
-            call->leasing->reads_all = true; /* The lease may have lost that key again */
+            /* Do not deny yet: the key may have left the lease since. */
+            call->leasing->reads_all = true;
             return keys_read(call);
         }
     }
@@ -140,7 +149,7 @@ static enum kv_step keys_read(struct kv_call *call)
                            keys_permitted);
 }
 
-/* ---- One lease after the other ---- */
+/* ---- Checking each lease in turn ---- */
 
 static enum kv_step use_confirmed(struct kv_call *call)
 {
@@ -148,6 +157,8 @@ static enum kv_step use_confirmed(struct kv_call *call)
     return use_begin(call);
 }
 
+/* Checks a renewal against the creator and keys that the leader has reported. If the leader has no
+ * such lease, or has not sent all keys, waits for a read index and checks locally. */
 static enum kv_step leader_told(struct kv_call *call)
 {
     if (call->status != 0 && call->status != REPLICA_NO_LEASE) {

@@ -1,4 +1,5 @@
-/* See lease_rule.h. */
+/* The rules for who may use a lease or session; lease_rule.h lists them. A lease's "maker" is the
+ * user who created it. */
 #include "core/kv/lease_rule.h"
 
 #include "core/kv/call.h"
@@ -38,7 +39,8 @@ bool lease_rule_is_settled(struct kv_call *call, const struct kv_lease *lease)
            kv_has(call, LEASE_RIGHTS, LEASE_ALL_KEYS);
 }
 
-/* An identity by certificate has its user's rights, and needs no proof. */
+/* Returns an identity for looking up the rights of the lease's creator. It has the kind
+ * IDENTITY_CERTIFICATE, because that kind gets the user's rights from the name alone. */
 static struct client_identity maker_of(const struct kv_lease *lease)
 {
     struct client_identity maker = {.kind = IDENTITY_CERTIFICATE};
@@ -47,7 +49,9 @@ static struct client_identity maker_of(const struct kv_lease *lease)
     return maker;
 }
 
-/* Only a named user who is no administrator can be locked out of a lease. */
+/* Returns whether the caller may use a lease that has no keys. Except for sessions, such a lease is
+ * reserved for its creator only if that is a named user and not an administrator. No other creator
+ * can be locked out of a lease. */
 bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
 {
     const struct grants *grants = call->host->grants(call);
@@ -59,7 +63,8 @@ bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
             (lease->maker.n == 0 || (user != NULL && grants_is_admin(grants, user))));
 }
 
-/* A maker that is no longer a user gets VERDICT_UNKNOWN, and has nothing to lose. */
+/* Returns whether attaching `key` leaves the lease usable for its creator. If the creator's user
+ * was deleted, authorize() returns VERDICT_UNKNOWN, and the key is allowed. */
 bool lease_rule_allows_key(struct kv_call *call, const struct kv_lease *lease, struct kv_bytes key)
 {
     const struct client_identity maker = maker_of(lease);

@@ -1,7 +1,9 @@
-/* See level.h. */
+/* Decides whether a read that needs the leader should fail at once instead of waiting for a Raft
+ * read index. */
 #include "core/kv/level.h"
 
-/* A leader without its lease asks, since it knows no better node. */
+/* Returns the error with which the read fails at once, or 0. A leader whose leader lease has
+ * expired does not redirect, because it knows no better node. */
 int kv_level_obstacle(const struct kv_freshness *freshness, const struct replica *replica,
                       bool redirects)
 {

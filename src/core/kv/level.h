@@ -1,19 +1,24 @@
-/* The rule for how new a read must be, for calls and for the short path of a GET. Any thread. */
+/* Decides whether this node's state is fresh enough for a read level. Used by calls (call.h) and by
+ * the fast path of a GET. Any thread may call these functions. */
 #ifndef TIERKV_CORE_KV_LEVEL_H
 #define TIERKV_CORE_KV_LEVEL_H
 
 #include "cluster/replica/replica.h"
 #include "core/kv/request.h"
 
-/* Of this node's state. Only KV_STALE looks at it. */
+/* How far this node's state lags behind the cluster. Only KV_STALE reads use it. */
 struct kv_age {
-    uint64_t ms; /* See replica_status.state_age_ms */
+    uint64_t ms; /* The state has all writes committed this long ago; UINT64_MAX if unknown */
     bool lacks_state;
 };
 
-/* Whether this node's state will do as it is. Otherwise the read needs a read index. A node that has just started
- * lacks what was written meanwhile: clients would take that for deleted keys. A bound holds for a leader too:
- * it may have a successor before its lease ends. */
+/* Returns whether this node can serve the read from its state at once. Otherwise the read must wait
+ * for a Raft read index.
+ *
+ * Even a stale read waits on a node that has just started and lacks its state, because clients
+ * would mistake missing keys for deleted ones. An age limit also applies to a leader, which may be
+ * replaced before its leader lease ends.
+ */
 static inline bool kv_level_is_met(const struct kv_freshness *freshness,
                                    const struct replica *replica, struct kv_age age)
 {
@@ -24,7 +29,9 @@ static inline bool kv_level_is_met(const struct kv_freshness *freshness,
                                  : !age.lacks_state || replica_is_leader(replica);
 }
 
-/* Why this node does not ask for that read index: a REPLICA_ code, or 0. See kv_call.redirects. */
+/* Returns 0 if this node should request a read index, or else the error for the read. That is
+ * REPLICA_NOT_LEADER on a follower with `redirects`, or REPLICA_NO_LEADER if freshness->hurries is
+ * set and no leader is known. */
 int kv_level_obstacle(const struct kv_freshness *freshness, const struct replica *replica,
                       bool redirects);
 

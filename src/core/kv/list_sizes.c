@@ -1,5 +1,10 @@
-/* See list_sizes.h. A pass is measured by the answers that get further than all before. So clients that page through
- * one list at the same time add its bytes once. */
+/* Remembers the sizes of recent long lists in a set-associative LRU table, to tell repeatedly
+ * loaded folders from scans (see list_sizes.h).
+ *
+ * A "pass" is one reading of a list from its first page to its last. A page adds to the size of the
+ * pass only if it reaches a later key than all pages before. So if several clients page through one
+ * list at the same time, its bytes are added only once.
+ */
 #include "core/kv/list_sizes.h"
 
 #include "base/number.h"
@@ -13,11 +18,12 @@
 
 struct entry {
     uint64_t name;
-    uint64_t used; /* By the set's `uses`; 0: the entry is free */
+    uint64_t used; /* The set's counter `uses` at the last use; 0 if the entry is free */
     struct list_mark first, reached;
-    uint64_t pass_bytes;  /* From `first` to `reached` */
-    uint64_t whole_bytes; /* After the last complete pass; 0: there was none */
-    bool has_ended;       /* The present pass */
+    uint64_t pass_bytes; /* Bytes of the current pass, from `first` to `reached` */
+    /* Estimated size of the list after the last complete pass; 0 before that. */
+    uint64_t whole_bytes;
+    bool has_ended; /* The current pass has reached the end of the list */
 };
 
 struct list_sizes {
@@ -44,7 +50,8 @@ void list_sizes_free(struct list_sizes *sizes)
     free(sizes);
 }
 
-/* The more bytes a key shares with the bound, the later it comes. */
+/* Encodes `key` as the length of the prefix that it shares with the upper bound `to`, followed by
+ * its next bytes. This keeps the order: a key that shares more bytes with the bound sorts later. */
 struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to)
 {
     size_t shared = 0;
@@ -59,7 +66,8 @@ struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to)
     return mark;
 }
 
-/* In doubt it does, so that a scan never seems smaller than it is. */
+/* Returns whether `last` is beyond the key that the pass has reached. Equal marks of truncated keys
+ * count as beyond, so that the size of a scan is never underestimated. */
 static bool gets_further(const struct entry *entry, const struct list_mark *last)
 {
     const int order = memcmp(last, &entry->reached, sizeof(*last));
@@ -67,7 +75,7 @@ static bool gets_further(const struct entry *entry, const struct list_mark *last
     return order > 0 || (order == 0 && last->bytes[sizeof(*last) - 1] != 0);
 }
 
-/* Returns whether these keys were listed before. */
+/* Adds a page to the entry's current pass. Returns whether its keys were listed before. */
 static bool entry_measure(struct entry *entry, const struct list_part *part)
 {
     const bool is_repeated = entry->whole_bytes > 0 || !gets_further(entry, &part->last);
@@ -83,14 +91,15 @@ static bool entry_measure(struct entry *entry, const struct list_part *part)
         entry->pass_bytes += part->bytes;
     }
     if (!entry->has_ended && !part->more) {
-        /* A pass in pages may have skipped some. */
+        /* A pass of several pages may have skipped some pages, so it lowers the estimate by at most
+         * half. */
         entry->whole_bytes = number_most(entry->pass_bytes, begins ? 0 : entry->whole_bytes / 2);
         entry->has_ended = true;
     }
     return is_repeated;
 }
 
-/* The entry of that name, or else the one unused for longest. */
+/* Returns the entry for `name`, or else the least recently used entry of the set. */
 static struct entry *entry_choose(struct entry set[WAYS], uint64_t name)
 {
     struct entry *oldest = set;

@@ -1,25 +1,29 @@
-/* Tells the folders that applications load from scans, by remembering the sizes of recent long lists.
+/* Classifies a list of keys as a "folder" that applications load, or as a "scan". Only a folder's
+ * keys count as reads for placement. The decision uses the sizes of recent long lists.
  *
- * In every API, all pages of a list have the same upper bound. So that bound names the list. A list counts as reads
- * from its second pass on, unless it is too large or has no bound. A short one counts at once, and takes no entry.
+ * In every API, all pages of a list have the same upper bound, so that bound identifies the list. A
+ * long list counts as a folder from the second time it is read, unless it is too large or has no
+ * upper bound. A short list counts at once, and needs no table entry.
  *
- * The table has a fixed size, and forgets the lists that were unused for longest. Any thread. */
+ * The table has a fixed size, and evicts the least recently used lists. It is thread-safe.
+ */
 #ifndef TIERKV_CORE_KV_LIST_SIZES_H
 #define TIERKV_CORE_KV_LIST_SIZES_H
 
 #include "core/kv/span.h"
 
-/* A key in short. Marks of one list have the order of their keys, but very long keys may share one. */
+/* A key abbreviated to a fixed size. Within one list, marks sort like their keys, but very long
+ * keys may have equal marks. */
 struct list_mark {
     unsigned char bytes[128];
 };
 
-/* One answer of a list. */
+/* One page of a list. */
 struct list_part {
-    uint64_t name; /* A hash of the upper bound */
+    uint64_t name; /* Identifies the list: a hash of its upper bound */
     struct list_mark from, last;
     uint64_t bytes;
-    uint64_t rest_bytes; /* Behind it, estimated; 0: not known */
+    uint64_t rest_bytes; /* Estimated size of all later pages; 0 if unknown */
     bool more, is_unbounded;
 };
 
@@ -27,13 +31,13 @@ struct list_limits {
     uint64_t short_bytes, folder_bytes;
 };
 
-/* NULL: out of memory. */
+/* Creates an empty table. Returns NULL if out of memory. */
 struct list_sizes *list_sizes_new(void);
 void list_sizes_free(struct list_sizes *sizes);
 
-/* `key` lies before the bound `to`. */
+/* Returns the mark of `key`, which must sort before the list's upper bound `to`. */
 struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to);
-/* Notes an answer. True: it is of a folder. False: it is of a scan. */
+/* Records one page. Returns true if its list is a folder, and false if it is a scan. */
 bool list_sizes_note(struct list_sizes *sizes, const struct list_part *part,
                      struct list_limits limits);
 

@@ -1,12 +1,17 @@
-/* See lock.h.
+/* Acquires and releases the locks of the native API. To acquire a lock:
  *
- * Taking a lock: look whether the key holds data; make a lease, unless the client has one; write the key with the
- * lease as its holder; look up the token. If another lease holds the lock, the leader lets the write wait
- * (replica/write/locks.h). A guard keeps the write from data that has come since the look.
+ * - Check that the key does not hold ordinary data.
+ * - Create a lease, unless the client has named one.
+ * - Write the key with that lease as its holder. A condition in the write protects data that was
+ *   stored since the check. If another lease holds the lock, the leader queues the write
+ *   (replica/write/locks.h).
+ * - Read the key to get the fencing token.
  *
- * Failure: a lease that was made here ends again. That also takes back the lock of a client that has gone away.
- * But a request with an id will be repeated, and needs the same lease: only a refusal ends that one. A client whose
- * right has ended while it waited gives the lock back, and gets no token. */
+ * On failure, a lease that was created here is revoked through call->farewell. This also releases
+ * the lock of a client that has disconnected. A request with a request id will be retried and needs
+ * the same lease, so its lease is revoked only after a refusal. If the client has lost its
+ * permission while it waited, the lock is released, and the client gets no token.
+ */
 #include "core/kv/lock.h"
 
 #include "core/kv/lease.h"
@@ -32,7 +37,7 @@ static void farewell_set(struct kv_call *call, struct replica_operation *operati
     call->farewell = operation;
 }
 
-/* Deletes the key if the lease holds it. */
+/* Builds a write that deletes the lock's key if lock->lease holds it. */
 static struct replica_operation *release_new(const struct kv_lock *lock)
 {
     return kv_write_operation(
@@ -41,9 +46,11 @@ static struct replica_operation *release_new(const struct kv_lock *lock)
         &(struct kv_change){.type = KV_CHANGE_DELETE, .key = lock->key}, 1);
 }
 
-/* ---- Taking ---- */
+/* ---- Acquiring ---- */
 
-/* A lock ends with its holder. A key that a session of Consul holds, or once held, does not. */
+/* Returns whether the record is ordinary data and not a lock. A lock's key is deleted when its
+ * holder's lease ends. A key that a Consul session holds, or once held, is not, so it counts as
+ * data. */
 static bool is_data(const struct tiers_record *record)
 {
     if (record == NULL) {
@@ -53,7 +60,8 @@ static bool is_data(const struct tiers_record *record)
     return claims.holder == 0 || claims.holder != claims.lease;
 }
 
-/* -> call->record, at that revision; 0: now. */
+/* Reads the lock's key into call->record, at revision `at` (0 for the current one), and continues
+ * with `then`. */
 static enum kv_step key_read(struct kv_call *call, uint64_t at, kv_resume *then)
 {
     const struct kv_lock *lock = call->context;
@@ -65,19 +73,23 @@ static enum kv_step key_read(struct kv_call *call, uint64_t at, kv_resume *then)
                : kv_fail_memory(call);
 }
 
+/* Derives the outcome and the fencing token from the key as it was read after the write. */
 static enum kv_step outcome_found(struct kv_call *call)
 {
     struct kv_lock *lock = call->context;
     const struct tiers_claims claims =
         call->record != NULL ? row_of_record(call->record).claims : (struct tiers_claims){0};
 
-    if (call->fetch.is_lost) { /* The lease may still hold it */
+    if (call->fetch.is_lost) {
+        /* The history lacks that revision. Read the current version, because the lease may still
+         * hold the lock. */
         return key_read(call, 0, outcome_found);
     }
     if (!lock->is_repeated && (is_data(call->record) || claims.holder != lock->lease)) {
         return end(call, is_data(call->record) ? KV_LOCK_DATA : KV_LOCK_OTHER);
     }
-    /* Without the version, the revision will do: it is the token, unless the lease had the lock before. */
+    /* If the version that took the lock is gone, use the write's revision as the token. They are
+     * equal unless the lease already held the lock before that write. */
     const bool is_same =
         claims.holder == lock->lease && (!lock->is_repeated || claims.lock_token <= call->revision);
     lock->token = is_same ? claims.lock_token : call->revision;
@@ -85,10 +97,13 @@ static enum kv_step outcome_found(struct kv_call *call)
     return end(call, KV_LOCK_DONE);
 }
 
+/* Handles the result of the locking write. Checks the caller's right again, arranges the clean-up
+ * after a failure, and then reads the key to learn the outcome. */
 static enum kv_step lock_replied(struct kv_call *call)
 {
     struct kv_lock *lock = call->context;
-    /* The refusal of an earlier request with this id has ended its lease. */
+    /* REPLICA_NO_LEASE also counts as a refusal for a retry: the earlier request with this id was
+     * refused, and revoked the lease. */
     const bool is_refused =
         call->status == REPLICA_REFUSED ||
         (call->status == REPLICA_NO_LEASE && lock->is_made && call->request_id.n > 0);
@@ -104,7 +119,8 @@ static enum kv_step lock_replied(struct kv_call *call)
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     if (call->status == REPLICA_REFUSED && lock->wait_ms == 0 && call->reply->refused_at == 0) {
-        return end(call, KV_LOCK_DATA); /* By the guard, perhaps that of an earlier request */
+        /* The condition "not data" failed, perhaps in an earlier request with this id. */
+        return end(call, KV_LOCK_DATA);
     }
     call->revision = call->reply->revision;
     lock->is_repeated = call->status == 0 && (call->reply->marks & COMMAND_REPEATED) != 0;
@@ -132,12 +148,16 @@ static enum kv_step lock_send(struct kv_call *call)
 
 static enum kv_step look(struct kv_call *call);
 
+/* Refuses a key that holds data. Otherwise creates a lease or checks access to the client's lease,
+ * and continues with lock_send(). */
 static enum kv_step looked(struct kv_call *call)
 {
     struct kv_lock *lock = call->context;
     const bool has_id = call->request_id.n > 0;
 
-    if (is_data(call->record) && !has_id) { /* A repetition may have had the lock before */
+    if (is_data(call->record) && !has_id) {
+        /* Only a request without an id is refused this early. A request with an id may be a retry
+         * that got the lock before the data was written. */
         return call->is_confirmed ? end(call, KV_LOCK_DATA) : kv_confirm(call, look);
     }
     lock->is_made = lock->lease == 0;
@@ -170,7 +190,7 @@ void kv_lock(struct kv_call *call, struct kv_lock *lock)
     call->resume = lock_begin;
 }
 
-/* ---- Giving back ---- */
+/* ---- Releasing ---- */
 
 static enum kv_step released(struct kv_call *call)
 {
@@ -192,7 +212,8 @@ static enum kv_step release_send(struct kv_call *call)
     return kv_submit(call, release_new(call->context), released);
 }
 
-/* The caller may not end the lease's other keys. */
+/* Releases the lock but keeps its lease, because the caller may not delete the lease's other keys.
+ */
 static enum kv_step lease_spare(struct kv_call *call)
 {
     struct kv_lock *lock = call->context;

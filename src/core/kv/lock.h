@@ -1,5 +1,5 @@
-/* Locks: keys that exist while a lease holds them. As the functions of kv.h. Both need RIGHT_LOCK, and borrow
- * `lock` as call->context. */
+/* Locks: keys that exist only while a lease holds them. kv_lock() and kv_unlock() start a call like
+ * the functions of kv.h. Both need RIGHT_LOCK, and borrow `lock` as call->context. */
 #ifndef TIERKV_CORE_KV_LOCK_H
 #define TIERKV_CORE_KV_LOCK_H
 
@@ -7,30 +7,39 @@
 
 enum kv_lock_outcome {
     KV_LOCK_DONE,
-    KV_LOCK_OTHER, /* The lease does not hold it. After kv_lock(), call->record is the holder's, or NULL */
-    KV_LOCK_DATA, /* The key is no lock */
+    /* The lease does not hold the lock. After kv_lock(), call->record is the lock's current record,
+     * or NULL. */
+    KV_LOCK_OTHER,
+    KV_LOCK_DATA, /* The key holds ordinary data, not a lock */
 };
 
 struct kv_lock {
-    /* Question */
+    /* Input. */
     struct kv_bytes key;
-    uint64_t lease;        /* Of kv_lock(): 0 makes one of ttl_ms, and is replaced by its id */
-    struct kv_bytes value; /* Not needed any more once the call waits for the lock */
+    /* The holder's lease. If it is 0, kv_lock() creates a lease with `ttl_ms`, and stores its id
+     * here. */
+    uint64_t lease;
+    /* The key's value. The caller may free it once the call waits for the lock. */
+    struct kv_bytes value;
     uint64_t ttl_ms;
-    uint64_t wait_ms, waited_ms; /* See struct replica_operation */
+    /* How long to wait for the lock, and how long the client has already waited in earlier
+     * requests. See struct replica_operation. */
+    uint64_t wait_ms, waited_ms;
 
-    /* Answer */
+    /* Output. */
     enum kv_lock_outcome outcome;
     uint64_t token;
 
-    /* For lock.c */
-    bool is_made;     /* The lease is one for this lock alone */
-    bool is_repeated; /* An earlier request with its id has taken the lock */
+    /* Private to lock.c. */
+    bool is_made;     /* The lease was created only for this lock */
+    bool is_repeated; /* An earlier request with the same request id has taken the lock */
 };
 
-/* -> the answer. KV_LEASE_DENIED. */
+/* Tries to acquire the lock. Sets lock->outcome and, on success, the fencing token lock->token. May
+ * fail with KV_LEASE_DENIED. */
 void kv_lock(struct kv_call *call, struct kv_lock *lock);
-/* -> the outcome, call->revision. A lease that kv_lock() has made ends, too. */
+/* Releases the lock, and sets lock->outcome and call->revision. Also revokes the lease if kv_lock()
+ * created it. */
 void kv_unlock(struct kv_call *call, struct kv_lock *lock);
 
 #endif

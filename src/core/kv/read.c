@@ -1,12 +1,20 @@
-/* kv_get(), kv_range() and kv_wait(): see kv.h.
+/* Implements the reads of kv.h: kv_get(), kv_range(), and blocking reads with kv_wait(). The steps
+ * are:
  *
- * A read makes sure that this node's state is new enough, checks the rights, and fetches. A range with an
- * encoder first asks whether another call has the answer, or is reading it. If not, it encodes its rows part by
- * part, frees them as it goes, and offers the result to others.
+ * - Check the caller's rights, and compute its "view": the parts of the range that it may read.
+ * - Wait until this node's state is fresh enough for the read level.
+ * - For a blocking read, watch the view until a key changes or the time runs out.
+ * - For a range with an encoder, use another call's response if that call has read, or is reading,
+ *   the same list.
+ * - Otherwise fetch the rows (fetch.h). Encode them in parts, free them along the way, and offer
+ *   the response to other calls.
+ * - Check the rights again. If the view has changed meanwhile, repeat the read.
  *
- * Why a wait misses no change: it watches from the client's revision on, and the hub finds in the history what
- * came before the watch began. Only a key that has exactly the client's revision is watched from the revision
- * noted before its read. Any other revision may be that of a deletion, or of a write that a restore has lost. */
+ * A blocking read misses no change, because it watches from the client's revision on. The watch hub
+ * finds the changes from before the start of the watch in the history. Only if a key's revision
+ * equals the client's does the watch start later, at the revision noted before the key was read.
+ * Any other client revision might be that of a delete, or of a write that was lost in a restore.
+ */
 #include "base/clock.h"
 #include "base/number.h"
 #include "base/prefetch.h"
@@ -20,32 +28,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* See kv_list.takes_row. */
+/* With kv_list.takes_row, a single row up to this size is returned without being encoded. */
 #define ROW_BYTES_SMALL 4096
-/* About what an encoder adds to a row. */
+/* Approximate number of bytes that an encoder adds to each row. */
 #define ROW_SYNTAX_BYTES 80
-/* See kv_wait.widens. */
+/* With kv_wait.widens, a blocking read of an empty folder watches the parent folder after this
+ * time. */
 #define WIDEN_MS 1000
 
-/* In call->arena. */
+/* The state of one kv_get() or kv_range(), allocated in call->arena. */
 struct listing {
     bool is_key;
     struct kv_range range;
     struct kv_list list;
-    struct kv_span span;  /* Of the request. The caller's rights refer to it */
-    struct kv_span rest;  /* What is read of it */
-    struct kv_view view;  /* Of `rest` */
-    uint64_t fingerprint; /* Of the view, if it skips forbidden keys */
+    struct kv_span span;  /* The requested key range, on which rights are checked */
+    struct kv_span rest;  /* The part of `span` to read: from `list.from` on */
+    struct kv_view view;  /* The parts of `rest` that the caller may read */
+    uint64_t fingerprint; /* Hash of `view` if it omits forbidden keys; otherwise 0 */
     bool has_view;
-    uint64_t least;            /* The answer must be at least as new */
-    size_t encoded, counted;   /* Rows */
-    bool is_judged, is_folder; /* See folder.h */
+    uint64_t least;            /* Lowest revision that the response may have */
+    size_t encoded, counted;   /* Numbers of rows encoded, and reported to the tiers, so far */
+    bool is_judged, is_folder; /* Whether folder_judge() was called, and its result */
 
     bool waits;
     struct kv_wait wait;
-    bool answers;        /* The waiting has ended */
-    uint64_t widen_ms;   /* When the wait for an empty folder widens; 0: never */
-    struct kv_view wide; /* What it watches since then */
+    bool answers;        /* The wait has ended; read and respond */
+    uint64_t widen_ms;   /* When to start watching the parent of an empty folder; 0 for never */
+    struct kv_view wide; /* The readable parts of the parent folder, once it is watched */
 };
 
 static enum kv_step read_begin(struct kv_call *call);
@@ -71,7 +80,7 @@ static bool view_renew(struct kv_call *call, bool *ret_changed)
            view_make(&call->arena, grants, call->identity, &listing->rest, &listing->view);
 }
 
-/* Whether the caller may read no key of the request. */
+/* Returns true if the caller may not read any key of the requested range. */
 static bool is_blind(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
@@ -101,7 +110,9 @@ static bool view_permit(struct kv_call *call)
     return true;
 }
 
-/* False: call->error is set. *ret_changed: the caller now sees other keys. */
+/* Updates the view and checks the caller's rights, unless users and roles are unchanged since the
+ * last check. *ret_changed says whether the set of readable keys has changed. Returns false and
+ * sets call->error on failure. */
 static bool rights_check(struct kv_call *call, bool *ret_changed)
 {
     *ret_changed = false;
@@ -121,7 +132,8 @@ static enum kv_step look(struct kv_call *call);
 
 static enum kv_step watch_begin(struct kv_call *call, uint64_t after);
 
-/* The length of the parent folder's name. 0: the range is no folder, or lies at the top. */
+/* Returns the length of the parent folder's prefix. Returns 0 if the range is not a folder, or is a
+ * top-level folder. */
 static size_t parent_len(const struct kv_range *range)
 {
     const char *key = (const char *)range->key.at;
@@ -147,6 +159,8 @@ static enum kv_step watch_widen(struct kv_call *call)
     return watch_begin(call, listing->wait.after);
 }
 
+/* Handles the end of a watch: either watches again, or prepares the response of the blocking read.
+ */
 static enum kv_step watch_ended(struct kv_call *call)
 {
     struct listing *listing = call->listing;
@@ -163,11 +177,11 @@ static enum kv_step watch_ended(struct kv_call *call)
             return watch_begin(call, call->watch.after);
         }
         break;
-    case KV_WATCH_AHEAD: /* The leader says whether there is such a revision */
+    case KV_WATCH_AHEAD: /* Ask the leader whether the client's revision exists */
         call->freshness.level = KV_CONFIRMED;
         listing->wait.doubts_future = true;
         return kv_fresh(call, look);
-    case KV_WATCH_STOPPING: /* Nobody may be there to ask */
+    case KV_WATCH_STOPPING: /* Use a stale read, because the leader may be stopping too */
         call->freshness.level = listing->wait.reads_at_end ? KV_STALE : call->freshness.level;
         call->is_over = true;
         break;
@@ -224,6 +238,8 @@ static enum kv_step first_key_fetch(struct kv_call *call)
 
 /* ---- One key ---- */
 
+/* Finishes the read of one key. A blocking read whose key is not newer than the client's revision
+ * starts to watch instead. */
 static enum kv_step key_end(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
@@ -250,7 +266,8 @@ static enum kv_step absence_checked(struct kv_call *call)
     return call->fetch.rows.n > 0 ? read_begin(call) : key_end(call);
 }
 
-/* An absent key may have been deleted after call->revision. A page then gives a revision that lacks it. */
+/* Handles the lookup of a single key. An absent key may have been deleted after call->revision. In
+ * that case a range read finds a revision at which the key is really absent. */
 static enum kv_step key_found(struct kv_call *call)
 {
     if (call->record != NULL || call->fetch.at != 0 ||
@@ -278,7 +295,8 @@ static enum kv_step key_read(struct kv_call *call)
 
 /* ---- Ranges ---- */
 
-/* Rows may have been written after the caller's right on them has ended. */
+/* Finishes a list. Checks the rights again, because some rows may have been written after the
+ * caller lost its right to read them. Repeats the read if the view has changed. */
 static enum kv_step page_finish(struct kv_call *call)
 {
     bool view_changed;
@@ -291,7 +309,8 @@ static enum kv_step page_finish(struct kv_call *call)
     return view_changed ? read_begin(call) : KV_STEP_DONE;
 }
 
-/* Counts the rows before `end`. An attempt after a wait for memory does not count them again. */
+/* Reports the rows before index `end` to the tiers as accesses. Each row is reported only once,
+ * even if the read restarts after a wait for memory. */
 static void rows_count(struct kv_call *call, size_t end)
 {
     struct listing *listing = call->listing;
@@ -303,7 +322,8 @@ static void rows_count(struct kv_call *call, size_t end)
     }
 }
 
-/* False: there is no room. */
+/* Classifies the list as a folder or a scan (folder.h), and saves its keys if the response will be
+ * shared. Returns false if out of memory. */
 static bool rows_judge(struct kv_call *call)
 {
     struct listing *listing = call->listing;
@@ -322,7 +342,7 @@ static bool rows_judge(struct kv_call *call)
     return call->question.n == 0 || folder_keys_note(call, &answer);
 }
 
-/* The next row's value, and about the place where it goes. */
+/* Prefetches the next row's value, and the approximate place in `text` where it will be encoded. */
 static void row_prefetch(const struct kv_row *row, const struct text *text)
 {
     const size_t n = row->value.n / 3 * 4 + ROW_SYNTAX_BYTES;
@@ -333,14 +353,15 @@ static void row_prefetch(const struct kv_row *row, const struct text *text)
     }
 }
 
-/* Other requests get their turn between the parts. */
+/* Encodes the next part of the rows into the page's blob. Yields to other requests between parts,
+ * and publishes the page after the last part. */
 static enum kv_step page_encode(struct kv_call *call)
 {
     struct listing *listing = call->listing;
     struct kv_page *page = &call->page;
     struct text text = {0};
 
-    /* A text that grows is copied many times. */
+    /* Reserve the estimated size at once, because a growing buffer would be copied many times. */
     (void)text_room(&text, 1 + number_least(call->fetch.bytes / 3 * 4 + page->n * ROW_SYNTAX_BYTES,
                                             BLOB_PART_BYTES));
     for (; listing->encoded < page->n && (text.n < BLOB_PART_BYTES || call->fetch.borrows_page) &&
@@ -388,6 +409,8 @@ static enum kv_step page_refetch(struct kv_call *call)
     return page_fetch(call);
 }
 
+/* Builds call->page from the fetched rows: applies filters, order and limit, and starts encoding if
+ * the request has an encoder. */
 static enum kv_step page_make(struct kv_call *call)
 {
     struct listing *listing = call->listing;
@@ -477,7 +500,8 @@ static char *bytes_put(char *to, struct kv_bytes bytes)
     return n > 0 ? mempcpy(to, bytes.at, n) : to;
 }
 
-/* All on which the answer depends, but for the state. False: out of memory. */
+/* Builds call->question, the cache key under which calls share a response. It contains every
+ * parameter that affects the response, except the stored data. Returns false if out of memory. */
 static bool question_make(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
@@ -516,6 +540,8 @@ static bool question_make(struct kv_call *call)
     return true;
 }
 
+/* Starts one attempt to read. A list whose response can be shared first looks for another call's
+ * response. */
 static enum kv_step read_begin(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
@@ -541,9 +567,10 @@ static enum kv_step read_begin(struct kv_call *call)
     return kv_go(call, page_shared, KV_STEP_SHARE);
 }
 
-/* ---- The beginning ---- */
+/* ---- Entry points ---- */
 
-/* This node's state is new enough. */
+/* Decides whether to read now, to wait for a change, or to end the call. Runs whenever this node's
+ * state has become fresh enough for the read level. */
 static enum kv_step look(struct kv_call *call)
 {
     struct listing *listing = call->listing;
@@ -563,10 +590,12 @@ static enum kv_step look(struct kv_call *call)
     const bool is_stale = call->stale.index != 0;
     call->revision = kv_applied(call);
     if (listing->wait.after > call->revision && listing->wait.doubts_future) {
-        if (is_stale && call->is_over) { /* The client would take an older state for its own */
+        if (is_stale && call->is_over) {
+            /* Fail instead of returning a state older than the client has seen. */
             return kv_fail(call, KV_FUTURE_REVISION);
         }
-        /* It is from another cluster, or from before the state was restored. */
+        /* If even the leader lacks the client's revision, it is from another cluster or from before
+         * a restore. Respond at once. */
         listing->answers |= !is_stale;
         call->is_over &= is_stale;
     }

@@ -1,13 +1,21 @@
-/* See rebase.h.
+/* Converts rows from one revision to another with the changes in the history (interface in
+ * rebase.h).
  *
- * Forward, the last change of each key is its row. That needs only the newest part of the history.
+ * Forward: each changed key gets the row of its last change. This needs only the newest part of the
+ * history.
  *
- * Back, the first change of each key tells whether it existed before. The history is asked for these changes by key, and
- * adds the versions that they have replaced. Where an answer lacks one, it is asked for that key alone.
+ * Back:
  *
- * Where the changes are gone, the history may still know all deletes. A key that was not deleted existed if it was made
- * early enough. One that was deleted needs its version, or else the version before its first delete must be of a key
- * that was made too late. */
+ * - Ask the history for the first change of each key after the target revision. That change says
+ *   whether the key existed, and usually includes the version that it replaced.
+ * - Where that version is missing, ask the history for that key alone.
+ *
+ * If the history has dropped the changes, it may still know all deletes. A key that was not deleted
+ * then existed if it was created early enough. For a deleted key, the history must either have the
+ * wanted version, or show that the key was created after the target revision.
+ *
+ * If the history cannot decide, or does not work, the rebase ends with `is_lost`.
+ */
 #include "core/kv/rebase.h"
 
 #include "core/kv/call.h"
@@ -17,10 +25,12 @@
 
 #define CHANGES_BYTES_MAX (256u << 10)
 
-/* In place of a row's mod_revision, during the work. */
+/* Markers that replace a row's mod_revision during a rebase. ROW_WANTED: the key existed at the
+ * target revision, and its version must be looked up. ROW_ABSENT: the key did not exist. */
 #define ROW_WANTED 0
 #define ROW_ABSENT UINT64_MAX
-/* The key may have existed. The row's `version` is a revision before which it was not deleted, or 0. */
+/* Marker for a key that may or may not have existed. The row's `version` then holds a revision
+ * before which the key was not deleted, or 0. */
 #define ROW_DOUBTED (UINT64_MAX - 1)
 
 static bool is_judged(const struct rebase *rebase, const struct kv_row *row)
@@ -45,7 +55,8 @@ static enum kv_step history_failed(struct kv_call *call)
     return rebase_lacks_history(call) ? rebase_end(call, true) : kv_fail(call, KV_REPLICA);
 }
 
-/* Gives the row all of `to` but the key and its place. False: there is no room. */
+/* Replaces the row's value and metadata by those of `to`, but keeps its key and its placement
+ * fields. A row that is rebased forward counts as hot. Returns false if out of memory. */
 static bool row_set(const struct rebase *rebase, struct kv_row *row, struct kv_row to)
 {
     to.key = row->key;
@@ -101,7 +112,8 @@ static enum kv_step absence_note(struct kv_call *call)
     return version_ask(call);
 }
 
-/* The key as it was before its first known change. */
+/* Handles the version that a key had before its first known change. If that version was created
+ * after the target revision, the key was absent. Otherwise the rebase fails. */
 static enum kv_step later_taken(struct kv_call *call)
 {
     if (call->status != 0) {
@@ -112,6 +124,8 @@ static enum kv_step later_taken(struct kv_call *call)
                                                                            : rebase_end(call, true);
 }
 
+/* Applies the version that the history has found to the current row, and continues with the next
+ * row. */
 static enum kv_step version_taken(struct kv_call *call)
 {
     struct rebase *rebase = &call->rebase;
@@ -172,7 +186,9 @@ static struct kv_row row_of_change(const struct history_change *change)
                            .claims = change->claims};
 }
 
-/* Whether a change has brought the version that is wanted. A secret is judged only if its row is kept: see version_taken. */
+/* Returns whether `change` includes the key's version at the target revision, ready for use. A
+ * secret value is never taken from here: version_taken() checks access to it, and only for rows
+ * that are returned. */
 static bool has_version(struct kv_call *call, const struct history_change *change)
 {
     const struct history_change *previous = change->previous;
@@ -182,7 +198,8 @@ static bool has_version(struct kv_call *call, const struct history_change *chang
                                      !(call->fetch.is_past && secret_hides(call, key_of(change)))));
 }
 
-/* Takes the changes of one key. Only the first rows are in order. False: there is no room. */
+/* Updates or adds the row of one key, given its first and its last change. Only the first
+ * `n_sorted` rows are sorted and searched. Returns false if out of memory. */
 static bool key_rebase(struct kv_call *call, size_t n_sorted, const struct history_change *first,
                        const struct history_change *last)
 {
@@ -221,7 +238,8 @@ static bool key_rebase(struct kv_call *call, size_t n_sorted, const struct histo
     return true;
 }
 
-/* Sorts the changes. False: there is no room. */
+/* Applies `changes` to the rows, key by key. Sorts `changes` in place. Returns false if out of
+ * memory. */
 static bool rows_rebase(struct kv_call *call, struct history_change *changes, size_t n)
 {
     const struct rebase *rebase = &call->rebase;
@@ -244,7 +262,8 @@ static bool rows_rebase(struct kv_call *call, struct history_change *changes, si
     return true;
 }
 
-/* Judges the keys whose changes are all gone. They were not deleted. */
+/* Marks the rows that are too new, but whose changes the history has all dropped. These keys were
+ * not deleted, so their create_revision says whether they existed. */
 static void unseen_judge(const struct rebase *rebase)
 {
     for (size_t i = 0; i < rebase->rows->n; i++) {
@@ -273,7 +292,8 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool delet
                                      : rebase->values                ? HISTORY_VALUES
                                                                      : HISTORY_METADATA;
         operation->changes->deletes_only = deletes_only;
-        /* A list of the present begins again once before it waits for the cold disk. */
+        /* On its first attempt, a list at the current revision uses only changes in memory. It
+         * restarts once before it waits for the cold disk. */
         operation->changes->spares_disk = call->fetch.at == 0 && call->losses == 0 &&
                                           rebase->way != REBASE_COUNT && call->listing != NULL;
         operation->changes->is_of_present =
@@ -282,14 +302,17 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool delet
     return kv_submit(call, operation, changes_taken);
 }
 
-/* A read of the present rather begins again than wait for the history: memory now keeps such values. */
+/* Returns whether to restart a read at the current revision because a replaced value is not in
+ * memory. The engine keeps such values in memory from now on, so one restart is preferred to
+ * waiting for the history. */
 static bool misses_value(const struct kv_call *call, const struct history_change *change)
 {
     return call->rebase.way == REBASE_BACK && call->rebase.values && call->fetch.at == 0 &&
            call->losses == 0 && change->previous != NULL && change->previous->value == NULL;
 }
 
-/* False: there is no room. */
+/* Shortens the span and the rows so that they end with the key `last`. Returns false if out of
+ * memory. */
 static bool span_cut(struct kv_call *call, struct kv_bytes last)
 {
     struct rebase *rebase = &call->rebase;
@@ -304,6 +327,9 @@ static bool span_cut(struct kv_call *call, struct kv_bytes last)
     return true;
 }
 
+/* Applies one batch of changes from the history, and asks for more until `upto` is reached. Going
+ * back, it falls back to the list of deletes if the changes were dropped, and finally looks up the
+ * missing versions. */
 static enum kv_step changes_taken(struct kv_call *call)
 {
     struct rebase *rebase = &call->rebase;

@@ -1,5 +1,5 @@
-/* Takes rows that were read at one revision to another one, by the changes that the history has between the
- * two. Part of a call. */
+/* Rebasing converts rows that were read at one revision to another revision. It uses the changes
+ * that the history has between the two. It runs as steps of a call (call.h). */
 #ifndef TIERKV_CORE_KV_REBASE_H
 #define TIERKV_CORE_KV_REBASE_H
 
@@ -8,43 +8,51 @@
 #include "core/kv/view.h"
 
 enum rebase_way {
-    /* To `upto`. Each row may be as of any revision from `after` to `upto`. */
+    /* Update the rows to revision `upto`. Each row may have been read at any revision from `after`
+     * to `upto`. */
     REBASE_FORWARD,
-    /* To `after`, for rows as of `upto`. */
+    /* Roll rows that were read at revision `upto` back to revision `after`. */
     REBASE_BACK,
-    /* There are no rows: only `grown` is wanted. */
+    /* Compute only `grown`, the change in the number of keys. No rows are used. */
     REBASE_COUNT,
 };
 
 struct rebase {
-    /* Question */
+    /* Input, set by the caller. */
     enum rebase_way way;
     struct kv_span span;
-    const struct kv_view *view; /* Changes of other keys do not count. NULL: all do */
+    const struct kv_view *view; /* If not NULL, changes outside these ranges are ignored */
     uint64_t after, upto;
-    struct kv_rows *rows; /* By key. Those outside the span stay as they are */
-    struct arena *arena;  /* Of the rows */
+    struct kv_rows *rows; /* Sorted by key. Rows outside `span` are not changed. */
+    struct arena *arena;  /* The arena that holds the rows */
     bool values;
-    size_t keep; /* On the way back, rows beyond this number get only their keys */
-    bool counts; /* Otherwise some of those keys may not have existed */
-    /* On the way back, so many changed keys and bytes of their values are enough. The span may then be cut */
+    size_t keep; /* For REBASE_BACK, rows after the first `keep` get only their keys */
+    /* The number of rows must be exact. Without this, rows after the first `keep` may be keys that
+     * did not exist. */
+    bool counts;
+    /* For REBASE_BACK, limits for the number of changed keys and the bytes of their values. At a
+     * limit the span may be shortened; see `is_cut`. */
     size_t keys_enough, bytes_enough;
     kv_resume *then;
 
-    /* Answer */
-    bool
-        is_lost; /* The history cannot tell; call->oldest and call->cause say why. The rows are of no use */
-    bool is_cut;   /* The span ends earlier, and so do the rows. Its `to` lies in call->work */
-    int64_t grown; /* Of REBASE_COUNT: keys created, less keys deleted */
+    /* Output. */
+    /* The history lacks the needed changes, so the rows are invalid. call->oldest and call->cause
+     * say why. */
+    bool is_lost;
+    /* `span` and the rows were shortened. The new span.to is allocated in call->work. */
+    bool is_cut;
+    int64_t grown; /* For REBASE_COUNT, keys created minus keys deleted */
 
-    /* For rebase.c */
+    /* Private to rebase.c. */
     size_t next;
-    bool is_abridged; /* Of some revisions only the deletes are known */
+    bool is_abridged; /* For some revisions, the history knows only the deletes */
 };
 
-/* Works on call->rebase, whose question is filled in and whose rest is zero. */
+/* Starts the rebase that call->rebase describes. Its input fields must be set, and all others must
+ * be zero. */
 enum kv_step rebase_begin(struct kv_call *call);
-/* After an operation that has asked the history: whether it has failed because there is none that works. */
+/* Returns whether a history query has failed because the history is disabled or broken. Also copies
+ * call->status to call->cause. */
 bool rebase_lacks_history(struct kv_call *call);
 
 #endif

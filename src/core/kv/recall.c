@@ -1,4 +1,5 @@
-/* See recall.h. */
+/* When a write fails on damaged data, finds out whether an earlier request with the same request id
+ * has succeeded. recall.h lists the outcomes. */
 #include "core/kv/recall.h"
 
 static enum kv_step recall_send(struct kv_call *call);
@@ -12,7 +13,9 @@ static enum kv_step recall_replied(struct kv_call *call)
     return kv_fail_with(call, KV_REPLICA, call->status == 0 ? REPLICA_FORGOTTEN : call->status);
 }
 
-/* The guard never holds, in case the saved result ends just before the command is applied. */
+/* Submits an empty write that only returns the saved result of the request id. Its condition is
+ * always false, so it cannot succeed if the saved result expires just before the command is
+ * applied. */
 static enum kv_step recall_send(struct kv_call *call)
 {
     struct kv_write write = {.guards = {write_no_guard}, .n_guards = 1};
@@ -25,7 +28,8 @@ static enum kv_step recall_send(struct kv_call *call)
     return kv_submit(call, operation, recall_replied);
 }
 
-/* This node looks for the result itself, so it must not lag. */
+/* Catches up with the leader first, because this node looks for the saved result in its own state.
+ */
 static enum kv_step recall_begin(struct kv_call *call)
 {
     return kv_confirm(call, recall_send);

@@ -1,18 +1,26 @@
-/* Damage keeps a request from making its command. But an earlier request with its id may have come before the damage, so
- * "nothing was changed" could be false. The call then asks for the saved result of its id, by a write with `only_repeats`.
+/* Looks up the saved result of a request id after a request has failed on damaged data.
  *
- *   the id has          the call ends with
- *   no result           KV_TIERS and TIERS_CORRUPT, as without an id. Nothing gets into the log
- *   a refusal           the same for the next id: see replica_operation_id_add()
- *   a success           REPLICA_FORGOTTEN. call->recalled is its revision, for an answer that needs no more */
+ * Damage can prevent a request from building its command. But an earlier request with the same id
+ * may have succeeded before the damage, so reporting "nothing was changed" could be wrong. The call
+ * therefore asks for the saved result, with a write that has `only_repeats` set:
+ *
+ * - No result is saved: the call fails with KV_TIERS and TIERS_CORRUPT, as it would without an id.
+ *   Nothing is added to the log.
+ * - A refusal is saved: the lookup is repeated with the id of the request's next attempt (see
+ *   replica_operation_id_add()).
+ * - A success is saved: the call fails with REPLICA_FORGOTTEN, and call->recalled is the revision
+ *   of that write. An API whose response needs only the revision can still report success.
+ */
 #ifndef TIERKV_CORE_KV_RECALL_H
 #define TIERKV_CORE_KV_RECALL_H
 
 #include "core/kv/call.h"
 
-/* After KV_STEP_DONE. True: the call has an id and has met damage, and now has further steps. */
+/* Starts the lookup if a call with a request id has failed on damaged data. Use it after
+ * KV_STEP_DONE. Returns true if the call now has further steps. */
 bool kv_recall(struct kv_call *call);
-/* The step that follows REPLICA_DAMAGED, for any write with `only_repeats`. */
+/* Fails the call with TIERS_CORRUPT, and notes that no result is saved. Use this step when a write
+ * with `only_repeats` returns REPLICA_DAMAGED. */
 enum kv_step kv_recall_missed(struct kv_call *call);
 
 #endif

@@ -1,26 +1,29 @@
-/* What clients ask of keys and leases, and what they get, as plain structs. Each API translates to and from
- * these. Where the APIs differ on purpose, the difference is a member. All begin as zeros. */
+/* Requests and results for keys and leases, as plain structs. Each API translates to and from these
+ * structs. Where the APIs differ on purpose, a field selects the behaviour. Initialise all structs
+ * with zeros. */
 #ifndef TIERKV_CORE_KV_REQUEST_H
 #define TIERKV_CORE_KV_REQUEST_H
 
 #include "core/kv/rows.h"
 #include "runtime/blob.h"
 
-/* ---- How new a read must be ---- */
+/* ---- Read levels ---- */
 
 enum kv_level {
-    KV_CONFIRMED, /* Linearizable by a read index */
-    KV_LEADER,    /* The same, but the leader's lease is enough */
-    KV_STALE,     /* This node's own state, if it is young enough */
+    KV_CONFIRMED, /* Linearizable: waits for a Raft read index */
+    KV_LEADER,    /* Like KV_CONFIRMED, but a leader with a valid leader lease reads at once */
+    KV_STALE,     /* Reads this node's own state, if that is recent enough */
 };
 
 struct kv_freshness {
     enum kv_level level;
-    /* Of KV_STALE. Without a bound, a node answers as soon as it has got any data. */
+    /* For KV_STALE, whether the state may lag by at most `age_ms_max`. Without this limit, a node
+     * responds as soon as it has any data. */
     bool is_bounded;
     uint64_t age_ms_max;
-    bool confirms_future; /* A node gets a read index before it refuses a revision that it lacks */
-    bool hurries; /* If the state is too old and no leader is known, it does not wait for one */
+    /* Catch up with the leader before rejecting a revision that this node has not reached. */
+    bool confirms_future;
+    bool hurries; /* If the state is too old and no leader is known, fail instead of waiting */
 };
 
 /* ---- Ranges ---- */
@@ -29,52 +32,62 @@ enum kv_sort_order { KV_SORT_NONE, KV_SORT_ASCEND, KV_SORT_DESCEND };
 enum kv_sort_target { KV_SORT_KEY, KV_SORT_VERSION, KV_SORT_CREATE, KV_SORT_MOD, KV_SORT_VALUE };
 
 struct kv_range {
-    struct kv_bytes key, range_end; /* As for span_make() */
-    bool is_prefix;                 /* In place of range_end: all keys that begin with `key` */
-    int64_t limit;                  /* Of rows; 0: none */
-    int64_t revision;               /* 0: the present one */
+    /* The range [key, range_end). An empty range_end means only `key`, and a single zero byte means
+     * no upper bound. */
+    struct kv_bytes key, range_end;
+    bool is_prefix;   /* Ignore range_end, and read all keys that begin with `key` */
+    int64_t limit;    /* Most rows to return; 0 for no limit */
+    int64_t revision; /* The revision to read at; 0 for the current one */
     enum kv_sort_order sort_order;
     enum kv_sort_target sort_target;
-    bool serializable; /* It accepts this node's own state */
+    bool serializable; /* A stale read from this node's own state is acceptable */
     bool keys_only, count_only;
     int64_t min_mod_revision, max_mod_revision, min_create_revision, max_create_revision;
 };
 
-/* What only a range outside a transaction can ask. */
+/* Further options for a range read that is not part of a transaction. */
 struct kv_list {
-    /* Encodes a row. Calls with the same function and the same question share their answer. NULL: the
-     * call gets the rows themselves */
+    /* Appends one encoded row to `text`. Calls with the same encoder and the same parameters share
+     * their response. If NULL, the call returns the rows unencoded. */
     void (*encode)(struct text *text, const struct kv_row *row, bool is_first);
-    struct kv_bytes from; /* Of a prefix: the list goes on with this key. Empty: it begins */
-    /* Keys that have it behind the prefix count as one row. Its key ends there, and its mod_revision is 0 */
+    struct kv_bytes from; /* The key at which a prefix list continues; empty for the first page */
+    /* Keys that contain this separator after the prefix are folded into one row for each subfolder.
+     * That row's key ends with the separator, and its mod_revision is 0. */
     struct kv_bytes separator;
-    bool folds_last; /* Such rows are encoded behind the others, with a first one of their own */
-    size_t bytes_enough; /* The list ends early at about this size; 0: never */
-    size_t bytes_max;    /* KV_ANSWER_TOO_LARGE beyond this size */
-    bool counts;         /* It wants the number of all keys, also of those beyond the limit */
-    bool skips_hidden;   /* It leaves out what the caller may not read, instead of being refused */
-    bool allows_blind;   /* The same, even if the caller may read no key of the range */
-    bool takes_row;      /* A single key with a small value is not encoded: the call gets its row */
-    bool accepts_inexact; /* If the history cannot tell, some rows may be newer than the revision */
-    /* The client lists the keys anew after KV_COMPACTED. So it gets that in place of KV_DENIED: see secret.h */
+    /* Encode the subfolder rows after all other rows, and set `is_first` again for the first of
+     * them. */
+    bool folds_last;
+    size_t bytes_enough; /* End the page at about this size; 0 for no limit */
+    size_t bytes_max;    /* Fail with KV_ANSWER_TOO_LARGE above this size */
+    bool counts;         /* Count all keys in the range, including those beyond the limit */
+    bool skips_hidden;   /* Omit the keys that the caller may not read, instead of failing */
+    /* With skips_hidden, succeed even if the caller may read no key of the range. */
+    bool allows_blind;
+    bool takes_row; /* Return a single key with a small value as a row, without encoding it */
+    /* If the history cannot provide a consistent snapshot, accept rows that are newer than the
+     * page's revision. */
+    bool accepts_inexact;
+    /* Report a forbidden earlier value of a secret key as KV_COMPACTED, not KV_DENIED (see
+     * secret.h). Set for clients that react to KV_COMPACTED by listing again. */
     bool relists;
-    bool details; /* Rows say where they lie. The answer is not shared */
+    bool details; /* Report each row's tier and access frequency. The response is not shared. */
 };
 
 struct kv_page {
     struct blob *blob;   /* The encoded rows */
-    struct kv_rows rows; /* Only without a blob */
+    struct kv_rows rows; /* The unencoded rows; valid only if `blob` is NULL */
     size_t n;
-    uint64_t count; /* See kv_list.counts */
+    uint64_t count; /* With kv_list.counts, the number of all keys in the range */
     bool more;
-    struct kv_bytes
-        next; /* If there are more, and they are in the order of keys: kv_list.from for them */
+    /* kv_list.from for the next page. Valid if `more` is set and the rows are sorted by key. */
+    struct kv_bytes next;
     uint64_t revision; /* The rows are as of this revision */
-    uint64_t present;  /* The store's revision, which is another if the request has named one */
+    uint64_t present;  /* The store's current revision; may differ from a requested `revision` */
     bool is_exact;
-    bool may_hide;     /* The caller may not read all keys that there can be in the range */
-    bool has_folded;   /* See kv_list.folds_last */
-    struct blob *keys; /* For the calls that share the answer: see folder.h. May be NULL */
+    bool may_hide;   /* The caller's rights do not cover the whole range */
+    bool has_folded; /* With kv_list.folds_last, at least one subfolder row was encoded */
+    /* The page's keys, for counting accesses by the calls that share it (folder.h); may be NULL. */
+    struct blob *keys;
     size_t n_keys;
 };
 
@@ -84,8 +97,10 @@ struct kv_put {
     struct kv_bytes key, value;
     int64_t lease;
     bool prev_kv, ignore_value, ignore_lease;
-    bool sets_flags;                /* Otherwise the key keeps its own */
-    bool keeps_lease, keeps_expiry; /* Unlike ignore_lease, these need no read and no key */
+    bool sets_flags; /* Store `flags`. If false, the key keeps its flags. */
+    /* Keep the key's current lease, or its expiry time. Unlike ignore_lease, these options need no
+     * read, and the key need not exist. */
+    bool keeps_lease, keeps_expiry;
     uint64_t flags, expires_ms;
 };
 
@@ -102,20 +117,22 @@ enum kv_compare_target {
     KV_COMPARE_MOD,
     KV_COMPARE_VALUE,
     KV_COMPARE_LEASE,
-    /* Only the state machine knows the following, since they depend on whether a lease lasts. */
+    /* Only the state machine can evaluate the following targets, because they depend on whether a
+     * lease is still alive. */
     KV_COMPARE_TOKEN,
     KV_COMPARE_HOLDER,
-    KV_COMPARE_IS_DATA, /* 1: the key exists, and is no lock that ends with its holder */
+    KV_COMPARE_IS_DATA, /* 1 if the key exists and is not a lock that is deleted with its holder */
 };
 
-/* An absent key has 0 everywhere, but no value. */
+/* One comparison of a transaction. For an absent key, all numeric targets are 0, and there is no
+ * value. */
 struct kv_compare {
     enum kv_compare_result result;
     enum kv_compare_target target;
     struct kv_bytes key, range_end;
-    struct kv_bytes value; /* For KV_COMPARE_VALUE */
-    bool holds_if_absent;  /* The same */
-    int64_t number;        /* For the others */
+    struct kv_bytes value; /* The operand for KV_COMPARE_VALUE */
+    bool holds_if_absent;  /* The outcome of KV_COMPARE_VALUE if the key is absent */
+    int64_t number;        /* The operand for all other targets */
 };
 
 struct kv_ops {
@@ -141,39 +158,43 @@ struct kv_op {
     };
 };
 
-/* What an operation has done. */
+/* The result of one operation of a transaction. */
 struct kv_result {
     enum kv_op_type type;
     uint64_t revision;
-    struct kv_rows kvs; /* Of a range; or the earlier ones, if they were asked for */
+    /* The rows of a range, or the previous rows of a put or delete with prev_kv. */
+    struct kv_rows kvs;
     bool more;
-    uint64_t count; /* Of a range; or how many were deleted */
-    /* Of a branch, which has no revision of its own */
+    uint64_t count; /* Number of keys in a range, or number of keys deleted */
+    /* The fields below are for KV_BRANCH, whose `revision` is not set. */
     bool succeeded;
     struct kv_result *answers;
     size_t n_answers;
 };
 
-/* What kv_write() has done. */
+/* The result of kv_write(). */
 struct kv_written {
-    uint64_t deleted; /* Keys, by the first change */
-    size_t guard;     /* Of KV_REFUSED: the number of the guard that does not hold */
-    uint64_t present; /* And the revision of its key; 0: that is absent */
-    size_t first_guard, first_change; /* For simple.c: their places in the command */
+    uint64_t deleted; /* Number of keys that the first change has deleted */
+    size_t guard;     /* After KV_REFUSED, the index of the condition that was false */
+    uint64_t present; /* The revision of that condition's key; 0 if the key is absent */
+    /* Private to simple.c: where the conditions and the changes begin in the command. */
+    size_t first_guard, first_change;
 };
 
 /* ---- Leases ---- */
 
-#define KV_LEASE_MS_FOREVER (UINT64_C(1) << 42) /* The TTL of a session without one */
+/* Stored as the TTL of a session that never expires. */
+#define KV_LEASE_MS_FOREVER (UINT64_C(1) << 42)
 
 struct kv_lease {
     uint64_t id;
     bool exists;
     uint64_t ttl_ms, left_ms;
-    /* Of kv_lease_find() and kv_lease_list() */
+    /* The lease's kind (lease_rule.h) and the user who created it. Set by kv_lease_find() and
+     * kv_lease_list(). */
     struct kv_bytes kind, maker;
-    uint64_t revision; /* At which it began, if it is a session */
-    /* Of kv_lease_look() */
+    uint64_t revision; /* For a session, the revision at which it was created */
+    /* The lease's keys, set by kv_lease_look(). */
     struct kv_bytes *keys;
     size_t n_keys;
     bool more_keys;

@@ -1,5 +1,6 @@
-/* See revisions.h. The history searches only the ranges that the caller may read. If the grants change meanwhile,
- * the call begins again. */
+/* Lists the revisions that have changed keys under a prefix, by querying the history. The query
+ * covers only the key ranges that the caller may read (its "view"). If users or roles change
+ * meanwhile, the call starts again. */
 #include "core/kv/revisions.h"
 
 #include "core/kv/secret.h"
@@ -7,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An answer ends with the revision that reaches this size, or a 16th of the memory budget. */
+/* A response ends with the revision at which it reaches this size, or 1/16 of the memory budget if
+ * that is less. */
 #define BYTES_ENOUGH ((size_t)1 << 20)
 
 static const void *bound_copy(char **room, struct kv_bytes bound)
@@ -18,7 +20,8 @@ static const void *bound_copy(char **room, struct kv_bytes bound)
     return copy;
 }
 
-/* It has copies of the bounds, since it may outlast the call. NULL: out of memory. */
+/* Builds the history query. It gets copies of the view's bounds, because it may outlive the call.
+ * Returns NULL if out of memory. */
 static struct replica_operation *operation_new(const struct kv_revisions *asked,
                                                const struct kv_view *view, size_t bytes_enough)
 {
@@ -54,7 +57,7 @@ static bool is_before_end(struct kv_bytes key, struct kv_bytes end)
     return end.n == 0 || bytes_compare(key, end) < 0;
 }
 
-/* Takes the keys with this prefix out of the view. False: the arena has no room. */
+/* Removes the keys with this prefix from the view. Returns false if out of memory. */
 static bool view_cut(struct arena *arena, struct kv_view *view, struct kv_bytes prefix)
 {
     struct kv_span gap, *parts = arena_take(arena, (view->n + 1) * sizeof(*parts));
@@ -80,7 +83,8 @@ static bool view_cut(struct arena *arena, struct kv_view *view, struct kv_bytes 
 
 static enum kv_step attempt(struct kv_call *call);
 
-/* The history cannot tell which of the values is still the present one. */
+/* Removes the values of secret keys that the caller may not see. The current value is removed too,
+ * because the history does not know which value is current. */
 static void secrets_hide(struct kv_call *call, struct history_changes *found)
 {
     for (size_t i = 0; i < found->n; i++) {
@@ -93,6 +97,8 @@ static void secrets_hide(struct kv_call *call, struct history_changes *found)
     }
 }
 
+/* Encodes the history's reply into call->page.blob, or starts again if users or roles have changed.
+ */
 static enum kv_step replied(struct kv_call *call)
 {
     const struct kv_revisions *asked = call->context;
@@ -116,6 +122,7 @@ static enum kv_step replied(struct kv_call *call)
     return call->page.blob != NULL ? KV_STEP_DONE : kv_fail_memory(call);
 }
 
+/* Computes the ranges that the caller may read, reserves memory, and submits the query. */
 static enum kv_step attempt(struct kv_call *call)
 {
     const struct kv_revisions *asked = call->context;

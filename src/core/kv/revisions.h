@@ -1,4 +1,5 @@
-/* The revisions that have changed keys with a prefix, the newest first. A call as those of kv.h. */
+/* Lists the revisions that have changed keys under a prefix, newest first. kv_revisions() starts a
+ * call like the functions of kv.h. */
 #ifndef TIERKV_CORE_KV_REVISIONS_H
 #define TIERKV_CORE_KV_REVISIONS_H
 
@@ -6,15 +7,17 @@
 
 struct kv_revisions {
     struct kv_bytes prefix;
-    struct kv_bytes except; /* Keys with this prefix are left out. Empty: none are */
-    uint64_t before;        /* UINT64_MAX: all */
-    size_t limit;           /* At least 1 */
+    struct kv_bytes except; /* If not empty, keys with this prefix are omitted */
+    uint64_t before;        /* List only revisions below this one; UINT64_MAX for all */
+    size_t limit;           /* Most revisions to list; at least 1 */
     bool values;
-    void (*encode)(struct text *text, const struct history_changes *found); /* See its `back` */
+    /* Encodes the response. The revisions are in found->back. */
+    void (*encode)(struct text *text, const struct history_changes *found);
 };
 
-/* -> call->page.blob. Leaves out the keys that the caller may not read, and revisions that have only such keys.
- * Reads only the history, so no value moves. Borrows `asked`, as call->context. */
+/* Lists the revisions, and stores the encoded response in call->page.blob. Omits the keys that the
+ * caller may not read, and the revisions that changed only such keys. Reads only the history, so no
+ * value moves between tiers. Borrows `asked` as call->context. */
 void kv_revisions(struct kv_call *call, struct kv_revisions *asked);
 
 #endif

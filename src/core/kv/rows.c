@@ -1,4 +1,4 @@
-/* See rows.h. */
+/* Converts the storage engine's records to rows, and copies, sorts and searches arrays of rows. */
 #include "core/kv/rows.h"
 
 #include <stdlib.h>

@@ -5,15 +5,17 @@
 #include "core/kv/span.h"
 #include "tiers/tiers.h"
 
-/* mod_revision 0: the key is absent. create_revision and version 0: the history does not know them. */
+/* One key with its value and metadata. If mod_revision is 0, the key is absent. For an earlier
+ * version, create_revision and version are 0 if the history does not know them. */
 struct kv_row {
     struct kv_bytes key, value;
     uint64_t create_revision, mod_revision, version, flags, expires_ms;
     struct tiers_claims claims;
-    uint32_t value_bytes; /* Also if the value was not read */
-    /* With kv_list.details; the tier also with a value. Tier and heat are the key's present ones, as in struct tiers_row */
+    uint32_t value_bytes; /* Size of the value, even if the value was not read */
+    /* The key's current tier and access frequency, as in struct tiers_row. Both are set with
+     * kv_list.details. `tier` is also set if the value was read. */
     uint8_t tier, heat;
-    bool is_gone; /* It was deleted since, and lies in no tier */
+    bool is_gone; /* The key has since been deleted, so it is in no tier */
 };
 
 struct kv_rows {
@@ -21,22 +23,22 @@ struct kv_rows {
     size_t n, capacity;
 };
 
-/* What a row counts for the limits of a request, beside its key and value. */
+/* Bytes that each row counts towards a request's size limit, in addition to its key and value. */
 #define ROW_OVERHEAD_BYTES 64
 
-/* Both borrow the bytes. */
+/* Convert an engine's record or page row. The result points to the key and value of the source. */
 struct kv_row row_of_record(const struct tiers_record *record);
 struct kv_row row_of_page(const struct tiers_row *row);
 
-/* Copies the row's key and value into the arena. False: it has no room. */
+/* Copies the row's key and value into the arena. Returns false if out of memory. */
 bool row_keep(struct arena *arena, struct kv_row *row);
-/* Adds a row at the end. False: as above. */
+/* Appends a row, without copying its key or value. Returns false if out of memory. */
 bool kv_rows_add(struct arena *arena, struct kv_rows *rows, struct kv_row row);
-/* By key. */
+/* Sorts the rows by key. */
 void kv_rows_sort(struct kv_rows *rows);
-/* Among sorted rows: the number of those before the key. */
+/* Returns how many of the sorted `rows` have a key less than `key`. */
 size_t kv_rows_before(const struct kv_row *rows, size_t n, struct kv_bytes key);
-/* Among sorted rows. NULL: none has that key. */
+/* Finds `key` in the sorted `rows`. Returns NULL if it is not there. */
 struct kv_row *kv_rows_find(struct kv_row *rows, size_t n, struct kv_bytes key);
 
 #endif

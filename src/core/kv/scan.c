@@ -1,5 +1,10 @@
-/* See scan.h. The engine's threads read the pages and search them. Only the results are collected here.
- * If the grants change meanwhile, the scan begins again. */
+/* Scans the keys of a prefix to search them, to total them by tier, or to find locks.
+ *
+ * The scan requests one page after another from the ranges that the caller may read. The storage
+ * engine's threads read and search the pages; this file only collects the results. At a limit of
+ * keys, bytes or time, the scan ends and returns a cursor. If users or roles have changed
+ * meanwhile, it starts again.
+ */
 #include "core/kv/scan.h"
 
 #include "base/clock.h"
@@ -8,10 +13,11 @@
 
 #define PAGE_KEYS  4096
 #define PAGE_BYTES (1u << 20)
-/* Where each key may take a seek of the cold disk, or only the first one is known to matter. */
+/* Smaller page size, for when each key may cost a seek of the cold disk, or when the scan jumps
+ * between the keys in scan->hints. */
 #define PAGE_KEYS_FEW 64
 #define SCAN_MS       1000
-/* Of an excerpt, round the match. */
+/* Bytes of context that an excerpt shows before and after the match. */
 #define BEFORE_BYTES 32
 #define BEHIND_BYTES 64
 
@@ -22,7 +28,8 @@ static bool is_inside_character(char byte)
     return (byte & 0xc0) == 0x80;
 }
 
-/* `at` NULL: there is no room. */
+/* Returns a copy of the part of the value around the match, as valid UTF-8. The result's `at` is
+ * NULL if out of memory. */
 static struct kv_bytes excerpt_make(struct arena *arena, const struct tiers_row *row,
                                     size_t match_len)
 {
@@ -44,7 +51,7 @@ static struct kv_bytes excerpt_make(struct arena *arena, const struct tiers_row 
     return (struct kv_bytes){excerpt, to - from};
 }
 
-/* False: there is no room. */
+/* Adds a row to the totals, and to the results if it matches. Returns false if out of memory. */
 static bool row_examine(struct kv_call *call, struct kv_scan *scan, const struct tiers_row *row)
 {
     struct kv_found *found = &scan->found;
@@ -80,6 +87,8 @@ static enum kv_step walk_end(struct kv_call *call, struct kv_bytes next)
 
 static enum kv_step page_taken(struct kv_call *call);
 
+/* Requests the next page, starting at the first hinted and readable key at or after `from`. Ends
+ * the walk if there is none. */
 static enum kv_step page_ask(struct kv_call *call, struct kv_bytes from)
 {
     const struct kv_scan *scan = call->context;
@@ -112,6 +121,7 @@ static enum kv_step page_ask(struct kv_call *call, struct kv_bytes from)
     return kv_go(call, page_taken, KV_STEP_READ);
 }
 
+/* Examines the rows of a page, and then requests the next page unless a limit is reached. */
 static enum kv_step page_taken(struct kv_call *call)
 {
     struct kv_scan *scan = call->context;
@@ -126,7 +136,8 @@ static enum kv_step page_taken(struct kv_call *call)
         const struct tiers_row *row = &range->rows[i];
         key = (struct kv_bytes){row->key, row->key_len};
         found->bytes += row->key_len + (row->value != NULL ? row->value_len : 0);
-        /* The cursor is to name a lock: the caller may have no right to list other keys. */
+        /* At the row limit, a scan for locks stops only at a lock. The cursor reveals that key, and
+         * the caller may have no right to list other keys. */
         const bool may_end = scan->kind != KV_SCAN_LOCKS || row->claims.holder != 0;
         if (found->examined == SCAN_KEYS_MAX ||
             (found->rows.n > 0 && found->rows.n == scan->limit && may_end) ||
@@ -155,6 +166,7 @@ enum kv_step scan_walk(struct kv_call *call)
 
 /* ---- Beginning and end ---- */
 
+/* Computes the ranges that the caller may see, checks its rights, and starts the walk. */
 static enum kv_step attempt(struct kv_call *call)
 {
     struct kv_scan *scan = call->context;

@@ -1,7 +1,10 @@
-/* Walks over the keys of a prefix for people who look around: to search them, to sum them up by tier, or to find
- * locks. A scan counts as no access and moves nothing. It is no snapshot: it sees each key as it is at its turn.
+/* Scans the keys of a prefix for interactive browsing: to search them, to total them by tier, or to
+ * find locks. A scan does not count as an access, and moves no value between tiers. It is not a
+ * snapshot: it sees each key as it is when the scan reaches it.
  *
- * One call examines at most SCAN_KEYS_MAX keys or SCAN_BYTES_MAX, and begins no page after a second. */
+ * One call examines at most SCAN_KEYS_MAX keys or SCAN_BYTES_MAX bytes, and starts no new page
+ * after one second.
+ */
 #ifndef TIERKV_CORE_KV_SCAN_H
 #define TIERKV_CORE_KV_SCAN_H
 
@@ -11,43 +14,46 @@
 #define SCAN_BYTES_MAX (16u << 20)
 
 enum kv_scan_kind {
-    KV_SCAN_USAGE, /* Needs RIGHT_READ on the whole prefix. The others leave out hidden keys */
+    /* Totals keys and bytes by tier. Needs RIGHT_READ on the whole prefix, whereas the other kinds
+     * omit forbidden keys. */
+    KV_SCAN_USAGE,
     KV_SCAN_KEYS,
-    KV_SCAN_VALUES, /* A row's value is an excerpt round the first match, in UTF-8 */
-    KV_SCAN_LOCKS,  /* For kv_locks() */
+    KV_SCAN_VALUES, /* Searches values. Each result has a UTF-8 excerpt around the first match. */
+    KV_SCAN_LOCKS,  /* Finds locked keys, for kv_locks() */
 };
 
 struct kv_scan {
-    /* Question. The bytes are borrowed */
+    /* Input. The strings are borrowed. */
     enum kv_scan_kind kind;
     struct kv_bytes prefix;
-    struct kv_bytes from; /* `next` of the call before, or empty */
+    struct kv_bytes from; /* found.next of the previous call, or empty for the first call */
     struct kv_bytes contains;
     bool reads_cold;
-    size_t limit; /* Of rows */
+    size_t limit; /* Most rows to return */
 
     struct kv_found {
-        struct kv_rows rows; /* By key, with details */
+        struct kv_rows rows; /* The matches, sorted by key, with their tier and heat */
         struct {
-            uint64_t keys, bytes; /* Of keys and plain values */
+            uint64_t keys, bytes; /* `bytes` counts the keys and the uncompressed values */
         } usage[TIERS_TIER_COLD + 1];
         uint64_t examined;
-        uint64_t skipped;     /* Of those, values that only the cold disk has */
-        size_t bytes;         /* That were read */
-        struct kv_bytes next; /* Empty: the scan has reached its end */
+        uint64_t skipped;     /* Examined keys whose value was skipped because it is cold */
+        size_t bytes;         /* Bytes of keys and values that were read */
+        struct kv_bytes next; /* Cursor for the next call; empty if the scan is complete */
     } found;
 
-    /* For lease_list.c */
-    kv_resume *prepare;          /* Begins each attempt, and goes on with scan_walk() */
-    kv_resume *then;             /* Follows the walk, and goes on with scan_finish() */
-    const struct kv_rows *hints; /* In order: no other keys matter. NULL: any may */
+    /* Optional hooks, which kv_locks() sets. */
+    kv_resume *prepare;          /* Runs before each walk; must continue with scan_walk() */
+    kv_resume *then;             /* Runs after the walk; must continue with scan_finish() */
+    const struct kv_rows *hints; /* If not NULL, only these sorted keys can match */
 
-    /* For scan.c */
+    /* Private to scan.c. */
     struct kv_view view;
     uint64_t until_ms;
 };
 
-/* As the functions of kv.h -> scan->found, call->revision. The scan becomes call->context. */
+/* Starts a scan, like the functions of kv.h. The results are scan->found and call->revision.
+ * Borrows `scan` as call->context. */
 void kv_scan(struct kv_call *call, struct kv_scan *scan);
 
 enum kv_step scan_walk(struct kv_call *call);

@@ -1,4 +1,4 @@
-/* See secret.h. */
+/* Hides the earlier values of keys under a secret rule from callers who lack RIGHT_ADMIN. */
 #include "core/kv/secret.h"
 
 #include "state/rules/change.h"
@@ -21,7 +21,8 @@ static bool prefix_overlaps(struct kv_bytes prefix, const struct kv_span *span)
            (span->to.n == 0 || bytes_compare(prefix, span->to) < 0);
 }
 
-/* With the rule's keys, or with their candidates in a rollout. */
+/* Returns whether `span` overlaps the rule's prefix, or the prefix under which a rollout stores
+ * candidate values for those keys. */
 static bool overlaps(const struct rule *rule, const struct kv_span *span)
 {
     char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
@@ -43,7 +44,8 @@ bool secret_hides_some(struct kv_call *call, const struct kv_span *span)
     return false;
 }
 
-/* Whether the key only counts for the row of its folder, which has no value. */
+/* Returns whether a list with a separator folds this key into its subfolder's row, which shows no
+ * value. */
 static bool is_folded(const struct fetch *fetch, struct kv_bytes key)
 {
     return fetch->separator.n > 0 && memmem(key.at + fetch->prefix_len, key.n - fetch->prefix_len,

@@ -1,17 +1,22 @@
-/* Earlier values of keys under a secret rule need RIGHT_ADMIN. A read at a revision gets the value only while it is the
- * present one. An empty value is no secret, so locks and elections work as elsewhere. For watches see
- * front/loop/secret_replay.h. Part of a call. */
+/* Protects the earlier values of keys under a secret rule: reading them needs RIGHT_ADMIN.
+ *
+ * Without that right, a read at an earlier revision returns a value only if it is still the current
+ * one. Empty values are never secret, so locks and elections work as usual. For watches, see
+ * front/loop/secret_replay.h.
+ */
 #ifndef TIERKV_CORE_KV_SECRET_H
 #define TIERKV_CORE_KV_SECRET_H
 
 #include "core/kv/call.h"
 
-/* Whether the caller may not see earlier values of this key; and of some key that the span can have. */
+/* secret_hides() returns whether earlier values of `key` are hidden from the caller.
+ * secret_hides_some() returns whether that is so for any possible key in `span`. */
 bool secret_hides(struct kv_call *call, struct kv_bytes key);
 bool secret_hides_some(struct kv_call *call, const struct kv_span *span);
 
-/* call->fetch has found a value of this size in the history. False: the call has failed, with KV_DENIED or, if
- * the fetch `relists`, with KV_COMPACTED. */
+/* Checks whether call->fetch may return a value of `value_len` bytes that it has found in the
+ * history. If not, returns false, and fails the call with KV_DENIED, or with KV_COMPACTED if
+ * fetch.relists is set. */
 bool secret_permit(struct kv_call *call, struct kv_bytes key, size_t value_len);
 
 #endif

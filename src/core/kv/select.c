@@ -1,4 +1,4 @@
-/* See select.h. */
+/* Applies the filters, sort order and limit of a range request to the rows that were read. */
 #include "core/kv/select.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@ static bool is_filtered(const struct kv_range *request)
             request->max_create_revision) != 0;
 }
 
-/* Without an order, a target other than the key means ascending. */
+/* Returns the effective sort order. A sort target other than the key defaults to ascending. */
 static enum kv_sort_order order_of(const struct kv_range *request)
 {
     return request->sort_order == KV_SORT_NONE && request->sort_target != KV_SORT_KEY
@@ -42,7 +42,7 @@ bool select_is_search(const struct kv_range *request)
     return (request->limit > 0 || is_filtered(request)) && select_keep(request) == SIZE_MAX;
 }
 
-/* 0 stands for no bound. */
+/* Returns whether `revision` is between `min` and `max`, inclusive. A bound of 0 is ignored. */
 static bool is_within(uint64_t revision, int64_t min, int64_t max)
 {
     return (min == 0 || (int64_t)revision >= min) && (max == 0 || (int64_t)revision <= max);

@@ -1,4 +1,5 @@
-/* The calls of one step: kv_catch_up(), kv_operate() and kv_write(). See kv.h. */
+/* Implements the calls of kv.h that need at most one request to the replica: kv_catch_up(),
+ * kv_operate() and kv_write(). */
 #include "core/kv/kv.h"
 
 #include "core/watch/ranges.h"
@@ -19,7 +20,7 @@ void kv_catch_up(struct kv_call *call)
     call->resume = catch_up_begin;
 }
 
-/* ---- Any operation ---- */
+/* ---- kv_operate() ---- */
 
 static enum kv_step operated(struct kv_call *call)
 {
@@ -43,7 +44,7 @@ void kv_operate(struct kv_call *call, struct replica_operation *operation)
     call->resume = operate_begin;
 }
 
-/* ---- A write ---- */
+/* ---- kv_write() ---- */
 
 static enum kv_step write_replied(struct kv_call *call)
 {
@@ -65,7 +66,8 @@ static enum kv_step write_begin(struct kv_call *call)
     return call->error == KV_OK ? kv_submit(call, call->operation, write_replied) : KV_STEP_DONE;
 }
 
-/* The longest prefix has only one key. */
+/* Checks RIGHT_WRITE on the keys of a change. A prefix of the maximum key length matches only one
+ * key, so deleting it needs the right on that key only. */
 static bool change_permit(struct kv_call *call, const struct kv_change *change)
 {
     const struct kv_bytes key = change->key, to = change->value;

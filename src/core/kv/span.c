@@ -1,4 +1,4 @@
-/* See span.h. */
+/* Builds spans, which are half-open ranges of keys, from the keys and prefixes of a request. */
 #include "core/kv/span.h"
 
 #include "core/watch/ranges.h"
@@ -28,7 +28,8 @@ bool span_behind(struct arena *arena, struct kv_bytes key, struct kv_bytes *ret_
     return true;
 }
 
-/* A bound may be longer than any stored key. The stored keys before it are those up to its beginning. */
+/* Replaces a bound that is longer than any stored key by an equivalent one: the first possible key
+ * after the truncated bound. Returns false if out of memory. */
 static bool bound(struct arena *arena, struct kv_bytes *bytes)
 {
     return bytes->n <= TIERS_LONG_KEY_BYTES_MAX ||
@@ -56,7 +57,8 @@ bool span_make(struct arena *arena, struct kv_bytes key, struct kv_bytes range_e
     if (!bound(arena, &ret_span->from) || !bound(arena, &ret_span->to)) {
         return false;
     }
-    ret_span->empty = ret_span->empty || ret_span->from.n == 0; /* Nothing comes behind */
+    /* bound() has emptied `from` if no key can sort after it. */
+    ret_span->empty = ret_span->empty || ret_span->from.n == 0;
     return true;
 }
 

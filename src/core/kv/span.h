@@ -1,4 +1,5 @@
-/* The keys that a request names, as a range of stored keys. No I/O. */
+/* A span is the range of stored keys that a request names, by a key, a key range or a prefix. No
+ * I/O. */
 #ifndef TIERKV_CORE_KV_SPAN_H
 #define TIERKV_CORE_KV_SPAN_H
 
@@ -11,11 +12,12 @@ struct kv_bytes {
     size_t n;
 };
 
-/* Keys from `from` on and before `to`. to.n 0: there is no end. Neither is longer than a key. */
+/* The key range [from, to). If to.n is 0, there is no upper bound. Neither bound exceeds the
+ * maximum key length. */
 struct kv_span {
     struct kv_bytes from, to;
     bool single;
-    bool empty; /* No stored key can be in it */
+    bool empty; /* The span cannot contain any stored key */
 };
 
 static inline int bytes_compare(struct kv_bytes a, struct kv_bytes b)
@@ -23,18 +25,20 @@ static inline int bytes_compare(struct kv_bytes a, struct kv_bytes b)
     return key_compare(a.at, a.n, b.at, b.n);
 }
 
-/* The following borrow the key, and return false if the arena has no room.
- *
- * An empty range_end stands for the key alone, and a zero byte for all keys from it on. */
+/* Builds the span [key, range_end). An empty range_end means only `key`, and a single zero byte
+ * means no upper bound. The span borrows `key` and `range_end`. Returns false if out of memory. */
 bool span_make(struct arena *arena, struct kv_bytes key, struct kv_bytes range_end,
                struct kv_span *ret_span);
-/* The prefix may be empty, and is no longer than a key. */
+/* Builds the span of all keys with `prefix`, which it borrows. The prefix may be empty, and must
+ * not exceed the maximum key length. Returns false if out of memory. */
 bool span_of_prefix(struct arena *arena, struct kv_bytes prefix, struct kv_span *ret_span);
-/* The first key that can be stored behind this one; empty if there is none. */
+/* Sets *ret_end to the first possible key after `key`, or to an empty string if there is none.
+ * Returns false if out of memory. */
 bool span_behind(struct arena *arena, struct kv_bytes key, struct kv_bytes *ret_end);
 
 bool span_contains(const struct kv_span *span, struct kv_bytes key);
-/* On which a caller needs its right. It points to the span's bounds. */
+/* Converts the span to the scope on which rights are checked. The scope borrows the span's bounds.
+ */
 struct scope span_scope(const struct kv_span *span);
 
 #endif

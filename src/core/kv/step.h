@@ -1,45 +1,57 @@
-/* The steps of a call, and how it can fail: see call.h. */
+/* The steps and error codes of a call, which is the work on one request. A call does no I/O itself:
+ * each step tells its "runner" what to do next (see call.h). */
 #ifndef TIERKV_CORE_KV_STEP_H
 #define TIERKV_CORE_KV_STEP_H
 
 struct kv_call;
 
-/* The results go into the members of struct kv_call that are named here. Borrowed ones are valid until the
- * next kv_next() has returned. */
+/* The runner stores a step's results in the fields of struct kv_call named below. Borrowed results
+ * must stay valid until the next kv_next() has returned. */
 enum kv_step {
-    KV_STEP_DONE,    /* call->error, or the answer */
-    KV_STEP_AGAIN,   /* Only inside kv_next() */
-    KV_STEP_CONFIRM, /* Let reads of this node be linearizable -> status (REPLICA_) */
-    KV_STEP_GET,     /* Read call->key -> status (TIERS_), and the reference to `record` */
-    KV_STEP_READ,    /* Read call->range -> status (TIERS_), and the range's own results */
-    KV_STEP_SUBMIT,  /* Take over call->operation, and carry it out -> status (REPLICA_), reply */
-    KV_STEP_YIELD,   /* Go on after other requests have had their turn */
-    KV_STEP_WAIT,    /* Go on a tenth of a second later */
-    KV_STEP_ROOM,    /* Go on when account_has_turn() */
-    KV_STEP_WATCH,   /* Wait as call->watch says -> watch.end, watch.after */
-    /* Find a page for call->question that is at least as new as page.present, or wait for one that is being
-     * read -> page. If page.blob stays NULL, the call reads it. -> error, if such a page is too large */
+    KV_STEP_DONE,    /* The call has ended; call->error says whether it succeeded */
+    KV_STEP_AGAIN,   /* Continue at once. kv_next() handles this, and never returns it. */
+    KV_STEP_CONFIRM, /* Wait for a Raft read index. Set `status` to a REPLICA_ code. */
+    /* Look up call->key. Set `status` to a TIERS_ code, and give the call a reference in `record`.
+     */
+    KV_STEP_GET,
+    /* Read the page that call->range describes into call->range. Set `status` to a TIERS_ code. */
+    KV_STEP_READ,
+    /* Take ownership of call->operation, and submit it to the replica. Set `reply`, and set
+     * `status` to a REPLICA_ code. */
+    KV_STEP_SUBMIT,
+    KV_STEP_YIELD, /* Continue after other requests have had a chance to run */
+    KV_STEP_WAIT,  /* Continue after 100 ms */
+    KV_STEP_ROOM,  /* Wait for memory: continue when account_has_turn() is true */
+    /* Wait for the change that call->watch describes. Set watch.end and watch.after. */
+    KV_STEP_WATCH,
+    /* Look for another call's response with the cache key call->question that is at least as new as
+     * page.present. Wait if such a response is being read. Store it in `page`, or set `error` if it
+     * is too large. If page.blob stays NULL, the call reads the list itself. */
     KV_STEP_SHARE,
-    KV_STEP_PUBLISH, /* call->page answers call->question: others may have it, too */
-    KV_STEP_OUTSIDE, /* Call call->outside. Its owner lets the call go on */
+    KV_STEP_PUBLISH, /* Offer call->page to other calls, under the cache key call->question */
+    KV_STEP_OUTSIDE, /* Invoke the callback call->outside, whose owner resumes the call later */
 };
 
 enum kv_error {
     KV_OK,
-    KV_REPLICA,        /* call->cause is a REPLICA_ code */
-    KV_TIERS,          /* It is a TIERS_ code */
-    KV_OTHER,          /* It is a code of the API, whose own step has failed */
-    KV_UNKNOWN_CALLER, /* Its identity is missing, or no longer holds */
-    KV_DENIED,         /* It lacks call->rights_lacked */
-    KV_LEASE_DENIED,   /* See lease_rule.h */
-    KV_COMPACTED, /* The history begins with call->oldest, if that is not 0. call->cause may say more */
+    KV_REPLICA,        /* The replica has failed; call->cause is a REPLICA_ code */
+    KV_TIERS,          /* The storage engine has failed; call->cause is a TIERS_ code */
+    KV_OTHER,          /* An API's own step has failed; call->cause is that API's code */
+    KV_UNKNOWN_CALLER, /* The caller's credentials are missing or no longer valid */
+    KV_DENIED,         /* The caller lacks the rights in call->rights_lacked */
+    KV_LEASE_DENIED,   /* The caller may not use the lease; see lease_rule.h */
+    /* The history no longer has the revision. If call->oldest is not 0, it is the oldest revision
+     * available. call->cause may give a reason. */
+    KV_COMPACTED,
     KV_FUTURE_REVISION,
-    KV_ANSWER_TOO_LARGE, /* For the request's own limit */
-    KV_NO_ROOM,          /* For all the memory that one request can get */
+    KV_ANSWER_TOO_LARGE, /* The response exceeds the request's size limit */
+    KV_NO_ROOM,          /* The request needs more memory than one request may use */
     KV_TOO_MANY_WAITERS,
-    KV_UNCERTAIN, /* The changes were made, but the answer cannot be */
-    KV_REFUSED,   /* By the state machine, for good: see kv_txn.refused_at */
-    /* The request is not valid. */
+    KV_UNCERTAIN, /* The changes were committed, but the response could not be built */
+    /* The state machine has refused the write, and the call will not retry. See kv_txn.refused_at.
+     */
+    KV_REFUSED,
+    /* The remaining errors mean that the request is invalid. */
     KV_EMPTY_KEY,
     KV_KEY_NOT_FOUND,
     KV_VALUE_PROVIDED,
@@ -50,7 +62,8 @@ enum kv_error {
     KV_KEY_TOO_LONG,
 };
 
-/* Works until it needs something of the runner. */
+/* A continuation of a call. It runs until the call needs something from the runner, and returns
+ * that step. */
 typedef enum kv_step kv_resume(struct kv_call *call);
 
 #endif

@@ -1,21 +1,33 @@
-/* kv_txn(): see kv.h and txn.h.
+/* Implements kv_txn(): optimistic transactions.
  *
- * The state machine compares metadata, but knows no `else` and returns no keys. So this node reads the keys, lets
- * the plan decide, and sends the changes with guards. If a guard refuses, nothing has happened, and the work
- * begins again. After a few refusals the leader lets other writes wait for it: see kv_submit().
+ * The state machine can check "guards", which are conditions on the metadata of keys. But it has no
+ * `else` branch, and returns no keys. So this node runs the transaction's logic, the "plan"
+ * (txn.h). One attempt has these steps:
  *
- * The first command also guards the keys that the answer shows. Of many clients that read and write the same
- * keys, only one would then succeed in each round. So later commands guard the decision alone. After the commit,
- * the replica tells what others have changed between the reads and the command: from memory, or from the history.
+ * - Read the keys that the plan asks for, until the plan has decided.
+ * - Submit a command with the plan's changes, and with guards that the reads are still valid.
+ * - If a guard fails, nothing was changed, and a new attempt begins. After a few conflicts, the
+ *   leader makes competing writes wait; see kv_submit().
+ * - After the commit, let the plan build the response.
  *
- * A decision that writes nothing needs no command. It is read after a read index, and all reads are rebased to
- * the revision of the latest. Without a history, a command of guards shows that they belong together.
+ * The first command also guards the keys that are only returned in the response. If many clients
+ * read and write the same keys, only one of them would then succeed in each round. So later
+ * attempts guard only the decision. After the commit, they "rebase" the returned rows: they apply
+ * the changes that others made between the read and the command. The replica has those in memory or
+ * in the history. If it does not, the call fails with KV_UNCERTAIN.
  *
- * With a request id every decision needs a command, so that the state machine keeps its revision. A repeated request
- * gets that result, whatever it has decided itself. It then reads the keys as they were before that revision, and so
- * comes to the first decision and the first answer. It sends that command, too, for the numbers of deleted keys.
+ * A decision that writes nothing needs no command. Its keys are read after a Raft read index, and
+ * all reads are rebased to the revision of the latest one. Without a history, a command of only
+ * guards proves that the reads are consistent.
  *
- * Rights may end meanwhile. So they are checked again before each command, and before an answer from reads. */
+ * With a request id, every decision needs a command, so that the state machine saves its revision.
+ * A retried request gets that saved result, whatever it has decided itself. It then reads the keys
+ * as they were before that revision, and so reproduces the original decision and response. It
+ * submits that command too, to get the numbers of deleted keys.
+ *
+ * The caller may lose rights at any time. So they are checked again before each command, and before
+ * a response that contains rows.
+ */
 #include "core/kv/txn.h"
 
 #include "core/kv/folder.h"
@@ -25,10 +37,11 @@
 #include <assert.h>
 #include <xxhash.h>
 
-/* Of a row in an answer: the names of its members, and its numbers. */
+/* Estimated size of the field names and numbers of one row in a response. */
 #define ENCODED_OVERHEAD_BYTES 192
 
-/* A look-up fetches the value, even from the cold disk. For more keys than these, that is not worth its speed. */
+/* A single-key lookup is fast, but also loads the value, even from the cold disk. A transaction
+ * with more reads than this uses range reads for the keys whose values it does not need. */
 #define LOOKUPS_MAX 16
 
 static enum kv_step attempt_begin(struct kv_call *call);
@@ -39,13 +52,14 @@ static enum kv_step plan_failed(struct kv_call *call, enum kv_error error)
     return error == KV_NO_ROOM ? kv_fail_memory(call) : kv_fail(call, error);
 }
 
-/* Whether a repetition of the request needs the same reads for the same answer. */
+/* Returns whether the request has an id, and a retry must reproduce its reads in order to give the
+ * same response. */
 static bool is_once(const struct kv_call *call)
 {
     return call->request_id.n > 0 && !call->txn.is_final;
 }
 
-/* ---- What the plan asks for ---- */
+/* ---- Functions that the plan calls ---- */
 
 static bool is_same(const struct kv_read *a, const struct kv_read *b)
 {
@@ -108,7 +122,8 @@ struct kv_row kv_read_row(const struct kv_read *read)
     return read->rows.n > 0 ? read->rows.rows[0] : (struct kv_row){.key = read->span.from};
 }
 
-/* What does not fit is only counted. */
+/* Appends an operation to the command. If the array is full, only n_ops grows, so that
+ * command_make() can detect the overflow. */
 static void op_add(struct kv_txn *txn, struct command_op op)
 {
     if (txn->n_ops < txn->ops_max) {
@@ -150,7 +165,8 @@ void kv_txn_guard_read(struct kv_call *call, struct kv_read *read)
         return;
     }
     read->is_guarded = true;
-    if (read->skips_hidden) { /* Forbidden keys must disturb nothing */
+    if (read->skips_hidden) {
+        /* Guard only the readable parts, so that changes of forbidden keys have no effect. */
         for (size_t i = 0; i < read->view.n; i++) {
             const struct kv_span *part = &read->view.parts[i];
             const size_t end =
@@ -184,7 +200,8 @@ bool kv_txn_show(struct kv_call *call, const struct kv_row *row)
     if (!txn->is_committed) {
         return txn->shown_bytes <= txn->options.bytes_max;
     }
-    /* After the commit, a little growth is better than no answer. The budget cannot refuse it any more. */
+    /* After the commit, allow twice the limit, because a larger response is better than none. The
+     * memory budget can no longer refuse an allocation, so its limit is checked here. */
     const struct budget *budget = call->account.budget;
     return txn->shown_bytes / 2 <= txn->options.bytes_max &&
            (budget == NULL || txn->shown_bytes / 2 <= budget_request_max(budget));
@@ -235,7 +252,8 @@ static void read_take(struct kv_txn *txn, const struct fetch *fetch)
     txn->shown_bytes += read->is_shown ? fetch->bytes : 0;
 }
 
-/* Moves txn->next to a read that is still needed. False: there is none. */
+/* Advances txn->next to the next read that must be done or repeated. Returns false if there is
+ * none. */
 static bool read_find(struct kv_txn *txn)
 {
     for (; txn->next < txn->n_reads; txn->next++) {
@@ -270,9 +288,9 @@ static enum kv_step read_fetched(struct kv_call *call)
     return reads_continue(call);
 }
 
-/* ---- The answer ---- */
+/* ---- The response ---- */
 
-/* Lets the plan note the answer, and reserves the memory to encode it. */
+/* Lets the plan build its results, and reserves the memory for encoding them. */
 static enum kv_error answer_note(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -283,7 +301,8 @@ static enum kv_error answer_note(struct kv_call *call)
                                                                                  : error;
 }
 
-/* The last step, with the outcome of answer_note(). */
+/* Ends the call with `error`, which is the result of answer_note(). On success, reports the listed
+ * keys to the tiers as accesses. */
 static enum kv_step answer_end(struct kv_call *call, enum kv_error error)
 {
     if (error != KV_OK) {
@@ -304,7 +323,8 @@ static enum kv_step answer_end(struct kv_call *call, enum kv_error error)
     return KV_STEP_DONE;
 }
 
-/* Rows that have come since the command was sent may be newer than a change of rights. */
+/* Builds the response after the commit. Rows that were rebased since then may be newer than a
+ * change of users or roles, so rights are checked again in that case. */
 static enum kv_step committed_answer(struct kv_call *call)
 {
     const struct kv_txn *txn = &call->txn;
@@ -322,7 +342,7 @@ static enum kv_step committed_answer(struct kv_call *call)
 
 /* ---- Rebasing the reads to txn->before ---- */
 
-/* Moves txn->next to a read that may be out of date. False: there is none. */
+/* Advances txn->next to the next read that may be out of date. Returns false if there is none. */
 static bool stale_find(struct kv_txn *txn)
 {
     for (; txn->next < txn->n_reads; txn->next++) {
@@ -360,6 +380,8 @@ static enum kv_step stale_fetched(struct kv_call *call)
     return call->fetch.is_lost ? stale_lost(call) : stale_continue(call);
 }
 
+/* Brings the next outdated read to the revision txn->before. When none is left, builds the
+ * response, or before a commit lets the plan decide again. */
 static enum kv_step stale_continue(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -369,7 +391,8 @@ static enum kv_step stale_continue(struct kv_call *call)
     }
     struct kv_read *read = txn->reads[txn->next];
     txn->is_rebased = txn->is_committed;
-    if (read->rows.n < read->count) { /* Changes cannot be laid over a part of the rows */
+    if (read->rows.n < read->count) {
+        /* This read has only part of its range, and cannot be rebased. Read it again instead. */
         return read_fetch(call, txn->before, stale_fetched);
     }
     call->rebase = (struct rebase){.way = REBASE_FORWARD,
@@ -395,6 +418,8 @@ static bool has_history(const struct kv_call *call)
            status.cold_disk.state != REPLICA_COLD_HANGS;
 }
 
+/* Records the command's revision and its counts of deleted keys. Then updates the unguarded reads,
+ * and builds the response. */
 static enum kv_step command_committed(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -418,6 +443,8 @@ static enum kv_step command_committed(struct kv_call *call)
     return txn->is_committed ? stale_continue(call) : committed_answer(call);
 }
 
+/* Handles the result of the command: a saved result of an earlier request, a success, an error, or
+ * a conflict that leads to another attempt. */
 static enum kv_step command_replied(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -437,28 +464,32 @@ static enum kv_step command_replied(struct kv_call *call)
     }
     if (call->status == REPLICA_TOO_EARLY) {
         const bool was_too_early = txn->is_too_early;
-        txn->is_too_early = true; /* The plan may know a simpler command */
+        /* The plan may now choose a command that older members support. */
+        txn->is_too_early = true;
         return was_too_early ? kv_too_early(call, attempt_begin) : attempt_begin(call);
     }
     if (call->status != REPLICA_REFUSED && call->status != REPLICA_NO_LEASE) {
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     call->revision = call->reply->revision;
-    /* A kept refusal may be that of another command. */
+    /* With a request id, treat every refusal as a failed guard. The refusal may be the saved result
+     * of a different command, so `refused_at` is unreliable. */
     const bool is_guard = call->reply->refused_at < first || is_once(call);
     txn->refused_at = is_guard ? SIZE_MAX : call->reply->refused_at - first;
     if (call->status == REPLICA_NO_LEASE || txn->refused_at != SIZE_MAX || txn->is_final) {
         return kv_fail_with(call, KV_REFUSED, call->status);
     }
-    /* This node has applied the refused command, which is as good as a read index. */
+    /* Retry after the conflict. This node has applied the refused command, so its state is as fresh
+     * as after a read index. */
     call->conflicts++;
     txn->is_fresh = true;
     txn->is_contended = !txn->is_unaided && has_history(call);
     return attempt_begin(call);
 }
 
-/* Whether the history will tell, after the commit, what has changed in a read that is only shown. One guard covers
- * only so many keys. */
+/* Returns whether a read that is only returned is rebased after the commit, instead of being
+ * guarded. That is so after a conflict, or if the read has more keys than one guard can cover. Both
+ * cases need the history. */
 static bool is_rebased_later(const struct kv_call *call, const struct kv_read *read)
 {
     const struct kv_txn *txn = &call->txn;
@@ -468,6 +499,8 @@ static bool is_rebased_later(const struct kv_call *call, const struct kv_read *r
             (read->count > COMMAND_RANGE_KEYS_MAX && !txn->is_unaided && has_history(call)));
 }
 
+/* Builds the command in txn->ops: the write's origin, guards for the returned rows, and then the
+ * plan's guards and changes. */
 static enum kv_error command_make(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -526,8 +559,9 @@ static enum kv_step command_send(struct kv_call *call)
     return kv_submit(call, operation, command_replied);
 }
 
-/* A part of a range is read again after the commit, as it was before. So the engine should keep the values that the
- * command replaces in memory. A question for such values makes it do so. */
+/* Sends the command, after one preparation. A partially read range that is not guarded will be read
+ * again after the commit, as it was before the command. So the engine should keep the values that
+ * the command replaces in memory. A dummy query for replaced values switches that on. */
 static enum kv_step command_prepare(struct kv_call *call)
 {
     for (size_t i = 0; i < call->txn.n_reads; i++) {
@@ -560,14 +594,16 @@ static uint64_t latest_read(const struct kv_call *call)
 
     for (size_t i = 0; i < call->txn.n_reads; i++) {
         const struct kv_read *read = call->txn.reads[i];
-        /* The revision of an inexact read is that of its first page. */
+        /* An inexact read has the revision of its first page, but may contain rows up to the
+         * applied revision. */
         const uint64_t newest = read->is_inexact ? kv_applied(call) : read->revision;
         latest = read->at == 0 && newest > latest ? newest : latest;
     }
     return latest != 0 ? latest : kv_applied(call);
 }
 
-/* All reads are known, and the plan writes nothing. */
+/* Finishes a transaction that writes nothing, once all reads are done. First makes sure that all
+ * reads are valid at one revision. */
 static enum kv_step reads_answer(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -577,21 +613,24 @@ static enum kv_step reads_answer(struct kv_call *call)
     if (stale_find(txn) && !txn->is_unaided) {
         return stale_continue(call);
     }
-    /* A stale read cannot count on a leader. */
+    /* The history cannot help, so verify the reads with a command of guards. A stale read skips
+     * this, because it must work without a leader. */
     if (stale_find(txn) && call->stale.index == 0) {
         return command_send(call);
     }
     return answer_end(call, answer_note(call));
 }
 
-/* Runs again after each change of the reads, since they may lead to another decision. That ends, because the
- * reads of all decisions are kept. */
+/* Lets the plan decide, and then does the missing reads, sends the command, or responds. Runs again
+ * whenever the reads have changed, because the decision may change too. This terminates, because
+ * the reads of all earlier decisions are kept. */
 static enum kv_step decide(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
     bool reads_past = false;
 
-    if (kv_grants_changed(call)) { /* It may have read what came later */
+    if (kv_grants_changed(call)) {
+        /* Start again, because the rows read so far may be newer than the change of rights. */
         call->grants_version = 0;
         return kv_go(call, attempt_begin, KV_STEP_AGAIN);
     }
@@ -606,7 +645,8 @@ static enum kv_step decide(struct kv_call *call)
     for (size_t i = 0; i < txn->n_reads; i++) {
         reads_past = reads_past || txn->reads[i]->at != 0;
     }
-    /* After a read index this node has every revision that the client can name. */
+    /* Wait for a read index if no write will verify the reads, or if the client has named a
+     * revision. Afterwards this node has every revision that the client can know. */
     if (!txn->is_fresh && !txn->is_undecided && (!txn->writes || reads_past)) {
         return kv_confirm(call, attempt_fresh);
     }

@@ -1,7 +1,11 @@
-/* How a plan takes part in a transaction: see kv_txn(). txn.c tells how it is carried out.
+/* The interface between kv_txn() and a "plan", which is the logic of one kind of transaction. txn.c
+ * describes the algorithm.
  *
- * A plan is pure: it makes changes of the rows that it is given. Its functions may be called many times for one
- * request. Each returns KV_OK, or why the call fails. */
+ * A plan does no I/O: it computes changes from the rows that it is given. It protects its decision
+ * with "guards", which are conditions that the state machine checks before it applies the changes.
+ * The plan's callbacks may be called many times for one request. Each returns KV_OK, or the error
+ * with which the call fails.
+ */
 #ifndef TIERKV_CORE_KV_TXN_H
 #define TIERKV_CORE_KV_TXN_H
 
@@ -10,86 +14,103 @@
 #include "core/kv/write.h"
 
 struct kv_plan {
-    /* Checks all rights that follow from the request alone, by kv_permit(). */
+    /* Uses kv_permit() to check all rights that depend only on the request. */
     enum kv_error (*permit)(struct kv_call *call);
-    /* Says by kv_txn_read() what it must know. If a read is not known yet, it is called again when it is.
-     * Sets txn.writes. It may stop early, and then sets txn.is_undecided. */
+    /* Requests the keys that it needs with kv_txn_read(), and sets txn.writes. If a read is not
+     * done yet, this callback is called again afterwards. If it cannot decide without that read, it
+     * sets txn.is_undecided and returns early. */
     enum kv_error (*decide)(struct kv_call *call);
-    /* All reads are known. Adds guards for all on which the decision depends, then the changes. */
+    /* Builds the command once all reads are done. Adds guards for everything that the decision
+     * depends on, and then the changes. */
     enum kv_error (*command)(struct kv_call *call);
-    /* Notes what the client is told, and counts it by kv_txn_show(). The reads that are shown are as of
-     * txn.before, and the changes have call->revision. It is also called before the commit, to learn the
-     * size. May be NULL */
+    /* Builds the results for the client, and passes each returned row to kv_txn_show(). The
+     * returned reads are as of txn.before, and the changes have call->revision. This callback is
+     * also called before the commit, to measure the response. May be NULL. */
     enum kv_error (*answer)(struct kv_call *call);
 };
 
 struct kv_txn_options {
     struct kv_origin origin;
-    size_t reads_max; /* Of different spans */
-    size_t ops_max;   /* Of guards and changes, beside those of kv_txn_guard_read() */
-    size_t bytes_max; /* Of the rows in the answer: see ROW_OVERHEAD_BYTES */
-    /* How large a row is in the answer. NULL: as with base64 */
+    size_t reads_max; /* Most distinct reads that the plan can request */
+    size_t ops_max;   /* Most guards and changes, not counting those of kv_txn_guard_read() */
+    size_t bytes_max; /* Size limit for the response's rows, including ROW_OVERHEAD_BYTES each */
+    /* Returns the encoded size of a row's key and value. If NULL, base64 is assumed. */
     size_t (*encoded_bytes)(const struct kv_row *row);
-    struct kv_lease_use *uses; /* Checked first */
+    struct kv_lease_use *uses; /* The leases that the request uses; access is checked first */
     size_t n_uses;
-    bool is_dry;       /* Of its commands: see struct replica_operation */
-    bool is_read_only; /* Then call->freshness counts. Others are linearizable */
+    bool is_dry; /* Submit the commands as dry runs; see struct replica_operation */
+    /* The plan never writes, and reads at the level in call->freshness. Other transactions are
+     * always linearizable. */
+    bool is_read_only;
 };
 
-/* The keys of a span, as they were read for the transaction. */
+/* One read of a transaction: the key range that the plan asks for, and the result. */
 struct kv_read {
     struct kv_span span;
-    uint64_t at;                   /* A revision that the client has named; 0: none */
-    size_t keep;                   /* It needs no more rows than these, but their number */
-    const struct kv_range *search; /* See struct fetch */
+    uint64_t at; /* The revision that the client has named; 0 for the current one */
+    size_t keep; /* Most rows needed; further keys are only counted */
+    /* If not NULL, only the rows that this request's order, filters and limit select are needed. */
+    const struct kv_range *search;
     bool values;
-    bool skips_hidden;     /* It leaves out what the caller may not read */
-    bool tolerates_damage; /* See struct fetch */
-    bool is_shown;         /* The answer has its keys */
-    bool may_be_folder;    /* See folder_is_asked() */
-    bool is_written; /* The request may change the key. Then the look-up counts as no access, */
-    bool is_asked;   /* unless an operation of the request reads the key, too */
+    bool skips_hidden; /* Omit the keys that the caller may not read */
+    /* If a single key's value is damaged, set `is_unreadable` instead of failing. */
+    bool tolerates_damage;
+    bool is_shown;      /* The rows are returned in the response */
+    bool may_be_folder; /* This is a list with values, which is reported to the tiers (folder.h). */
+    /* The request may change the key, so the lookup does not count as an access, unless `is_asked`
+     * is set. */
+    bool is_written;
+    bool is_asked; /* The client explicitly reads the key */
 
-    bool is_known; /* The following are */
+    bool is_known; /* The read is done, and the result fields below are valid */
     struct kv_rows rows;
     uint64_t count, revision;
     bool is_unreadable, is_cut;
-    bool is_guarded; /* The command is refused if one of its keys has changed */
+    bool is_guarded; /* The command has a guard that fails if any of these keys has changed */
 
-    /* For txn.c */
-    struct kv_read *next; /* With the same hash */
+    /* Private to txn.c. */
+    struct kv_read *next; /* Next read in the same hash bucket */
     struct kv_view view;
     bool has_moment; /* `revision` is exact, even for an absent key */
     bool is_inexact;
 };
 
 struct kv_txn {
-    /* From the plan */
+    /* Fields that the plan's `decide` callback sets. */
     bool is_undecided;
-    bool writes; /* It needs a command */
-    bool
-        is_final; /* A refusal of a guard ends it with KV_REFUSED, as that of a change always does */
-    bool
-        is_plain; /* The command has only puts and deletes without options: release 0.1 knows such a one */
+    bool writes; /* The transaction changes keys, and so needs a command */
+    /* If a guard fails, end with KV_REFUSED instead of retrying. A refused change always ends the
+     * call that way. */
+    bool is_final;
+    /* The command has only puts and deletes without options, so release 0.1 can apply it. */
+    bool is_plain;
 
-    /* For the plan */
-    bool is_contended; /* A command was refused. Reads that are only shown now need no guard */
-    bool is_too_early; /* A command has got REPLICA_TOO_EARLY */
+    /* Fields that the plan may read. */
+    /* An earlier attempt had a conflict. Reads that are only returned, and do not affect the
+     * decision, now need no guard. */
+    bool is_contended;
+    /* An earlier attempt got REPLICA_TOO_EARLY: not all members are known to support its command.
+     */
+    bool is_too_early;
     bool is_committed;
-    uint64_t before; /* The revision on which the transaction works */
-    const uint32_t
-        *counts;       /* Once it is committed: the keys that each change has deleted. NULL: none */
-    size_t refused_at; /* Of KV_REFUSED: the number of the change. SIZE_MAX: a guard */
-    size_t answer_bytes; /* Encoded, about. So much memory is reserved */
+    uint64_t before; /* The revision just before the transaction's changes */
+    /* After the commit, the number of keys that each change has deleted; NULL if none were. */
+    const uint32_t *counts;
+    /* After KV_REFUSED, the index of the refused change, or SIZE_MAX if a guard has failed. */
+    size_t refused_at;
+    size_t answer_bytes; /* Estimated size of the encoded response, for which memory is reserved */
 
-    /* For txn.c */
+    /* Private to txn.c. */
     const struct kv_plan *plan;
     struct kv_txn_options options;
-    uint64_t committed; /* The revision of the command. Reads after it move call->revision */
-    bool is_fresh;      /* What is read is as new as it must be */
-    bool is_unaided;    /* The history could not tell */
-    bool is_replay;  /* An earlier request with its id has succeeded, on the keys as of `before` */
-    bool is_rebased; /* Rows have changed after the commit */
+    /* The command's revision. It is kept here because later reads overwrite call->revision. */
+    uint64_t committed;
+    bool is_fresh;   /* This node's state is recent enough, so reads need no further read index */
+    bool is_unaided; /* The history lacked needed changes, so all reads must be guarded */
+    /* An earlier request with the same id has succeeded. Its response is being rebuilt from the
+     * keys as of `before`. */
+    bool is_replay;
+    bool is_rebased; /* Rows were updated from the history after the commit */
     struct kv_read **reads, **table;
     size_t n_reads, next, table_mask;
     size_t shown_bytes;
@@ -97,23 +118,25 @@ struct kv_txn {
     size_t n_ops, n_changes, ops_max;
 };
 
-/* Equal spans share one read. It lasts for the attempt. NULL: there is no room, and the plan returns
- * KV_NO_ROOM. */
+/* Requests a read, and returns it. Equal spans share one read, which is valid until the attempt
+ * ends. Returns NULL if out of memory; the plan must then return KV_NO_ROOM. */
 struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need);
 /* Sets is_written in the read of this span, if there is one. */
 void kv_txn_mark_written(struct kv_call *call, const struct kv_span *span);
-/* The row of a single key. It has only the key if that is absent. */
+/* Returns the row of a completed single-key read. If the key is absent, only the row's `key` is
+ * set. */
 struct kv_row kv_read_row(const struct kv_read *read);
 
 void kv_txn_guard(struct kv_call *call, const struct kv_guard *guard);
-/* No key of the read may have changed. */
+/* Adds guards which require that no key of `read` has changed since it was read. */
 void kv_txn_guard_read(struct kv_call *call, struct kv_read *read);
-/* No key of the span may be newer than that revision. */
+/* Adds a guard which requires that no key in `span` has a revision above `newest`. */
 void kv_txn_guard_span(struct kv_call *call, const struct kv_span *span, uint64_t newest);
-/* Returns its number. */
+/* Appends a change to the command, after all guards. Returns its index among the changes. */
 size_t kv_txn_change(struct kv_call *call, const struct kv_change *change);
 
-/* Counts a row of the answer. False: the answer is too large, and the plan returns KV_ANSWER_TOO_LARGE. */
+/* Adds a row to the size of the response. Returns false if the response is too large; the plan must
+ * then return KV_ANSWER_TOO_LARGE. */
 bool kv_txn_show(struct kv_call *call, const struct kv_row *row);
 
 #endif

@@ -1,14 +1,19 @@
-/* See update.h. An attempt reads the key, edits the value, and sends a command with these parts:
+/* An atomic read-modify-write of one key. Each attempt reads the key, edits the value, and sends a
+ * command with these parts (a guard is a condition that the state machine checks):
  *
- *   the caller's guards | the key is as it was read | the put, or the guards of a failure
+ *   the caller's guards | a guard that the key is unchanged | the put, or guards for a failure
  *
- * The state machine saves the first result of a request id, even a refusal. So each attempt has an id of its own,
- * which follows from the request's id and the number of conflicts. A repeated request, on any node, meets the same
- * saved conflicts and then the saved end. An id is used only after all earlier ones were refused, so at most one
- * succeeds.
+ * If the key has changed, a new attempt begins. The state machine saves the first result of each
+ * request id, even a refusal. So each attempt has its own id, derived from the request's id and the
+ * number of conflicts. A retried request, on any node, gets the same saved conflicts and then the
+ * saved final result. An id is used only after all earlier ones were refused, so at most one
+ * attempt succeeds.
  *
- * A failure goes through the log, too, since the request may have succeeded before the key became unfit. Outcome N
- * is sent as N guards of which the last cannot hold: the place of the refusal tells it to a repetition. */
+ * A failed edit goes through the log too, because an earlier request with this id may have
+ * succeeded while the value could still be edited. The outcome with the number N is encoded as N
+ * guards, of which the last is always false. The position of the failed guard then gives a retry
+ * the same outcome.
+ */
 #include "core/kv/update.h"
 
 #define ORIGIN_OPS_MAX 2
@@ -16,6 +21,8 @@
 
 static enum kv_step update_attempt(struct kv_call *call);
 
+/* Decodes the outcome from the position of the failed guard, or starts another attempt after a
+ * conflict. */
 static enum kv_step update_replied(struct kv_call *call)
 {
     struct kv_update *update = call->context;
@@ -51,7 +58,8 @@ static struct command_op revision_guard(const struct kv_row *row, enum kv_compar
     return write_guard(&(struct kv_guard){row->key, KV_COMPARE_MOD, result, row->mod_revision});
 }
 
-/* `row` has the new value. */
+/* Builds the command of one attempt. `row` has the key's metadata as it was read, and the new
+ * value. */
 static struct replica_operation *update_operation(const struct kv_update *update,
                                                   const struct kv_row *row,
                                                   enum kv_update_outcome outcome)
@@ -68,11 +76,13 @@ static struct replica_operation *update_operation(const struct kv_update *update
         ops[n++] = revision_guard(row, i < outcome ? KV_EQUAL : KV_NOT_EQUAL);
     }
     if (outcome == KV_UPDATE_DONE) {
-        /* Release 0.2 lacks keeps_expiry, so only a key that expires asks for it. */
+        /* Release 0.2 does not support keeps_expiry, so set it only for a key that has an expiry
+         * time. */
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
                                                     .keeps_expiry = row->expires_ms != 0,
-                                                    .flags = row->flags, /* Rules read them */
+                                                    /* Checked by the prefix's rules. */
+                                                    .flags = row->flags,
                                                     .keeps_lease = true});
     }
     struct replica_operation *operation = replica_command_new(COMMAND_TXN, ops, n);

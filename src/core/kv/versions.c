@@ -1,5 +1,6 @@
-/* See versions.h. The replica's history finds the versions. If the key was last changed before the history
- * begins, the engine has the newest one. */
+/* Lists the versions of one key, newest first. The versions come from the replica's history. If the
+ * key was last changed before the history begins, only the storage engine has the newest version,
+ * so that version is added from there. */
 #include "core/kv/versions.h"
 
 #include "core/kv/secret.h"
@@ -17,7 +18,8 @@ static bool permit(struct kv_call *call)
     return kv_permit(call, RIGHT_READ, scope_key(versions->key.at, versions->key.n));
 }
 
-/* Puts the engine's version before the others, within the limit. False: out of memory. */
+/* Inserts the engine's current version at the front of the list, and drops the oldest version if
+ * the list is at its limit. Returns false if out of memory. */
 static bool present_add(struct kv_versions *versions, const struct kv_row *row)
 {
     struct history_versions *found = &versions->found;
@@ -57,7 +59,8 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
 
 static enum kv_step history_ask(struct kv_call *call);
 
-/* Only the engine's version keeps its value. `present` is its revision; 0: the key is absent. */
+/* Removes the values of all versions older than the current one. `present` is the current version's
+ * revision, or 0 if the key is absent. */
 static void secrets_hide(struct kv_versions *versions, uint64_t present)
 {
     versions->secret_before = present != 0 ? present : UINT64_MAX;
@@ -78,8 +81,12 @@ static bool has_secrets(struct kv_call *call)
     return versions->values && secret_hides(call, versions->key);
 }
 
-/* Unless the engine's version is older than the history, the key may have changed since the history answered. Then
- * neither has the versions in between, so the history is asked again. */
+/* Merges the engine's current version with the history's versions.
+ *
+ * Unless the engine's version is older than the history, the key may have changed since the history
+ * replied. The versions in between would then be missing, so the history is asked again, a limited
+ * number of times.
+ */
 static enum kv_step present_taken(struct kv_call *call)
 {
     struct kv_versions *versions = call->context;

@@ -1,26 +1,29 @@
-/* The earlier versions of one key. As the functions of kv.h. */
+/* Lists the current and earlier versions of one key. kv_versions() starts a call like the functions
+ * of kv.h. */
 #ifndef TIERKV_CORE_KV_VERSIONS_H
 #define TIERKV_CORE_KV_VERSIONS_H
 
 #include "core/kv/call.h"
 
 struct kv_versions {
-    /* Question */
+    /* Input. */
     struct kv_bytes key;
-    uint64_t before; /* Only versions before this revision; 0: all */
-    size_t limit;    /* At least 1 */
+    uint64_t before; /* List only versions before this revision; 0 for all */
+    size_t limit;    /* Most versions to list; at least 1 */
     bool values;
 
-    /* Answer. The caller frees it with history_versions_free(), however the call ends */
+    /* Output. The caller must free `found` with history_versions_free(), even if the call fails. */
     struct history_versions found;
-    bool lacks_delete; /* The key is gone, although the newest version is no delete */
-    /* The versions before this revision are secret, and have no value here. 0: none is */
+    bool lacks_delete; /* The key no longer exists, but its delete is missing from `found` */
+    /* The versions before this revision are secret, and their values are omitted. 0 if no version
+     * is secret. */
     uint64_t secret_before;
 
-    unsigned repeats; /* For versions.c */
+    unsigned repeats; /* Private to versions.c: counts repeated queries of the history */
 };
 
-/* As new as call->freshness says. Needs RIGHT_READ. Borrows `versions` as call->context. */
+/* Lists the versions at the read level in call->freshness. Needs RIGHT_READ. Borrows `versions` as
+ * call->context. */
 void kv_versions(struct kv_call *call, struct kv_versions *versions);
 
 #endif

@@ -1,11 +1,11 @@
-/* See view.h. */
+/* Computes and searches a view: the parts of a key range on which a client has a right. */
 #include "core/kv/view.h"
 
 #include "tiers/tiers.h"
 
 #include <xxhash.h>
 
-/* Moves the first permitted part of *rest into *ret_part. False: there is none. */
+/* Moves the first permitted part of *rest into *ret_part. Returns false if there is none. */
 static bool part_take(const struct grants *grants, const struct client_identity *identity,
                       unsigned rights, struct scope *rest, struct scope *ret_part)
 {
@@ -17,12 +17,13 @@ static bool part_take(const struct grants *grants, const struct client_identity 
     rest->from_len = ret_part->to_len;
     if (ret_part->to_len == 0 ||
         key_compare(ret_part->to, ret_part->to_len, rest->to, rest->to_len) == 0) {
-        rest->shape = SCOPE_CLUSTER; /* Nothing is left */
+        rest->shape = SCOPE_CLUSTER; /* Any shape but SCOPE_RANGE marks *rest as exhausted */
     }
     return true;
 }
 
-/* A grant's bound may be longer than any key. The next key then takes its place. */
+/* Copies a bound into the arena. A permission's bound may be longer than any key, and is then
+ * replaced by the next possible key. Returns false if out of memory. */
 static bool bound_keep(struct arena *arena, const void *bound, size_t n, struct kv_bytes *ret_bound)
 {
     if (n > TIERS_LONG_KEY_BYTES_MAX) {

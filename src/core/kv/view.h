@@ -1,28 +1,31 @@
-/* The parts of a range that an identity may read. Keys outside them are never looked at, so that nothing
- * in an answer depends on them. Pure; any thread. */
+/* A view is the set of parts of a key range that a client may read. Keys outside the view are never
+ * read, so nothing in a response depends on them. The functions do no I/O, and any thread may call
+ * them. */
 #ifndef TIERKV_CORE_KV_VIEW_H
 #define TIERKV_CORE_KV_VIEW_H
 
 #include "core/kv/span.h"
 
-/* In order, and apart from each other. */
+/* A sorted list of disjoint key ranges. */
 struct kv_view {
     const struct kv_span *parts;
     size_t n;
 };
 
-/* Copies the bounds into the arena. False: it has no room. */
+/* Computes the parts of `span` that `identity` may read, by the users and roles in `grants`. Copies
+ * their bounds into the arena. Returns false if out of memory. */
 bool view_make(struct arena *arena, const struct grants *grants,
                const struct client_identity *identity, const struct kv_span *span,
                struct kv_view *ret_view);
-/* The same for the parts on which it has one of these rights. */
+/* Like view_make(), for the parts on which `identity` has any of `rights`. */
 bool view_make_for(struct arena *arena, const struct grants *grants,
                    const struct client_identity *identity, unsigned rights,
                    const struct kv_span *span, struct kv_view *ret_view);
-/* The number of the first part that ends behind the key. view->n: there is none. */
+/* Returns the index of the first part that ends after `key`, or view->n if there is none. */
 size_t view_find(const struct kv_view *view, struct kv_bytes key);
 bool view_contains(const struct kv_view *view, struct kv_bytes key);
-/* Changes when the readable parts of that SCOPE_RANGE change. It may be of services, too. */
+/* Returns a hash of the parts of `all` that `identity` may read, to detect when they change. `all`
+ * is a SCOPE_RANGE of keys or of service names. */
 uint64_t view_fingerprint(const struct grants *grants, const struct client_identity *identity,
                           struct scope all);
 

@@ -1,10 +1,10 @@
-/* See write.h. */
+/* Encodes conditions ("guards") and changes of keys as commands for the Raft log. */
 #include "core/kv/write.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-/* So many operations of a command lie on the stack. */
+/* A command with at most this many operations is built on the stack. */
 #define OPS_FEW (2 + KV_WRITE_GUARDS_MAX + 2)
 
 const struct kv_guard write_no_guard = {{"-", 1}, KV_COMPARE_VERSION, KV_NOT_EQUAL, UINT64_MAX};
@@ -63,7 +63,7 @@ struct command_op write_change(const struct kv_change *change)
                              (change->keeps_expiry ? COMMAND_KEEP_EXPIRY : 0) |
                              (change->ends_with_holder ? COMMAND_LOCK_ENDS : 0) |
                              (change->is_holder_checked ? COMMAND_HOLDER_CHECKED : 0)),
-        .key = from_first ? "" : change->key.at, /* The lowest key is a zero byte */
+        .key = from_first ? "" : change->key.at, /* The lowest possible key is one zero byte */
         .key_len = from_first ? 1 : change->key.n,
         .value = change->value.at,
         .value_len = change->value.n,
@@ -72,13 +72,15 @@ struct command_op write_change(const struct kv_change *change)
         .lease = change->lease};
 }
 
-/* Whether COMMAND_WRITE can express it, which every release knows. */
+/* Returns whether the operation fits in a COMMAND_WRITE, which every release supports. */
 static bool is_plain(const struct command_op *op)
 {
     return (op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_DELETE) &&
            (op->options | op->lease | op->expires_ms) == 0;
 }
 
+/* Builds the operation for a write: its author and note, its guards, and its changes. Uses the
+ * simplest command type that can express them. */
 static struct replica_operation *operation_new(const struct kv_write *write,
                                                const struct kv_change *changes, size_t n_changes,
                                                bool is_catalog)

@@ -1,12 +1,14 @@
-/* Guards and changes, and the operation that takes them to the log. The state machine makes all changes if all
- * guards hold, and else none. No I/O; any thread. */
+/* Builds the replica operations that write keys. A write consists of guards, which are conditions
+ * on keys, and of changes. The state machine applies all changes if all guards are true, and
+ * otherwise none. The functions do no I/O, and any thread may call them. */
 #ifndef TIERKV_CORE_KV_WRITE_H
 #define TIERKV_CORE_KV_WRITE_H
 
 #include "cluster/replica/replica.h"
 #include "core/kv/request.h"
 
-/* Any target but KV_COMPARE_VALUE. */
+/* A condition that compares a key's metadata with `number`. `target` must not be KV_COMPARE_VALUE.
+ */
 struct kv_guard {
     struct kv_bytes key;
     enum kv_compare_target target;
@@ -18,22 +20,25 @@ enum kv_change_type {
     KV_CHANGE_PUT,
     KV_CHANGE_DELETE,
     KV_CHANGE_DELETE_RANGE,
-    KV_CHANGE_LOCK,   /* A put whose lease becomes the key's holder. Refused if it has another */
-    KV_CHANGE_UNLOCK, /* A put whose lease ceases to be the holder. Refused if it is not */
+    /* A put that also locks the key for its lease. Refused if another lease holds the lock. */
+    KV_CHANGE_LOCK,
+    /* A put that also releases the lock. Refused if its lease does not hold the lock. */
+    KV_CHANGE_UNLOCK,
 };
 
 struct kv_change {
     enum kv_change_type type;
-    struct kv_bytes key;   /* Of a range: its first key; empty: the first that there can be */
-    struct kv_bytes value; /* Of a range: its end; empty: there is none */
+    struct kv_bytes key;   /* For a range, its first key; empty to start at the lowest key */
+    struct kv_bytes value; /* For a range, its exclusive end; empty for no upper bound */
     uint64_t flags, expires_ms, lease;
     bool keeps_flags, keeps_lease, keeps_expiry;
     bool ends_with_holder;
-    bool
-        is_holder_checked; /* Earlier changes alter the holder, so a guard stands in for the check */
+    /* Skip the state machine's check of the lock's holder. Used when earlier changes in the command
+     * alter the holder; a guard then replaces the check. */
+    bool is_holder_checked;
 };
 
-/* What a client says about its write. Each may be empty. */
+/* The author and the note that a client attaches to its write. Either may be empty. */
 struct kv_origin {
     struct kv_bytes author, note;
 };
@@ -42,34 +47,38 @@ struct kv_origin {
 #define KV_NOTE_BYTES_MAX   COMMAND_NOTE_BYTES_MAX
 #define KV_WRITE_GUARDS_MAX 4
 
-/* A write that needs no reads: the short path of a PUT or a DELETE. */
+/* The origin and guards of a write that needs no reads, as on the fast path of a PUT or DELETE. */
 struct kv_write {
     struct kv_origin origin;
     struct kv_guard guards[KV_WRITE_GUARDS_MAX];
     size_t n_guards;
 };
 
-/* Copies all bytes. Without changes it only checks the guards. NULL: out of memory, or a size is out of
- * range. */
+/* Builds the operation for a write, and copies all bytes. With no changes, the write only checks
+ * the guards. Returns NULL if out of memory, or if a size is out of range. */
 struct replica_operation *kv_write_operation(const struct kv_write *write,
                                              const struct kv_change *changes, size_t n);
-/* The number of the first guard in the operation's `refused_at` and `counts`. The changes follow the guards. */
+/* Returns the index of the first guard in the command, for interpreting the operation's
+ * `refused_at` and `counts`. The changes follow the guards. */
 size_t kv_write_first(const struct kv_origin *origin);
-/* The steps of a change of the catalog: see COMMAND_NAMING. */
+/* Builds the operation for a change of the service catalog. COMMAND_NAMING describes the format of
+ * `steps`. */
 struct replica_operation *kv_catalog_operation(const struct kv_change *steps, size_t n);
 
-/* Erases the earlier versions of the keys that a KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE names. Sets `forward` and
- * `everywhere`. The result's `present` is the erasure's serial. */
+/* Builds an operation that erases earlier versions from the history. `keys` names the keys, as a
+ * KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE. The operation has `forward` and `everywhere` set. In
+ * its result, `present` is the erasure's serial number. */
 struct replica_operation *kv_erase_operation(const struct kv_origin *origin,
                                              const struct kv_change *keys);
 
-/* ---- For src/core/kv ---- */
+/* ---- Internal to src/core/kv ---- */
 
-/* Writes kv_write_first() operations. */
+/* Encodes the author and the note into the first kv_write_first() elements of `ret_ops`. */
 void write_origin(const struct kv_origin *origin, struct command_op *ret_ops);
 struct command_op write_guard(const struct kv_guard *guard);
 struct command_op write_change(const struct kv_change *change);
-/* It holds always. A command needs at least one guard or change. */
+/* A guard that is always true. It fills an otherwise empty command, which needs at least one guard
+ * or change. */
 extern const struct kv_guard write_no_guard;
 
 #endif

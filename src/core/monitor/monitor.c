@@ -1,4 +1,5 @@
-/* See monitor.h. A change that is undone between two looks leaves no event. */
+/* The monitor thread. It polls the replica and the storage engine, records their changes as events,
+ * and samples their statistics. A change that is undone between two polls produces no event. */
 #include "core/monitor/monitor.h"
 
 #include "base/clock.h"
@@ -23,12 +24,13 @@ struct monitor {
     struct grants_registry *grants;
     struct tiers *tiers;
     struct thread thread;
-    /* What the events have told so far */
+    /* The state as last reported, for detecting changes. */
     uint64_t term;
     const char *policy;
     struct replica_status cluster; /* Has no members until the node has caught up */
     bool is_open;                  /* The log has said that RBAC is off */
-    /* The current step of the series: what it began with, and its end */
+    /* The counters at the start of the current interval of the time series, and when that interval
+     * ends. */
     struct totals totals;
     struct metrics_latencies writes;
     uint64_t step_due_ms;
@@ -78,7 +80,8 @@ static void members_compare(const struct replica_status *before, const struct re
     }
 }
 
-/* The changes that a starting node replays are no news. */
+/* Records changes of the members as events. Begins only when the node has caught up, so that
+ * changes replayed at startup are not reported. */
 static void members_look(struct monitor *monitor, const struct replica_status *status)
 {
     if (monitor->cluster.n_members > 0) {
@@ -97,7 +100,8 @@ static void policy_look(struct monitor *monitor, const char *name)
     monitor->policy = name;
 }
 
-/* A node that has not caught up may yet learn of an administrator. */
+/* Logs when RBAC is found to be off, or is turned on. Waits until the node has caught up, because
+ * the missing log entries may still add an administrator. */
 static void rights_look(struct monitor *monitor, const struct replica_status *status)
 {
     struct grants *grants = NULL;
@@ -118,7 +122,7 @@ static void rights_look(struct monitor *monitor, const struct replica_status *st
     }
 }
 
-/* ---- The series ---- */
+/* ---- The time series ---- */
 
 static void lags_note(const struct replica_status *status, struct series_step *step)
 {

@@ -1,8 +1,10 @@
-/* A thread that looks at the replica and the engine four times a second. It turns their changes into
- * events (runtime/events.h), and keeps the time for totals.h, series.h and top.h. It warns while RBAC is off.
+/* A thread that polls the replica and the storage engine four times a second. It records their
+ * changes as events (runtime/events.h), and periodically updates the statistics of totals.h,
+ * series.h and top.h. It logs a warning if RBAC is off.
  *
- * Those belong to the process, as the metrics do. So events and series go on when a node reopens its
- * parts with a copied state. */
+ * Events and statistics are global to the process, like the metrics. So the events and the time
+ * series survive when a node reopens its components after a state transfer.
+ */
 #ifndef TIERKV_CORE_MONITOR_MONITOR_H
 #define TIERKV_CORE_MONITOR_MONITOR_H
 
@@ -12,13 +14,15 @@ struct grants_registry;
 struct monitor;
 struct tiers;
 
-/* Borrows all three. One monitor at a time. NULL: out of memory or threads. */
+/* Starts the thread, which borrows all three arguments. Only one monitor may run at a time. Returns
+ * NULL if out of memory or threads. */
 struct monitor *monitor_start(const struct replica *replica, struct grants_registry *grants,
                               struct tiers *tiers);
-/* Also frees it. `monitor` may be NULL. */
+/* Stops the thread and frees the monitor, which may be NULL. */
 void monitor_stop(struct monitor *monitor);
 
-/* NULL: the status has no such member, or not yet its name. */
+/* Returns the member with this Raft id. Returns NULL if there is none, or if its name is not known
+ * yet. */
 const struct replica_member *monitor_member(const struct replica_status *status, uint64_t raft_id);
 
 #endif

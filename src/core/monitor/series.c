@@ -1,13 +1,14 @@
-/* See series.h. */
+/* A ring buffer with the last hour of this process's statistics, one "step" for every ten seconds.
+ */
 #include "core/monitor/series.h"
 
 #include <pthread.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct series_step ring[SERIES_STEPS];
-static size_t first, end; /* Numbers of steps. Their times rise */
+static size_t first, end; /* The ring holds the steps numbered [first, end), in order of time */
 
-/* Returns `end` if there is none. */
+/* Returns the number of the first step that ended after `time_ms`, or `end` if there is none. */
 static size_t first_after(uint64_t time_ms)
 {
     size_t low = first, high = end;

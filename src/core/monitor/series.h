@@ -1,4 +1,5 @@
-/* The last hour of this process, in steps of ten seconds. Any thread. */
+/* A time series of this process's read and write rates, write latency and replication lag. It
+ * covers the last hour in steps of ten seconds. The functions are thread-safe. */
 #ifndef TIERKV_CORE_MONITOR_SERIES_H
 #define TIERKV_CORE_MONITOR_SERIES_H
 
@@ -9,19 +10,20 @@
 #define SERIES_STEPS   360
 
 struct series_step {
-    uint64_t time_ms;                          /* Unix time of its end */
-    double reads[TIERS_TIER_COLD + 1], writes; /* A second */
-    uint64_t write_p50_us, write_p99_us;       /* 0: this node answered no write */
-    /* On a leader: the committed entries that each other member lacked at the end. */
+    uint64_t time_ms;                          /* Unix time at the end of the step */
+    double reads[TIERS_TIER_COLD + 1], writes; /* Per second; reads by tier */
+    uint64_t write_p50_us, write_p99_us;       /* Write latency; 0 if this node served no write */
+    /* On a leader, how many committed entries each other member lacked at the end of the step. */
     size_t n_peers;
     uint64_t peer_ids[REPLICA_MEMBERS_MAX];
     uint32_t peer_lags[REPLICA_MEMBERS_MAX];
 };
 
-/* Beyond SERIES_STEPS the oldest goes. If the clock was set back, so do the steps that now lie in
- * the future. */
+/* Appends a step, and drops the oldest if there are more than SERIES_STEPS. If the clock was set
+ * back, also drops the steps that now lie in the future. */
 void series_add(const struct series_step *step);
-/* The first step that ended after this time. False: there is none. */
+/* Copies the first step that ended after `after_ms` to *ret_step. Returns false if there is none.
+ */
 bool series_next(uint64_t after_ms, struct series_step *ret_step);
 
 #endif

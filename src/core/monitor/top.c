@@ -1,9 +1,13 @@
-/* See top.h. The tables use Space-Saving (Metwally, Agrawal, El Abbadi, ICDT 2005): a new name
- * replaces the lowest entry and inherits its rank, so rare names only push out each other. They are
- * set-associative, which spares a heap. A list shows only the samples that a name has got itself.
+/* Tracks the most read keys and prefixes ("names") in two tables of fixed size.
  *
- * All loops share the tables. They see the same keys, so tables of their own would each track a
- * fraction of the names in the same memory. Only sampled reads take the mutex. */
+ * The tables use the Space-Saving algorithm (Metwally, Agrawal, El Abbadi, ICDT 2005). A new name
+ * replaces the lowest-ranked entry and inherits its rank, so rare names evict only each other. The
+ * tables are set-associative, so no heap is needed. The reported counts include only a name's own
+ * samples, not its inherited rank.
+ *
+ * All event loops share the tables. The loops see the same keys, so a table for each loop would
+ * track fewer names in the same memory. Only sampled reads take the mutex.
+ */
 #include "core/monitor/top.h"
 
 #include "base/key.h"
@@ -15,12 +19,13 @@
 
 #define WAYS    16
 #define ENTRIES 1024
-/* Of one table. Beyond it, a name can only replace one that leaves it enough room. */
+/* Limit for the total size of the names in one table. At the limit, a new name can replace only an
+ * entry that frees enough bytes. */
 #define NAMES_BYTES_MAX (192u << 10)
 #define PREFIX_DEPTH    2
 
 struct entry {
-    char *name; /* NULL: unused */
+    char *name; /* NULL if the entry is unused */
     uint16_t name_len;
     uint16_t tag; /* Part of the name's hash */
     uint32_t rank;
@@ -35,7 +40,7 @@ struct table {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct table tables[TOP_TABLES];
 static uint64_t slices_began_ms[TOP_SLICES];
-static size_t slice; /* The current one */
+static size_t slice; /* Index of the current time slice */
 
 /* ---- Counting ---- */
 
@@ -46,7 +51,8 @@ static void entry_clear(struct table *table, struct entry *entry)
     *entry = (struct entry){0};
 }
 
-/* Finds or makes it. NULL: there is no room. */
+/* Returns the entry for `name`, and creates it by evicting the lowest-ranked entry if necessary.
+ * Returns NULL if the name does not fit, or if out of memory. */
 static struct entry *entry_of(struct table *table, const char *name, size_t n)
 {
     const uint64_t hash = XXH3_64bits(name, n);
@@ -104,7 +110,7 @@ void top_add(void *context, const struct tiers_observed *read)
     pthread_mutex_unlock(&mutex);
 }
 
-/* ---- Forgetting ---- */
+/* ---- Expiring old samples ---- */
 
 static struct top_row row_of(const struct entry *entry)
 {
@@ -119,7 +125,8 @@ static struct top_row row_of(const struct entry *entry)
     return row;
 }
 
-/* Inherited ranks go, too. */
+/* Clears the samples of the time slice that is being reused. Recomputes each rank from the
+ * remaining samples, which also drops inherited ranks. */
 static void slice_forget(struct table *table)
 {
     for (struct entry *entry = table->entries; entry < table->entries + ENTRIES; entry++) {

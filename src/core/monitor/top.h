@@ -1,8 +1,10 @@
-/* The most read keys and prefixes of the last minute, from the sample of tiers/observer.h.
- * Any thread.
+/* Tracks the most read keys and prefixes of the last minute, from the sampled reads of
+ * tiers/observer.h. The functions are thread-safe.
  *
- * A key counts for its prefixes up to the first and the second slash; a leading slash ends none.
- * A key that has no such prefix stands for itself. */
+ * A read of a/b/c/d counts for the prefixes up to the first and the second slash: a/ and a/b/. A
+ * leading slash does not end a prefix. A key without any such prefix appears in the list of
+ * prefixes under its own name.
+ */
 #ifndef TIERKV_CORE_MONITOR_TOP_H
 #define TIERKV_CORE_MONITOR_TOP_H
 
@@ -22,17 +24,17 @@ struct top_row {
 struct top_list {
     uint64_t since_ms;
     size_t n;
-    struct top_row rows[]; /* The most read first */
+    struct top_row rows[]; /* Sorted by `reads`, highest first */
 };
 
-/* Forgets everything, and frees its memory. */
+/* Drops all samples, and frees the tracked names. */
 void top_reset(uint64_t now_ms);
-/* A tiers_observer that needs no context. */
+/* Counts one sampled read. This is a tiers_observer callback; `context` is unused. */
 void top_add(void *context, const struct tiers_observed *read);
-/* Begins a new slice of time, and forgets the oldest of TOP_SLICES. */
+/* Starts a new time slice, and drops the samples of the oldest of the TOP_SLICES slices. */
 void top_advance(uint64_t now_ms);
-/* All names that are tracked, but no prefix whose reads all belong to one longer prefix. One block
- * from malloc; NULL: out of memory. */
+/* Returns all tracked keys or prefixes. Omits a prefix whose reads all belong to one longer prefix.
+ * The caller frees the result with a single free(). Returns NULL if out of memory. */
 struct top_list *top_list(enum top_by by);
 
 #endif

@@ -1,4 +1,5 @@
-/* See totals.h. */
+/* Samples the counters of the storage engine and the server. A ring buffer keeps one sample per
+ * second for five minutes, from which rates are computed. */
 #include "core/monitor/totals.h"
 
 #include "base/clock.h"
@@ -49,7 +50,7 @@ struct totals totals_minus(const struct totals *later, const struct totals *earl
     return growth;
 }
 
-/* 0 is the newest. */
+/* Returns the i-th most recent sample; 0 is the newest. */
 static const struct totals *kept(size_t i)
 {
     return &ring[(n_added - 1 - i) % KEPT_MAX];

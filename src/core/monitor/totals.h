@@ -1,5 +1,5 @@
-/* Counters of the engine and the server at one moment, and their growth in the last five minutes.
- * Any thread. */
+/* Samples of the counters of the storage engine and the server, and their growth over up to five
+ * minutes. The functions are thread-safe. */
 #ifndef TIERKV_CORE_MONITOR_TOTALS_H
 #define TIERKV_CORE_MONITOR_TOTALS_H
 
@@ -12,7 +12,7 @@ enum total {
     TOTAL_ADMITTED_KEYS,
     TOTAL_DEMOTED_BYTES,
     TOTAL_PROMOTED_BYTES,
-    /* Add an enum tiers_tier to these: */
+    /* The following counters exist for each tier. Add an enum tiers_tier to get the index. */
     TOTAL_READS,
     TOTAL_TIMED_READS = TOTAL_READS + TIERS_TIER_COLD + 1,
     TOTAL_TIMED_US = TOTAL_TIMED_READS + TIERS_TIER_COLD + 1,
@@ -24,13 +24,14 @@ struct totals {
 };
 
 struct totals totals_now(struct tiers *tiers);
-/* A counter that has fallen gives 0. */
+/* Returns `later` minus `earlier` for each counter, or 0 where a counter has decreased. */
 struct totals totals_minus(const struct totals *later, const struct totals *earlier);
 
-/* Keeps them, unless the last ones are less than a second older. */
+/* Stores a sample for totals_growth(), unless the previous sample is less than a second older. */
 void totals_keep(const struct totals *totals);
 void totals_forget(void);
-/* The growth since the kept totals whose age is nearest to `span_ms`. Zeros if none are kept. */
+/* Returns the growth of the counters since the stored sample whose age is closest to `span_ms`.
+ * Returns zeros if no sample is stored. */
 struct totals totals_growth(const struct totals *now, uint64_t span_ms);
 
 #endif

@@ -1,10 +1,20 @@
-/* See backups.h.
+/* Streams backups of a running node to clients.
  *
- * A snapshot's thread writes the engine's checkpoint for the present stream, which takes one piece
- * after the other. If the stream goes, the thread stops writing and waits for another one. That
- * begins with the same checkpoint, whose bytes are the same each time, and skips what its client has.
+ * A "snapshot" is one backup: a checkpoint of the storage engine, with a thread of its own. A
+ * "stream" is one request that downloads it. The snapshot's thread does these steps:
  *
- * One mutex guards all snapshots and streams. Nobody holds it during work. */
+ * - Open the checkpoint. Wait up to WAIT_MS_MAX if a repair, or the purge of erased values, must
+ *   finish first.
+ * - Compress the checkpoint, and hand it to the stream one piece at a time.
+ * - If the stream closes, wait for another stream that resumes the download. The checkpoint yields
+ *   the same bytes each time, so the thread skips the parts that the client already has.
+ * - Close the checkpoint after a timeout, or when it blocks other work.
+ *
+ * Damage or a lack of SSD space ends a backup permanently. The cause is kept for the request that
+ * tries to resume it.
+ *
+ * One mutex protects all snapshots and streams. It is not held during disk I/O or compression.
+ */
 #include "core/storage/backups.h"
 
 #include "base/clock.h"
@@ -29,18 +39,19 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-/* After the last byte was sent: the client may miss some of them. */
+/* How long a snapshot is kept after its last byte was sent, in case the client has not received
+ * everything. */
 #define COMPLETE_KEEP_MS 10000
 #define LOOK_MS          100
-/* How long a request waits for erasures or repairs. */
+/* How long a new backup waits for the purge of erased values, or for repairs. */
 #define WAIT_MS_MAX 3000
-/* How many backups that have ended for good are remembered, and how long. */
+/* How many permanently failed backups are remembered, and for how long. */
 #define ENDINGS_MAX   8
 #define ENDING_MS_MAX 600000
 #define TEXT_BYTES    256
 #define NAMES_BYTES   150
 #define ENDED         "the node stops, or a new backup needs the place"
-/* For the sink, outside the engine's codes. */
+/* Error code of piece_give() when the stream is gone. It differs from all TIERS_ codes. */
 #define SINK_LEFT -1000
 
 struct failure {
@@ -50,15 +61,16 @@ struct failure {
 
 struct backup_stream {
     struct backups *backups;
-    struct snapshot *snapshot; /* NULL: it is over, or another stream has it */
+    /* NULL once this stream has failed, or another stream has taken over. */
+    struct snapshot *snapshot;
     int event_fd;
-    uint32_t part; /* The first one wanted */
-    bool goes_on;  /* The client has the head */
+    uint32_t part; /* Number of the first part to send */
+    bool goes_on;  /* The client resumes a download, and already has the header */
     uint64_t revision;
     enum { STREAM_NEW, STREAM_WRITING, STREAM_WRITTEN, STREAM_FAILED } phase;
-    unsigned char *ready; /* The next piece; NULL: none yet */
+    unsigned char *ready; /* The next piece to send; NULL if it is not ready yet */
     size_t ready_bytes;
-    unsigned char *taken; /* The one that the caller has */
+    unsigned char *taken; /* The piece that backup_stream_next() returned last */
     struct failure failure;
 };
 
@@ -68,12 +80,12 @@ struct snapshot {
     struct backup_head head;
     struct salvage_losses losses;
     bool skips_hidden;
-    struct tiers_checkpoint *checkpoint; /* Only the thread uses it */
-    struct backup_stream *stream;        /* NULL: nobody fetches it */
-    uint64_t began_ms, left_ms;          /* left_ms: when the last stream went */
-    uint64_t erasure;                    /* The last one before its request */
-    uint64_t turns;                      /* Number of the present stream */
-    bool complete;                       /* A stream got everything */
+    struct tiers_checkpoint *checkpoint; /* Used only by the snapshot's thread */
+    struct backup_stream *stream;        /* The current download; NULL if there is none */
+    uint64_t began_ms, left_ms;          /* left_ms is when the last stream closed */
+    uint64_t erasure; /* Number of the last erasure of versions before the backup was requested. */
+    uint64_t turns;   /* Counts streams, and so identifies the current one */
+    bool complete;    /* The latest stream was given all bytes */
     bool closing, ended;
     struct thread thread;
     pthread_cond_t changed;
@@ -86,21 +98,22 @@ struct backups {
     struct ending {
         uint64_t id, ended_ms;
         struct failure failure;
-    } endings[ENDINGS_MAX]; /* Used in turns */
+    } endings[ENDINGS_MAX]; /* Ring buffer of recent permanent failures */
     size_t n_endings;
 };
 
-/* ---- Pieces ---- */
+/* ---- Handing pieces to a stream ---- */
 
-/* The mutex is held. */
+/* Makes the stream's eventfd readable. The caller holds the mutex. */
 static void stream_wake(const struct backup_stream *stream)
 {
     const uint64_t one = 1;
     ssize_t n = write(stream->event_fd, &one, sizeof(one));
-    (void)n; /* It can only be readable already */
+    (void)n; /* The write can fail only if the eventfd is already readable */
 }
 
-/* The mutex is held. Separates the stream from its snapshot. */
+/* Fails the stream with this error, and detaches it from its snapshot. The caller holds the mutex.
+ */
 static void stream_fail(struct backup_stream *stream, enum backup_piece kind, const char *text)
 {
     stream->failure.kind = kind;
@@ -112,25 +125,29 @@ static void stream_fail(struct backup_stream *stream, enum backup_piece kind, co
     stream_wake(stream);
 }
 
-/* One turn of writing for a stream. */
+/* The state of one pass over the checkpoint, for one stream. */
 struct turn {
     struct snapshot *snapshot;
     uint64_t number;
     struct backup_packer packer;
-    bool
-        lacks_head; /* It goes with the first bytes, so that an early failure has an answer of its own */
+    /* The backup's header is still to be sent. It is delayed until the first data, so that an early
+     * failure can still get a proper error response. */
+    bool lacks_head;
     uint64_t n_lost, n_named;
-    char names[NAMES_BYTES]; /* Of the first lost values */
-    const char *lost_record; /* The kind of one, or NULL */
+    char names[NAMES_BYTES]; /* The keys of the first lost values, for messages */
+    const char *lost_record; /* The kind of a lost system record, or NULL if none is lost */
 };
 
-/* The mutex is held. */
+/* Returns whether the stream for which this pass began is still attached. The caller holds the
+ * mutex. */
 static bool is_served(const struct turn *turn)
 {
     return turn->snapshot->stream != NULL && turn->snapshot->turns == turn->number;
 }
 
-/* Waits until the client has room, and takes over `bytes`. The stream may have gone. */
+/* Waits until the stream has taken the previous piece, and hands it `bytes`. Always takes ownership
+ * of `bytes`. Returns SINK_LEFT if the stream is gone or too slow, or TIERS_NO_SPACE if writes need
+ * the SSD space that the checkpoint holds. */
 static int piece_give(void *context, unsigned char *bytes, size_t n)
 {
     const struct turn *turn = context;
@@ -182,14 +199,16 @@ static int bytes_put(void *context, const void *bytes, size_t n)
     return error ? error : backup_packer_put(&turn->packer, bytes, n);
 }
 
-/* Names the key if that fits, and the first one in any case. */
+/* Callback for each lost value in the checkpoint. Counts the value, and appends its key to
+ * turn->names if it fits. The first key is always added, truncated if necessary. */
 static int lost_note(void *context, const struct tiers_damaged *lost)
 {
     struct turn *turn = context;
     size_t at = strlen(turn->names);
     if (lost->space != TIERS_SPACE_USER) {
         turn->lost_record = salvage_row_kind(lost->key, lost->key_len);
-        /* A restored node could not clear it. The next snapshot gives it up. */
+        /* Even a backup that skips lost values must fail here, because a restored node could not
+         * remove a lost system record. The next snapshot will omit the record. */
         return turn->snapshot->head.may_lack_values ? TIERS_CORRUPT : 0;
     }
     if (turn->n_lost++ > 0 && at + lost->key_len + 2 >= NAMES_BYTES) {
@@ -205,7 +224,8 @@ static int lost_note(void *context, const struct tiers_damaged *lost)
     return 0;
 }
 
-/* 0, SINK_LEFT, BACKUP_PACKER_NO_MEMORY or a TIERS_ code. */
+/* Compresses the checkpoint and sends it to the stream, starting at `part`. Returns 0, SINK_LEFT,
+ * BACKUP_PACKER_NO_MEMORY or a TIERS_ code. */
 static int state_write(struct turn *turn, uint32_t part)
 {
     const struct snapshot *snapshot = turn->snapshot;
@@ -220,7 +240,8 @@ static int state_write(struct turn *turn, uint32_t part)
     return error;
 }
 
-/* False: no value waits for a member. */
+/* If repairs are waiting for an answer from another member, describes that in `text` and returns
+ * true. */
 static bool waiting_tell(struct tiers *tiers, char text[TEXT_BYTES])
 {
     char awaited[TIERS_AWAITED_BYTES];
@@ -234,11 +255,13 @@ static bool waiting_tell(struct tiers *tiers, char text[TEXT_BYTES])
     return n > 0;
 }
 
+/* Translates an error of state_write() into the kind of failure and the message for the client. */
 static struct failure failure_of(const struct turn *turn, int error)
 {
     struct failure failure = {.kind = BACKUP_PIECE_FAILED};
     const bool needs_all = !turn->snapshot->head.may_lack_values;
-    /* The next snapshot knows that the index is damaged. */
+    /* In these cases a new backup may succeed. Either the repair finishes, or the next snapshot
+     * knows about the damage from the start and skips it. */
     if (error == TIERS_BUSY ||
         (error == TIERS_CORRUPT && !needs_all && !turn->snapshot->skips_hidden)) {
         failure = (struct failure){BACKUP_PIECE_REPAIRS,
@@ -295,7 +318,8 @@ static bool needs_salvage(struct tiers *tiers)
     return is_needed;
 }
 
-/* Everything that was acknowledged before the request is in the snapshot. */
+/* Opens the engine's checkpoint, and fills in the backup's header. The checkpoint includes every
+ * write that was acknowledged before the request. */
 static int snapshot_take(struct snapshot *snapshot)
 {
     struct tiers *tiers = snapshot->backups->options.tiers;
@@ -346,7 +370,8 @@ static void snapshot_end(struct snapshot *snapshot)
     pthread_cond_signal(&snapshot->changed);
 }
 
-/* The mutex is held. They keep compaction from saving a damaged segment, and a purge from ending. */
+/* Ends all snapshots that nobody is downloading. Open snapshots prevent compaction from rewriting a
+ * damaged segment, and prevent a purge from finishing. The caller holds the mutex. */
 static void idle_end(struct backups *backups)
 {
     for (struct snapshot *each = backups->snapshots; each != NULL; each = each->next) {
@@ -365,16 +390,19 @@ static const char *wait_reason(struct tiers *tiers, int error)
                : "erased versions have yet to leave this node's files";
 }
 
-/* The mutex is held, but not during the work. TIERS_BUSY: the snapshot takes longer, or the stream has gone. */
+/* Calls snapshot_take(), and retries while a repair or a purge is pending. Returns TIERS_BUSY after
+ * WAIT_MS_MAX, or if the stream is gone. The caller holds the mutex, which is released during each
+ * attempt and wait. */
 static int snapshot_await(struct snapshot *snapshot)
 {
     struct backups *backups = snapshot->backups;
     struct tiers *tiers = backups->options.tiers;
-    uint64_t purged = 0; /* At the last try */
+    uint64_t purged = 0; /* tiers_purged() at the last attempt */
     int error = TIERS_BUSY;
     while (snapshot->stream != NULL && !snapshot->closing) {
         if (clock_now_ms() - snapshot->began_ms >= WAIT_MS_MAX) {
-            /* A member may never answer, so the client is not asked for patience. */
+            /* If a repair waits for another member, report a failure instead of "try again",
+             * because that member may never answer. */
             char text[TEXT_BYTES];
             if (waiting_tell(tiers, text)) {
                 stream_fail(snapshot->stream, BACKUP_PIECE_FAILED, text);
@@ -399,7 +427,8 @@ static int snapshot_await(struct snapshot *snapshot)
     return TIERS_BUSY;
 }
 
-/* The mutex is held. Waits for a stream. False: the snapshot ends. */
+/* Waits for a new stream to serve. Returns false if the snapshot should end instead. The caller
+ * holds the mutex. */
 static bool stream_wait(struct snapshot *snapshot)
 {
     struct backups *backups = snapshot->backups;
@@ -421,7 +450,8 @@ static bool stream_wait(struct snapshot *snapshot)
     }
 }
 
-/* The mutex is held, but not during the work. */
+/* Sends the backup to the current stream, and reports the outcome. The caller holds the mutex,
+ * which is released while the data is sent. */
 static void stream_serve(struct snapshot *snapshot)
 {
     struct backups *backups = snapshot->backups;
@@ -489,7 +519,7 @@ static void snapshot_free(struct snapshot *snapshot)
     free(snapshot);
 }
 
-/* The mutex is held. */
+/* Frees the snapshots whose threads have finished. The caller holds the mutex. */
 static void ended_remove(struct backups *backups)
 {
     struct snapshot **link = &backups->snapshots;
@@ -504,7 +534,8 @@ static void ended_remove(struct backups *backups)
     }
 }
 
-/* The mutex is held. Ends the oldest snapshot that nobody fetches, if there are too many. */
+/* Returns whether another snapshot may start. At the limit, first ends the snapshot that has been
+ * idle for longest, if there is one. The caller holds the mutex. */
 static bool room_make(struct backups *backups)
 {
     struct snapshot *idle = NULL;
@@ -524,7 +555,8 @@ static bool room_make(struct backups *backups)
     return n < BACKUPS_MAX;
 }
 
-/* The mutex is held. */
+/* Creates a snapshot and starts its thread. Returns 0, BACKUPS_BUSY or BACKUPS_NO_MEMORY. The
+ * caller holds the mutex. */
 static int snapshot_begin(struct backups *backups, const struct backup_request *request,
                           struct snapshot **ret_snapshot)
 {
@@ -548,7 +580,8 @@ static int snapshot_begin(struct backups *backups, const struct backup_request *
     snprintf(head->version, sizeof(head->version), "%s", backups->options.version);
     snprintf(head->node, sizeof(head->node), "%s", backups->options.node);
     clock_condition_init(&snapshot->changed);
-    /* It waits for the mutex before it looks for its stream. */
+    /* The new thread first locks the mutex, so it cannot run before the caller has attached the
+     * stream. */
     if (thread_start(&snapshot->thread, "backup", snapshot_run, snapshot) != 0) {
         pthread_cond_destroy(&snapshot->changed);
         free(snapshot);
@@ -594,7 +627,8 @@ void backups_close(struct backups *backups)
 
 /* ---- Streams ---- */
 
-/* The mutex is held. */
+/* Returns the snapshot with this id if it can still be resumed, or else NULL. The caller holds the
+ * mutex. */
 static struct snapshot *snapshot_find(const struct backups *backups, uint64_t id)
 {
     struct snapshot *snapshot = backups->snapshots;
@@ -605,7 +639,9 @@ static struct snapshot *snapshot_find(const struct backups *backups, uint64_t id
     return snapshot;
 }
 
-/* The mutex is held. Whether the stream has learnt why that backup has ended. Only one does: a later one begins again. */
+/* If backup `id` has recently failed permanently, fails the stream with the same cause and returns
+ * true. The cause is reported only once, so that a later request can start a new backup. The caller
+ * holds the mutex. */
 static bool ending_tell(struct backup_stream *stream, uint64_t id)
 {
     for (size_t i = 0; i < ENDINGS_MAX; i++) {
@@ -684,7 +720,7 @@ enum backup_piece backup_stream_next(struct backup_stream *stream, const void **
     uint64_t events;
     pthread_mutex_lock(&backups->mutex);
     ssize_t n = read(stream->event_fd, &events, sizeof(events));
-    (void)n; /* There may be none */
+    (void)n; /* The read only resets the eventfd, and fails harmlessly if it was not set */
     free(stream->taken);
     stream->taken = stream->ready;
     stream->ready = NULL;

@@ -1,17 +1,21 @@
-/* Backups that clients fetch from this node (src/state/backup/format.h), while it goes on working.
+/* Online backups, which clients download while this node keeps serving. The format is in
+ * src/state/backup/format.h.
  *
- * Each backup has a snapshot of the engine, and a thread that reads and compresses it as fast as the
- * client takes it. It needs memory for a few parts. If the connection breaks, the snapshot stays for
- * a while, so that the client can go on where it was.
+ * Each backup has a snapshot of the storage engine, and a thread that reads and compresses it as
+ * fast as the client receives it. A backup needs memory for only a few of its parts. If the
+ * connection breaks, the snapshot is kept for a while, so that the client can resume.
  *
- * A snapshot has nothing of earlier erasures. It waits for their purge only if the erased values have trained a
- * dictionary. After a later erasure it stays only for the client that is fetching it.
+ * A snapshot contains no versions that were erased before the request. It waits for them to be
+ * purged from disk only if they were used to train a compression dictionary. After a later erasure,
+ * the running download may finish, but cannot be resumed.
  *
- * The engine checks each value. After damage, or if writes need its room on the SSD, a backup ends for good. The request
- * that wants to go on with it learns why.
+ * The engine verifies each value. A backup fails permanently if it finds damage, or if writes need
+ * the SSD space that its snapshot holds. A request that tries to resume it is told the cause.
  *
- * Bounds: BACKUPS_MAX snapshots at a time; a new backup ends one that nobody fetches. A client must
- * take a part in BACKUPS_PART_MS_MAX. No snapshot lasts longer than BACKUPS_MS_MAX. */
+ * Limits: at most BACKUPS_MAX snapshots exist at a time, and a new backup evicts an idle one. A
+ * client must receive each part within BACKUPS_PART_MS_MAX. No snapshot lasts longer than
+ * BACKUPS_MS_MAX.
+ */
 #ifndef TIERKV_CORE_STORAGE_BACKUPS_H
 #define TIERKV_CORE_STORAGE_BACKUPS_H
 
@@ -22,7 +26,7 @@
 
 struct tiers;
 struct backups;
-struct backup_stream; /* What one request gets of a backup */
+struct backup_stream; /* One request's download of a backup */
 
 #define BACKUPS_MAX         2
 #define BACKUPS_PART_MS_MAX 60000
@@ -30,29 +34,32 @@ struct backup_stream; /* What one request gets of a backup */
 
 struct backups_options {
     struct tiers *tiers;
-    const char *version, *node; /* For the head of each backup; borrowed */
-    uint32_t keep_ms;           /* How long the snapshot of an interrupted backup stays */
+    const char *version, *node; /* Written to the header of each backup; borrowed */
+    uint32_t keep_ms;           /* How long the snapshot of an interrupted backup is kept */
 };
 
-/* 0, or -1: out of memory. */
+/* Creates the backup service. Returns 0, or -1 if out of memory. */
 int backups_open(const struct backups_options *options, struct backups **ret_backups);
-/* Ends all threads. Every stream must be closed. `backups` may be NULL. */
+/* Stops all backup threads and frees `backups`, which may be NULL. Every stream must already be
+ * closed. */
 void backups_close(struct backups *backups);
 
-/* The following never block for long, and may be called on any thread. One thread uses a stream. */
+/* The functions below never block for long, and any thread may call them. Each stream must be used
+ * by only one thread. */
 
 enum backups_error { BACKUPS_BUSY = -1, BACKUPS_GONE = -2, BACKUPS_NO_MEMORY = -3 };
 
 struct backup_request {
     uint64_t cluster_id;
-    uint64_t
-        id; /* 0: a new backup. Else it goes on with that one, from `part` on and without the head */
+    /* 0 starts a new backup. Any other id resumes that backup at `part`, without the header. */
+    uint64_t id;
     uint32_t part;
-    bool skips_damaged; /* For a new backup */
+    bool skips_damaged; /* For a new backup: omit damaged data instead of failing */
 };
 
-/* A stream that still fetches the same backup ends. BACKUPS_BUSY: too many are being fetched. BACKUPS_GONE: there is
- * no such snapshot, or not any more. */
+/* Starts or resumes a download. Any other stream of the same backup fails. Returns 0, BACKUPS_BUSY
+ * if too many backups are being downloaded, BACKUPS_GONE if no snapshot has that id, or
+ * BACKUPS_NO_MEMORY. */
 int backup_stream_open(struct backups *backups, const struct backup_request *request,
                        struct backup_stream **ret_stream);
 void backup_stream_close(struct backup_stream *stream);
@@ -61,22 +68,23 @@ enum backup_piece {
     BACKUP_PIECE_LATER,
     BACKUP_PIECE_READY,
     BACKUP_PIECE_END,
-    /* The others are failures. */
+    /* The remaining values are failures. */
     BACKUP_PIECE_FAILED,
-    BACKUP_PIECE_WAITS,      /* For erasures or repairs, before the first piece: try again */
-    BACKUP_PIECE_REPAIRS,    /* It has met damage: a new backup may succeed */
+    BACKUP_PIECE_WAITS,      /* Not started, because an erasure or repair is pending; try again */
+    BACKUP_PIECE_REPAIRS,    /* Damage was found; a new backup may succeed */
     BACKUP_PIECE_DAMAGED,    /* Values are lost, or the index is damaged */
-    BACKUP_PIECE_IN_THE_WAY, /* Writes need the room on the SSD */
+    BACKUP_PIECE_IN_THE_WAY, /* Writes need the SSD space that the snapshot holds */
 };
 
-/* The next bytes, valid until the next call. LATER: the descriptor will become readable. */
+/* Gets the next piece of the backup, which is valid until the next call. After BACKUP_PIECE_LATER,
+ * call again when backup_stream_fd() is readable. */
 enum backup_piece backup_stream_next(struct backup_stream *stream, const void **ret_bytes,
                                      size_t *ret_n);
-/* An eventfd, as long as the stream. */
+/* Returns an eventfd that signals the stream's progress. It is valid until the stream is closed. */
 int backup_stream_fd(const struct backup_stream *stream);
-/* Of the state; known when the first piece is ready. */
+/* Returns the revision of the backed-up state. Valid once the first piece is ready. */
 uint64_t backup_stream_revision(const struct backup_stream *stream);
-/* Why it failed. */
+/* Returns the error message of a failed stream. */
 const char *backup_stream_error(const struct backup_stream *stream);
 
 #endif

@@ -1,9 +1,14 @@
-/* See cold_watch.h. One thread checks the disk, and may hang with it. A second one, the judge, never
- * touches the disk.
+/* Detects a cold disk that hangs, fails or is gone, with two threads. The "checker" accesses the
+ * disk periodically, and may hang with it. The "judge" never touches the disk. It polls the
+ * checker's progress, and reports the disk's state.
  *
- * The judge counts its looks, not the time: after a pause of the process, the clock would show a wait
- * that never was. A disk that completes other work is only busy, and gets twice the time. Reads do not
- * excuse it while writes of clients wait for it: a frozen file system still answers reads. */
+ * The judge measures a check's duration by counting its own polls ("looks"), not by the clock.
+ * Otherwise a pause of the whole process would look like a hanging disk.
+ *
+ * A disk that completes other I/O is only busy, and gets twice the timeout. Completed reads do not
+ * count as progress while clients' writes are held up, because a frozen file system still serves
+ * reads.
+ */
 #include "core/storage/cold_watch.h"
 
 #include "base/clock.h"
@@ -23,7 +28,7 @@
 #define CHECKS_PER_TIMEOUT 8
 #define CHECK_MS_MAX       1000
 #define BUSY_TIMEOUTS      2
-/* Checks in a row after which the disk counts as failing, and as working again. */
+/* Numbers of consecutive checks after which the disk counts as failing, and as working again. */
 #define FAILED_CHECKS_MIN 2
 #define PASSED_CHECKS_MIN 3
 
@@ -33,29 +38,33 @@ struct cold_watch {
     struct cold_watch_options options;
     struct thread checker, judge;
 
-    /* Under the checker's lock */
+    /* These fields are protected by the checker thread's lock. */
     bool checking;
     unsigned looks,
-        idle_looks;          /* During this check: all, and those since the disk's last progress */
-    unsigned failed, passed; /* Checks in a row */
-    int error;               /* Of the last check that failed */
+        /* The judge's polls during the current check: in total, and since the disk last made
+         * progress. */
+        idle_looks;
+    unsigned failed, passed; /* Numbers of consecutive failed and passed checks */
+    int error;               /* Error code of the last failed check */
     char error_text[REPLICA_COLD_CAUSE_BYTES - sizeof(SUBJECT)];
-    uint64_t give_up_ms; /* 0: never */
+    uint64_t give_up_ms; /* From this time on, a hanging disk ends the process; 0 for never */
 
-    /* Only for the judge */
+    /* Only the judge thread uses these fields. */
     uint64_t reads, writes;
     struct replica_cold_disk disk;
 };
 
-/* May hang with the disk. The folder of a disk that is gone would show the space of another. */
+/* Updates the metrics for the cold disk's space; this may hang with the disk. If the disk is gone,
+ * clears them, because its directory would show the space of another file system. */
 static void space_measure(const char *directory, bool is_gone)
 {
     struct statvfs fs;
     metrics_disk_set(METRICS_DISK_COLD, !is_gone && statvfs(directory, &fs) == 0 ? &fs : NULL);
 }
 
-/* The last check comes after the request to stop. So a disk that has just begun to hang is noticed
- * before the engine closes. */
+/* The checker thread: checks the disk periodically, and records the results. It does one last check
+ * after it is asked to stop, so that a disk that has just begun to hang is noticed before the
+ * engine closes. */
 static void checker_run(void *argument)
 {
     struct cold_watch *watch = argument;
@@ -92,13 +101,15 @@ static bool has_progressed(struct cold_watch *watch)
     tiers_cold_progress(watch->options.tiers, &watch->reads, &watch->writes);
     struct tiers_backlog backlog;
     tiers_backlog(watch->options.tiers, &backlog);
-    /* Writes are slowed so much before the limit that they may never reach it. */
+    /* Treat the flush backlog as full at 7/8 of its limit. Writes are throttled so strongly near
+     * the limit that they may never reach it. */
     const bool flushes = backlog.bytes < backlog.bytes_max / 8 * 7;
     return watch->writes != writes ||
            (watch->reads != reads && flushes && tiers_apply_ready(watch->options.tiers));
 }
 
-/* The lock is held. Leaves `disk` as it is while the checks are undecided. True: it hangs now. */
+/* Counts one poll, and updates *disk from the recent checks; leaves it unchanged while they are
+ * inconclusive. Returns true if the disk hangs now. The caller holds the checker's lock. */
 static bool look(struct cold_watch *watch, bool progressed, struct replica_cold_disk *disk)
 {
     watch->looks += watch->checking;
@@ -120,7 +131,9 @@ static bool look(struct cold_watch *watch, bool progressed, struct replica_cold_
     return hangs;
 }
 
-/* A disk that fails is not suspended: it holds nobody up, and further tries show when it is back. */
+/* Reports a changed state to the log, the engine and the `changed` callback. The engine stops using
+ * a disk that hangs or is gone. It keeps using a disk that only returns errors: those block nobody,
+ * and further attempts show when the disk is back. */
 static void tell(struct cold_watch *watch, const struct replica_cold_disk *disk)
 {
     if (disk->state == watch->disk.state && strcmp(disk->cause, watch->disk.cause) == 0) {
@@ -149,7 +162,7 @@ static void judge_run(void *argument)
                         clock_now_ms() >= watch->give_up_ms;
         thread_unlock(&watch->checker);
         tell(watch, &disk);
-        if (gives_up) { /* The log has all that the engine has not flushed */
+        if (gives_up) { /* Exiting is safe: the Raft log has all writes that are not flushed */
             service_fail("stop", disk.cause);
         }
     } while (thread_pause(&watch->judge, watch->options.timeout_ms / LOOKS_PER_TIMEOUT));

@@ -1,4 +1,5 @@
-/* See restore.h. */
+/* The offline steps of restoring a backup: rolls keys back to an earlier revision, and moves the
+ * store's revision forward. Each step opens the storage engine by itself. */
 #include "core/storage/restore.h"
 
 #include "runtime/log.h"
@@ -6,7 +7,7 @@
 #include "state/machine/restore.h"
 
 #define HOT_BYTES  (64ull << 20)
-#define WARM_BYTES (1ull << 50) /* Nothing moves in the meantime */
+#define WARM_BYTES (1ull << 50) /* So large that no value is demoted during the restore */
 
 static int engine_open(const char *warm_path, const char *cold_path, struct tiers **ret_tiers)
 {
@@ -22,6 +23,8 @@ static int engine_open(const char *warm_path, const char *cold_path, struct tier
     return tiers_open(&options, ret_tiers, NULL, 0);
 }
 
+/* Writes each key that `next` yields as one log entry. Skips the keys whose leases have ended, and
+ * logs their number. Returns 0, a TIERS_ code, or the negative result of `next`. */
 static int keys_set(struct tiers *tiers, storage_rollback_next next, void *context)
 {
     struct tiers_position position;
@@ -93,7 +96,9 @@ int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t
         return error;
     }
     uint64_t last;
-    (void)bump_revision_choose(revision, &last); /* The replica chooses again, and warns */
+    /* A wrong clock is ignored here, because the replica chooses a revision again, and warns about
+     * it. */
+    (void)bump_revision_choose(revision, &last);
     bump_revision(tiers, last);
     tiers_position_applied(tiers, ret_position);
     *ret_erased = 0;

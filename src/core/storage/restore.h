@@ -1,21 +1,23 @@
-/* Changes a state that no node uses, for a restore: see state/machine/restore.h. Each function opens the engine in these
- * directories, changes the state, and closes the engine. They block. */
+/* Modifies a restored state before any node uses it; state/machine/restore.h gives the reasons.
+ * Each function opens the storage engine in `warm_path` and `cold_path`, changes the state, and
+ * closes the engine. The functions block. */
 #ifndef TIERKV_CORE_STORAGE_RESTORE_H
 #define TIERKV_CORE_STORAGE_RESTORE_H
 
 #include "state/backup/format.h"
 #include "tiers/tiers.h"
 
-/* Provides the next key as it was, valid until the next call. 1; 0: there are no more; negative: a
- * failure. */
+/* Yields the next key as it was at the target revision. *ret_key is valid until the next call.
+ * Returns 1 for a key, 0 at the end, or a negative error. */
 typedef int (*storage_rollback_next)(void *context, struct backup_former *ret_key);
 
-/* Sets or deletes each key. 0, what `next` returned, or a TIERS_ code. */
+/* Sets or deletes each key that `next` yields. Returns 0, the error from `next`, or a TIERS_ code.
+ */
 int storage_rollback(const char *warm_path, const char *cold_path, storage_rollback_next next,
                      void *context);
-/* Leaves out revisions after the state's last one, `revision`. Returns the state's position then, and the serial of its
- * last erasure. 0 or a TIERS_ code.
- * It also ends all rollouts. */
+/* Moves the store's revision far beyond its last one, `revision`, so that no revision known to
+ * clients is used again. Also ends all rollouts. Sets *ret_position to the new position, and
+ * *ret_erased to the serial number of the last erasure of versions. Returns 0 or a TIERS_ code. */
 int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision,
                           struct tiers_position *ret_position, uint64_t *ret_erased);
 

@@ -1,4 +1,5 @@
-/* See salvage.h. */
+/* Runs the storage engine's tools for a damaged index (restoring pages, reindexing and salvaging),
+ * and logs which keys and records are lost. */
 #include "core/storage/salvage.h"
 
 #include "runtime/log.h"
@@ -9,12 +10,13 @@
 
 #include <stdio.h>
 
-/* Further keys of users are only counted. `tierkv health` names them later. */
+/* Most lost user keys to log by name. Further ones are only counted; `tierkv health` lists them
+ * later. */
 #define KEYS_LOGGED_MAX 100
 #define TEXT_BYTES      (3 * TIERS_LONG_KEY_BYTES_MAX + 1)
 #define BOUND_BYTES     (SALVAGE_KINDS_BYTES + TEXT_BYTES)
 
-/* As in a URL. */
+/* Percent-encodes `key` into `text`, as in a URL, and returns `text`. */
 static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
 {
     const unsigned char *bytes = key.bytes;
@@ -28,7 +30,8 @@ static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
     return text;
 }
 
-/* The kind of a record and its name. An open bound is empty. */
+/* Formats a bound of a range of system records as the record's kind and name. Returns "" for an
+ * open bound. */
 static const char *bound_text(struct tiers_key key, char text[static BOUND_BYTES])
 {
     char name[TEXT_BYTES], digits[SALVAGE_DIGITS_BYTES];
@@ -37,6 +40,7 @@ static const char *bound_text(struct tiers_key key, char text[static BOUND_BYTES
     return key.len > 0 ? text : "";
 }
 
+/* The engine's callback for a lost key, system record or range. Counts the loss and logs it. */
 static void on_loss(void *context, const struct tiers_loss *loss)
 {
     struct salvage_losses *losses = context;

@@ -1,4 +1,5 @@
-/* See storage.h. */
+/* Opens, resizes and closes the node's storage engine with options from the settings, and forwards
+ * the engine's callbacks to the log and the replica. */
 #include "core/storage/storage.h"
 
 #include "core/storage/cold_watch.h"
@@ -16,7 +17,7 @@
 
 #define ERROR_TEXT_BYTES 512
 
-/* ---- Events, on other threads ---- */
+/* ---- Callbacks, which run on other threads ---- */
 
 static void on_failed(void *context, int error, const char *detail)
 {
@@ -25,7 +26,8 @@ static void on_failed(void *context, int error, const char *detail)
     char reason[ERROR_TEXT_BYTES];
     snprintf(reason, sizeof(reason), "%s: %s", tiers_strerror(error), detail);
     pthread_mutex_lock(&storage->mutex);
-    /* The mover begins before the opening returns. */
+    /* storage->tiers may still be NULL, because the engine's background thread starts before the
+     * open call returns. */
     const enum tiers_finding found = storage->tiers != NULL   ? tiers_finding(storage->tiers)
                                      : error == TIERS_CORRUPT ? TIERS_FOUND_DAMAGED_INDEX
                                                               : TIERS_FOUND_OTHER;
@@ -83,7 +85,8 @@ static bool shares_disk(const struct storage_place *place)
            warm.st_dev == cold.st_dev;
 }
 
-/* The disk of the log gets no writes from the watch: the replica judges it by its own. */
+/* Starts monitoring the cold disk. If the Raft log is on the same disk, the monitor makes no test
+ * writes, because the replica already judges that disk by its own writes. */
 static int cold_watch_open(struct storage *storage, const struct config *config,
                            const struct storage_place *place, char *error_text,
                            size_t error_text_size)
@@ -106,8 +109,8 @@ static int cold_watch_open(struct storage *storage, const struct config *config,
     return 0;
 }
 
-/* Adds the prefixes of the list, which config_load has checked, to the options. Then opens the engine,
- * which sets *ret_found, or resizes it if it is open. */
+/* Adds the prefixes in `keep_warm`, which config_load() has validated, to the options. Then opens
+ * the engine and sets *ret_found, or resizes the engine if it is already open. */
 static int options_apply(struct storage *storage, struct tiers_options *options,
                          const char *keep_warm, enum tiers_finding *ret_found, char *error_text,
                          size_t error_text_size)
@@ -148,19 +151,21 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.cold_dir = place->cold_path;
     options.hot_bytes = place->hot_bytes;
     options.warm_bytes = place->warm_bytes;
-    /* With the default, the engine may choose a smaller map if address space is short. */
+    /* Pass only an explicit map size. Otherwise the engine may choose a smaller map if address
+     * space is short. */
     if (config->sources[CONFIG_SETTING_warm_map_bytes] != CONFIG_FROM_DEFAULT) {
         options.warm_map_bytes = config->warm_map_bytes;
     }
     options.cold_segment_bytes = config->cold_segment_bytes;
     options.flush_bytes = config->flush_bytes;
     options.dirty_bytes_max = place->dirty_bytes_max;
-    /* Writes are slowed from half of that limit on. A flush should end before. */
+    /* Cap the default flush size at a third of dirty_bytes_max. Writes are throttled from half of
+     * that limit on, and a flush should finish before then. */
     if (config->sources[CONFIG_SETTING_flush_bytes] == CONFIG_FROM_DEFAULT &&
         options.flush_bytes > place->dirty_bytes_max / 3) {
         options.flush_bytes = place->dirty_bytes_max / 3;
     }
-    /* With the default, the engine may wait longer under load. */
+    /* Pass only an explicit flush interval. Otherwise the engine may wait longer under load. */
     if (config->sources[CONFIG_SETTING_flush_interval] != CONFIG_FROM_DEFAULT) {
         options.flush_interval_ms = (uint32_t)config->flush_interval;
     }
@@ -176,8 +181,8 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.placement_rule = place->placement;
     options.curve_off = !config->curve;
     options.long_keys = true;
-    options.compression_deferred =
-        true; /* Until every member can read it: see state/machine/apply.c */
+    /* Compression stays off until every member supports it; see state/machine/apply.c. */
+    options.compression_deferred = true;
     options.runs_deferred = true;
     options.repairs = true;
     options.context = storage;

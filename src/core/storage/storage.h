@@ -1,5 +1,5 @@
-/* The node's engine: opened by the settings. Its events go to the program's log and to the
- * replica. */
+/* Owns the node's storage engine (the tiers). Opens it according to the settings, and forwards its
+ * events to the program's log and to the replica. */
 #ifndef TIERKV_CORE_STORAGE_STORAGE_H
 #define TIERKV_CORE_STORAGE_STORAGE_H
 
@@ -9,13 +9,15 @@
 
 #include <pthread.h>
 
-/* Values that do not come from the settings alone. */
+/* Paths, sizes and callbacks for the engine that cannot be read directly from the settings. */
 struct storage_place {
-    const char *warm_path, *cold_path; /* Valid until storage_close */
+    const char *warm_path, *cold_path; /* Must stay valid until storage_close() */
     uint64_t hot_bytes, warm_bytes, dirty_bytes_max;
-    const struct tiers_rule *placement; /* NULL: the default policy */
-    bool (*cold_chore)(void *context);  /* See cold_watch_options.chore */
-    /* Any thread. The engine has stopped. */
+    const struct tiers_rule *placement; /* The placement policy; NULL for the default */
+    /* Optional task that needs the cold disk. It is retried in the background until it returns
+     * true. */
+    bool (*cold_chore)(void *context);
+    /* Called, on any thread, when the engine has stopped because of an error. */
     void (*on_stopped)(void *context, enum tiers_finding found, const char *reason);
     void *context;
 };
@@ -23,32 +25,36 @@ struct storage_place {
 struct cold_watch;
 
 struct storage {
-    struct tiers *tiers; /* NULL: not open */
+    struct tiers *tiers; /* NULL while the engine is closed */
     struct cold_watch *cold_watch;
     struct storage_place place;
 
-    /* The engine calls back on the mover thread, even before the replica exists and after it has
-     * gone. */
+    /* Protects the fields below. The engine's background thread invokes callbacks even before the
+     * replica exists, and after it is gone. */
     pthread_mutex_t mutex;
-    struct replica *replica; /* NULL: there is no replica to tell */
+    struct replica *replica; /* Receives the engine's events; may be NULL */
     struct replica_cold_disk cold_disk;
 };
 
-/* Main thread. error_text describes a finding. The engine may be open in spite of one: call storage_close in any case. */
+/* Opens the engine, on the main thread. Returns which problem, if any, was found; `error_text` then
+ * describes it. The engine may be open despite a problem, so always call storage_close(). */
 enum tiers_finding storage_open(struct storage *storage, const struct config *config,
                                 const struct storage_place *place, char *error_text,
                                 size_t error_text_size);
-/* Whether the index is missing or empty, so that storage_open would make a new one. If so, ret_reason says it. */
+/* Returns whether the index file is missing or empty, so that storage_open() would create a new
+ * one. If so, writes a message to `ret_reason`. */
 bool storage_lacks_index(const char *warm_path, char *ret_reason, size_t size);
-/* Applies the sizes of the tiers and keep_warm while the node serves. Of `place` it reads the sizes.
- * Main thread. 0, or -1: nothing has changed, and error_text says why. */
+/* Applies new tier sizes and keep_warm prefixes while the node is serving. Uses only the sizes in
+ * `place`. Call it on the main thread. Returns 0, or -1 with a message in `error_text`; nothing has
+ * changed then. */
 int storage_resize(struct storage *storage, const struct config *config,
                    const struct storage_place *place, char *error_text, size_t error_text_size);
-/* From now on the replica learns what is durable, and when the engine accepts writes. This includes
- * events that it has missed. NULL: nobody is told. Call it with NULL before the replica stops. */
+/* Sets the replica that is told which log index is durable, and when the engine accepts writes. The
+ * current state is reported at once, so earlier events are not missed. Call it with NULL before the
+ * replica stops. */
 void storage_lead_to(struct storage *storage, struct replica *replica);
-/* Call it before the node closes its parts. They wait for the cold disk: if that hangs after `after_ms`,
- * the process ends. */
+/* Makes the process exit if the cold disk hangs once `after_ms` have passed. Call it before the
+ * node closes its components, which wait for that disk. */
 void storage_closing(struct storage *storage, uint64_t after_ms);
 /* Closes the engine if it is open. Returns the result of tiers_close. */
 int storage_close(struct storage *storage);

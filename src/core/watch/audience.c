@@ -1,5 +1,10 @@
-/* See audience.h. Seats lie in rows by the hash of their spectator, and each row has a lock. So neither other loops
- * nor a visit hold a watcher up for long. Nobody holds two locks. */
+/* The registry of this node's watchers (interface in audience.h). A "spectator" describes a
+ * watcher, and a "seat" is its entry. After a long poll ends, its seat stays listed as "vacant" for
+ * a while.
+ *
+ * The seats are in a hash table with one mutex for each bucket ("row"). So neither other event
+ * loops nor a traversal block a watcher for long. No thread holds two of these mutexes at once.
+ */
 #include "core/watch/audience.h"
 
 #include "base/key.h"
@@ -18,29 +23,33 @@ struct seat {
     _Atomic uint64_t revision;
     uint64_t left_ms;
     atomic_bool is_woken;
-    struct delivery_report *delivery; /* May be NULL */
-    uint64_t process;                 /* See process_of(); 0 without a delivery */
-    bool
-        is_replaced; /* Its process has polled again or ended, although this poll has not ended yet */
-    /* Of all that follows, and of a delivery's host and command. Equal hashes count as one spectator */
+    /* The status report of `tierkv sync`, `render` or `exec`; NULL for other clients. */
+    struct delivery_report *delivery;
+    uint64_t process; /* Id of the reporting process; 0 if `delivery` is NULL */
+    /* This poll is still open, but its process has started a newer poll or has exited. */
+    bool is_replaced;
+    /* Hash of all fields below, and of the report's host and command. Seats with equal hashes count
+     * as the same watcher. */
     uint64_t hash;
     struct source source;
     uint32_t bytes, from_len, to_len;
     uint8_t api;
     bool polls;
-    unsigned char texts[]; /* The two keys; then client and user, each with a NUL */
+    /* The range's two bounds, then the NUL-terminated client name and user name. */
+    unsigned char texts[];
 };
 
 TAILQ_HEAD(seats, seat);
 
 struct row {
     pthread_mutex_t mutex;
-    struct seats taken, vacant; /* The newest first */
+    struct seats taken, vacant; /* Active watches and ended polls, each newest first */
 };
 
 struct audience {
     _Atomic size_t vacant_bytes;
-    _Atomic uint64_t dismissed[ROWS]; /* The latest processes, by their remainder */
+    /* Ids of processes that have recently exited, indexed by id % ROWS. */
+    _Atomic uint64_t dismissed[ROWS];
     struct row rows[ROWS];
 };
 
@@ -67,7 +76,7 @@ void audience_free(struct audience *audience)
     free(audience);
 }
 
-/* Cuts between two characters. */
+/* Returns the length of the client's name, truncated to the limit at a UTF-8 character boundary. */
 static size_t client_length(const char *client)
 {
     size_t n = strnlen(client, AUDIENCE_CLIENT_BYTES_MAX);
@@ -82,7 +91,8 @@ static unsigned char *append(unsigned char *at, const void *bytes, size_t n)
     return n > 0 ? mempcpy(at, bytes, n) : at;
 }
 
-/* Never 0. Without the address: the polls of one process may pass several proxies. */
+/* Returns a non-zero id for the reporting process. The network address is not part of the id,
+ * because the polls of one process may pass through different proxies. */
 static uint64_t process_of(const char *user, const struct delivery_report *delivery)
 {
     const uint64_t hash = XXH3_64bits_withSeed(user, strlen(user), delivery->run);
@@ -138,7 +148,8 @@ static bool is_last(const struct seat *seat)
     return seat->delivery != NULL && seat->delivery->is_last;
 }
 
-/* The newest seat of the same spectator; with `of_run`, also of the same process. NULL: there is none. */
+/* Returns the newest seat of the same watcher in `seats`, or NULL. With `of_run`, the seat must
+ * also belong to the same process. */
 static struct seat *former_find(const struct seats *seats, const struct seat *seat, bool of_run)
 {
     struct seat *former = TAILQ_FIRST(seats);
@@ -173,7 +184,7 @@ struct seat *audience_enter(struct audience *audience, const struct spectator *s
     struct seat *open = has_run && former == NULL ? former_find(&row->taken, seat, true) : NULL;
     const struct seat *known = open != NULL ? open : former;
     if (known != NULL && known->delivery->serial > seat->delivery->serial) {
-        *seat->delivery = *known->delivery; /* An abandoned poll was overtaken */
+        *seat->delivery = *known->delivery; /* This poll arrived late, so keep the newer report. */
     }
     if (open != NULL) {
         open->is_replaced = true;

@@ -1,8 +1,11 @@
-/* Who watches which keys on this node, and which revision each has been sent. Any thread.
+/* A registry of who watches which keys on this node, and up to which revision each watcher has been
+ * sent changes. The functions are thread-safe.
  *
- * A watcher takes a seat when it begins. A delivery then costs one store. The seat of a long poll stays for a
- * minute after its end, and the same client's next poll takes it again, on whichever loop. Such vacant seats have
- * AUDIENCE_VACANT_BYTES_MAX together; beyond that, older ones go early. */
+ * A watcher (a "spectator") gets an entry (a "seat") when it starts. Recording each delivery then
+ * costs one atomic store. When a long poll ends, its seat stays listed as "vacant" for a minute.
+ * The same client's next poll replaces it, on any event loop. If the vacant seats exceed
+ * AUDIENCE_VACANT_BYTES_MAX in total, older ones are dropped early.
+ */
 #ifndef TIERKV_CORE_WATCH_AUDIENCE_H
 #define TIERKV_CORE_WATCH_AUDIENCE_H
 
@@ -11,9 +14,10 @@
 
 #define AUDIENCE_VACANT_MS        60000
 #define AUDIENCE_VACANT_BYTES_MAX (2u << 20)
-/* Of a client's name. The rest is cut off. */
+/* Longest client name that is stored. Longer names are truncated. */
 #define AUDIENCE_CLIENT_BYTES_MAX 64
-/* For a copy of the name, with its NUL. One more byte shows whether the limit cuts a character. */
+/* Buffer size for a copy of the client's name. It includes the NUL, and one extra byte that shows
+ * whether the limit would split a UTF-8 character. */
 #define AUDIENCE_CLIENT_ROOM (AUDIENCE_CLIENT_BYTES_MAX + 2)
 
 enum audience_api { AUDIENCE_NATIVE, AUDIENCE_ETCD, AUDIENCE_CONSUL };
@@ -22,61 +26,73 @@ enum audience_api { AUDIENCE_NATIVE, AUDIENCE_ETCD, AUDIENCE_CONSUL };
 #define AUDIENCE_FAILURE_BYTES_MAX 120
 #define AUDIENCE_WORD_BYTES_MAX    16
 
-/* What `tierkv sync`, `render` or `exec` says about itself. The texts are UTF-8. */
+/* The status that a `tierkv sync`, `render` or `exec` process reports with its polls. The strings
+ * are UTF-8. */
 struct delivery_report {
-    const char *command; /* A static string */
-    uint64_t
-        run; /* The same in all reports of one process. A later one replaces the earlier; 0: unknown */
-    uint64_t serial;                /* Grows with each change within a run */
-    uint64_t read, applied, failed; /* Revisions */
-    uint64_t failed_ms;             /* Unix time, by the clock of its host */
+    const char *command; /* The command's name, as a static string */
+    /* Identifies the process; 0 if unknown. A later report with the same `run` replaces the earlier
+     * one. */
+    uint64_t run;
+    uint64_t serial;                /* Increases whenever the process's report changes */
+    uint64_t read, applied, failed; /* Last revisions read, applied, and failed to apply */
+    uint64_t failed_ms;             /* Unix time of the failure, by the reporting host's clock */
     char host[AUDIENCE_HOST_BYTES_MAX + 1];
-    char failure[AUDIENCE_FAILURE_BYTES_MAX + 1]; /* Empty: there was none */
-    bool is_last;                                 /* The process ends: see audience_visit_left() */
-    bool is_unaffected;                           /* Its candidate has not changed its output */
-    bool in_rollouts; /* It takes part in them. Each of the next four may be empty */
+    char failure[AUDIENCE_FAILURE_BYTES_MAX + 1]; /* Error message; empty if nothing has failed */
+    bool is_last;       /* The final report of an exiting process; see audience_visit_left(). */
+    bool is_unaffected; /* The rollout's candidate values have not changed this process's output. */
+    /* The process takes part in rollouts. Each of the next four strings may be empty. */
+    bool in_rollouts;
     char candidate[AUDIENCE_WORD_BYTES_MAX + 1], rejected[AUDIENCE_WORD_BYTES_MAX + 1],
         previewed[AUDIENCE_WORD_BYTES_MAX + 1], health[AUDIENCE_WORD_BYTES_MAX + 1];
-    uint64_t failed_checks, healthy_ms, hidden; /* With the previewed candidate */
-    uint64_t
-        busy_ms; /* Not 0: this is no poll, but says that it has been applying a change for so long */
+    /* Results with the previewed candidate: the number of failed health checks, and how long the
+     * checks have been passing. In `hidden`, bit i % 32 is set if change i of the rollout does not
+     * reach the process's output. */
+    uint64_t failed_checks, healthy_ms, hidden;
+    /* If not 0, this report is not a poll. It says that the process has been applying a change for
+     * this long. */
+    uint64_t busy_ms;
 };
 
 struct spectator {
-    const char *client, *user; /* Empty: it has none */
+    const char *client, *user; /* Names of the client and the user; empty if absent */
     struct source source;
     enum audience_api api;
     bool polls;
     struct range_keys keys;
-    const struct delivery_report *delivery; /* May be NULL */
-    uint64_t left_ms; /* Only in a visit: when its last poll ended. 0: it is waiting */
-    bool is_woken;    /* The same: that poll has brought it a change */
+    const struct delivery_report *delivery; /* The client's status report; may be NULL */
+    /* Set only for `visit` callbacks: when the last poll ended, or 0 if it is still waiting. */
+    uint64_t left_ms;
+    bool is_woken; /* Set only for `visit` callbacks: the last poll returned a change. */
 };
 
-struct audience *audience_new(void); /* NULL: out of memory */
-/* When all have left. May be NULL. */
+struct audience *audience_new(void); /* Returns NULL if out of memory */
+/* Frees the registry, which may be NULL. All watchers must have left. */
 void audience_free(struct audience *audience);
 
-/* Copies the spectator, which knows this revision. NULL: out of memory; the functions of seats accept that. */
+/* Registers a watcher that has seen everything up to `revision`. Copies *spectator. Returns NULL if
+ * out of memory; all functions that take a seat accept NULL. */
 struct seat *audience_enter(struct audience *audience, const struct spectator *spectator,
                             uint64_t revision);
-/* It has been sent all changes of its keys up to this revision. */
+/* Records that the watcher has been sent all changes of its keys up to `revision`. */
 void seat_sent(struct seat *seat, uint64_t revision);
-/* Its poll ends with a change. */
+/* Records that the watcher's poll is ending because a key has changed. */
 void seat_wake(struct seat *seat);
-/* The watch ends now. 0: not even a long poll stays listed. */
+/* Unregisters a watcher. A long poll stays listed as vacant, unless `now_ms` is 0. */
 void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_ms);
-/* The process of this user and report has ended. None of its polls is listed any more, not even one that comes late. */
+/* Records that the process identified by `user` and `delivery` has exited. Its polls are no longer
+ * listed, including any that arrive late. */
 void audience_dismiss(struct audience *audience, const char *user,
                       const struct delivery_report *delivery);
-/* Frees the seats that have been vacant for too long. About once a second. */
+/* Frees the seats that have been vacant for too long. Call it about once a second. */
 void audience_sweep(struct audience *audience, uint64_t now_ms);
 
-/* Calls `visit` for all who watch one of the keys, while it holds a lock. */
+/* Calls `visit` for each watcher whose range overlaps `keys`. A mutex is held during the callback.
+ */
 void audience_visit(struct audience *audience, const struct range_keys *keys,
                     void (*visit)(void *context, const struct spectator *, uint64_t revision),
                     void *context);
-/* The same for the last reports of processes that have ended in order. They stay as long as vacant seats. */
+/* Like audience_visit(), for the final reports of processes that have exited cleanly. These reports
+ * are kept as long as vacant seats. */
 void audience_visit_left(struct audience *audience, const struct range_keys *keys,
                          void (*visit)(void *context, const struct spectator *, uint64_t revision),
                          void *context);

@@ -1,4 +1,5 @@
-/* See erased.h. */
+/* A ring buffer of the key ranges whose earlier versions were recently erased. Watches check it so
+ * that they do not deliver erased versions from memory. */
 #include "core/watch/erased.h"
 
 #include <assert.h>

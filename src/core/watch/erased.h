@@ -1,8 +1,11 @@
-/* The latest erasures of earlier versions, for the hubs of all front loops. A hub may still have such versions among
- * its recent changes. So it asks here first, and sends the watcher to the history, which knows what is left.
+/* Records the latest erasures of earlier versions, for the watch hubs (hub.h) of all event loops. A
+ * hub may still hold erased versions among its recent changes. So it checks here first, and serves
+ * an affected watcher from the history instead.
  *
- * An erasure counts for all loops as soon as it is added. Any thread; a mutex is held for a copy or a few
- * comparisons, and only if a watcher is behind an erasure. */
+ * An erasure takes effect for all loops as soon as it is added. The functions are thread-safe. A
+ * mutex is held only for one copy or a few comparisons, and a lookup takes it only for a watcher
+ * that is behind an erasure.
+ */
 #ifndef TIERKV_CORE_WATCH_ERASED_H
 #define TIERKV_CORE_WATCH_ERASED_H
 
@@ -12,14 +15,15 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* Older erasures count as if they had covered all keys. */
+/* Number of erasures that are remembered. Older ones are treated as if they had covered all keys.
+ */
 #define ERASED_MAX 32
 
 struct erased {
-    _Atomic uint64_t
-        revision; /* Of the last erasure; 0: there was none. May be read without the mutex */
+    /* Revision of the latest erasure, or 0. May be read without the mutex. */
+    _Atomic uint64_t revision;
     pthread_mutex_t mutex;
-    uint64_t dropped_revision; /* Of the last one that has left the ring */
+    uint64_t dropped_revision; /* Revision of the latest erasure that was evicted from `ring` */
     size_t next;
     struct erased_range {
         uint64_t revision;
@@ -28,13 +32,15 @@ struct erased {
     } ring[ERASED_MAX];
 };
 
-/* `erased` begins as zeros. */
+/* Initialises `erased`, which must be zeroed. */
 void erased_open(struct erased *erased);
 void erased_close(struct erased *erased);
 
-/* The versions of these keys that were replaced or deleted by that revision are erased. Revisions do not fall. */
+/* Records an erasure of all versions of `keys` that were replaced or deleted up to `revision`.
+ * `revision` must not decrease from call to call. */
 void erased_add(struct erased *erased, uint64_t revision, const struct range_keys *keys);
-/* Whether changes of these keys after that revision, or the versions before them, may be erased. */
+/* Returns whether an erasure may affect the changes of `keys` after the revision `after`, or the
+ * versions that those changes replaced. */
 bool erased_touches(struct erased *erased, const struct range_keys *keys, uint64_t after);
 
 #endif

@@ -1,4 +1,11 @@
-/* See feed.h. */
+/* Passes the changes of each applied log entry from the Raft thread to the event loops that serve
+ * watches.
+ *
+ * feed_put() builds one reference-counted struct changes, and queues it at each loop's "port". It
+ * wakes a loop only if the loop may be watching one of the keys, or if many entries have piled up.
+ * If a queue is full or memory runs out, the entry is dropped, and its revision is recorded in
+ * port->lost.
+ */
 #include "core/watch/feed.h"
 
 #include "base/key.h"
@@ -8,14 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Waiting for one loop. Beyond either, entries are dropped. */
+/* Limits for the entries queued for one loop. Beyond either limit, new entries are dropped. */
 #define WAITING_BYTES_MAX (16u << 20)
 #define WAITING_MAX       4096
-/* Beyond either, a loop is woken for entries that are of no interest to it. */
+/* If more than this is queued, the loop is woken even though it watches none of the keys. */
 #define QUIET_BYTES_MAX   (256u << 10)
 #define QUIET_RECORDS_MAX 64
 
-/* An entry on its way to one port. */
+/* The queue item for one log entry at one port. */
 struct delivery {
     struct inbox_item item;
     struct changes *changes;
@@ -26,16 +33,19 @@ struct port {
     _Atomic size_t n, bytes;
     _Atomic uint64_t lost;
     _Atomic bool is_paused;
-    size_t
-        n_quiet; /* Records that have come since the loop was woken or had none. Only the Raft loop uses it */
+    /* Records queued without a wake-up since the loop was last woken or its queue was empty. Only
+     * the Raft thread uses it. */
+    size_t n_quiet;
     struct interest interest;
-    struct inbox_item *next; /* Taken from the inbox. Only the loop uses it */
+    /* Items taken from the inbox but not yet returned by feed_take(). Only the port's loop uses it.
+     */
+    struct inbox_item *next;
 };
 
 struct feed {
     atomic_uint begun; /* How often feed_begin() was called */
-    unsigned run;      /* What it was at the last entry. Only the Raft loop uses it */
-    uint64_t last;     /* The revision of that entry */
+    unsigned run;      /* Value of `begun` at the last feed_put(). Only the Raft thread uses it. */
+    uint64_t last;     /* Revision of the last feed_put() */
     struct erased erased;
     size_t n_ports;
     struct port ports[];
@@ -75,7 +85,7 @@ static void by_key_sort(struct changes *changes)
     qsort_r(changes->by_key, changes->n, sizeof(*changes->by_key), by_key_compare, changes);
 }
 
-/* Drops the records that the same revision has replaced. */
+/* Drops each record whose key was written again in the same revision. */
 static void replaced_drop(struct changes *changes)
 {
     const struct tiers_record **records = changes->records;
@@ -98,7 +108,7 @@ static void replaced_drop(struct changes *changes)
     }
 }
 
-/* The place in `by_key` of the first record whose key is not below that one. */
+/* Returns the index in `by_key` of the first record whose key is not less than `key`. */
 static size_t key_find(const struct changes *changes, const void *key, size_t key_len)
 {
     size_t first = 0, end = changes->n;
@@ -114,7 +124,9 @@ static size_t key_find(const struct changes *changes, const void *key, size_t ke
     return first;
 }
 
-/* Only the first change of a key has replaced a version from before the entry. */
+/* Fills changes->formers with the version that each record replaced, and retains those versions.
+ * For a key's first change in the entry, that version comes from `formers`. For a later change, it
+ * is the key's preceding record. */
 static void formers_assign(struct changes *changes, const struct tiers_record *const *formers,
                            size_t n_formers)
 {
@@ -141,7 +153,8 @@ static void formers_assign(struct changes *changes, const struct tiers_record *c
     }
 }
 
-/* With room for deliveries in front. NULL: out of memory. */
+/* Builds the shared object for one log entry, in one allocation. The struct is followed by one
+ * struct delivery for each port, and then by its arrays. Returns NULL if out of memory. */
 static struct changes *changes_new(const struct tiers_record *const *records, size_t n,
                                    size_t n_ports, const struct tiers_record *const *formers,
                                    size_t n_formers)
@@ -275,7 +288,9 @@ static bool port_wants(const struct port *port, const struct changes *changes)
     return wants;
 }
 
-/* The interest is read after the put. So a loop that adds a range and then looks for entries misses none. */
+/* Queues an entry at a port, and wakes the loop if it may want the entry. The watched ranges are
+ * checked only after queueing. So a loop that adds a range and then checks its queue misses no
+ * entry. */
 static void port_put(struct port *port, struct delivery *delivery, struct changes *changes)
 {
     delivery->changes = changes;
@@ -284,7 +299,7 @@ static void port_put(struct port *port, struct delivery *delivery, struct change
     atomic_fetch_add_explicit(&port->bytes, changes->bytes, memory_order_relaxed);
     const bool was_empty = inbox_put_quietly(port->inbox, &delivery->item);
     if (!was_empty && port->n_quiet == 0) {
-        return; /* It was woken for the one before */
+        return; /* The loop was already woken for an entry that is still queued */
     }
     port->n_quiet = (was_empty ? 0 : port->n_quiet) + (changes->n > 0 ? changes->n : 1);
     if (port_wants(port, changes)) {
@@ -306,7 +321,8 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
     struct delivery *deliveries = changes != NULL ? (struct delivery *)(void *)(changes + 1) : NULL;
     unsigned begun = atomic_load(&feed->begun);
     if (changes != NULL) {
-        /* After a pause, nobody knows what came before this entry. */
+        /* If the feed was restarted, earlier changes may be missing, so the entry covers only its
+         * own revisions. */
         const uint64_t first = changes->n > 0 ? revision_of(changes->records[0]) : revision;
         changes->before = begun == feed->run ? feed->last : first - 1;
         changes->revision = revision;
@@ -362,14 +378,16 @@ int feed_fd(const struct feed *feed, size_t port)
 struct changes *feed_take(struct feed *feed, size_t port_number, uint64_t *ret_lost)
 {
     struct port *port = &feed->ports[port_number];
-    /* First: what was put before it was lost is then in the inbox. */
+    /* Read `lost` before the inbox. Every entry that was queued before that loss is then already in
+     * the inbox. */
     uint64_t lost = atomic_load(&port->lost);
     if (port->next == NULL) {
         port->next = inbox_take(port->inbox);
     }
     if (port->next == NULL) {
         if (atomic_load(&port->lost) != lost) {
-            inbox_wake(port->inbox); /* The look may have taken the wake-up for that loss */
+            /* inbox_take() may have consumed the wake-up for the new loss. */
+            inbox_wake(port->inbox);
         }
         *ret_lost = lost;
         return NULL;

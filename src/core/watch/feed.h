@@ -1,8 +1,10 @@
-/* Carries the changes of applied log entries from the Raft loop to the front loops.
+/* The feed carries the changes of applied log entries from the Raft thread to the event loops that
+ * serve clients. Each loop has a queue, called its port.
  *
- * All front loops share one object for each entry, with references to the engine's records. It comes
- * through the inbox of each loop. If a loop does not take them for a while, further ones are dropped
- * for that loop: it then sees a gap, and its watchers read the history. */
+ * All loops share one object for each entry, which holds references to the engine's records. If a
+ * loop does not empty its queue for a while, further entries are dropped for that loop. The loop
+ * then sees a gap in the revisions, and its watchers read the missing changes from the history.
+ */
 #ifndef TIERKV_CORE_WATCH_FEED_H
 #define TIERKV_CORE_WATCH_FEED_H
 
@@ -12,56 +14,67 @@
 
 #include <stdatomic.h>
 
-/* The changes of user keys in one log entry. There are none if services, sessions or members took its revisions. */
+/* The changes of user keys in one log entry. The list is empty if the entry changed only services,
+ * sessions or members. */
 struct changes {
     _Atomic uint32_t references;
-    uint64_t before;   /* All changes after this revision, */
-    uint64_t revision; /* up to this one, are here */
-    size_t bytes;      /* Memory that it holds */
+    uint64_t before;   /* The object has all changes in the revisions (before, revision] */
+    uint64_t revision; /* The entry's last revision */
+    size_t bytes;      /* Memory held by this object and its records */
     size_t n;
-    /* In the order in which they were made. Of a key that a revision changes twice, only the last record. */
+    /* The new versions, in the order of the changes. If a revision changes a key twice, only the
+     * last version is included. */
     const struct tiers_record **records;
-    /* The version that each record has replaced, which may be a tombstone. NULL, also for the array: it is not known. */
+    /* The version that each record has replaced, which may be a tombstone. An element is NULL if
+     * that version is unknown, and the array is NULL if all are. */
     const struct tiers_record **formers;
-    uint32_t *by_key; /* Numbers of the records, in the order of their keys */
+    uint32_t *by_key; /* Indexes into `records`, sorted by key */
 };
 
 struct feed;
 
-/* NULL: out of memory or descriptors. */
+/* Creates a feed with `n_ports` queues. Returns NULL if out of memory or descriptors. */
 struct feed *feed_new(size_t n_ports);
-/* Once no other thread uses it. `feed` may be NULL. */
+/* Frees the feed, which may be NULL. No other thread may still use it. */
 void feed_free(struct feed *feed);
 
-/* The Raft loop: the changes of an entry, as replica_options.on_changes has them. Between two calls
- * no entry has changed anything, unless feed_begin() was called. */
+/* Publishes the changes of one entry, with the arguments of replica_options.on_changes. Only the
+ * Raft thread calls it. No entry with changes may be skipped between two calls, unless feed_begin()
+ * was called. */
 void feed_put(struct feed *feed, const struct tiers_record *const *records, size_t n,
               uint64_t revision, const struct tiers_record *const *formers, size_t n_formers);
-/* Any thread, before the Raft loop is told to call feed_put() again. */
+/* Marks that entries may have been skipped. Call it, from any thread, before asking the Raft thread
+ * to resume calling feed_put(). */
 void feed_begin(struct feed *feed);
 
-/* The erasures that may concern its entries. Valid as long as the feed. */
+/* Returns the record of erasures that may affect the feed's entries. It is valid as long as the
+ * feed. */
 struct erased *feed_erased(struct feed *feed);
 
-/* Any thread: the memory of the entries that the slowest loop has yet to take. */
+/* Returns the memory of the entries that are queued for the slowest loop. Any thread may call it.
+ */
 size_t feed_backlog_bytes(const struct feed *feed);
 
-/* ---- For the loop that has this port ---- */
+/* ---- Called by the loop that owns the port ---- */
 
-/* A loop without watchers need not be woken. It later sees a gap. */
+/* Stops or resumes queueing for a port, so that a loop without watchers is not woken. After
+ * resuming, the loop sees a gap. */
 void feed_pause(struct feed *feed, size_t port, bool is_paused);
-/* The ranges for which the loop wants to be woken. It keeps this up to date. */
+/* Returns the summary of the key ranges for which the loop is woken. The loop must keep it up to
+ * date. */
 struct interest *feed_interest(struct feed *feed, size_t port);
-/* Readable when an entry has come that may be of interest, or when many others have. */
+/* Returns a descriptor that becomes readable when a queued entry may affect a watched range, or
+ * when many other entries are queued. */
 int feed_fd(const struct feed *feed, size_t port);
-/* Whether entries have come, which need not have woken the loop. It asks in each round. */
+/* Returns whether entries are queued. Not every entry wakes the loop, so the loop calls this in
+ * each iteration. */
 bool feed_has_entries(const struct feed *feed, size_t port);
-/* The next entry, with a reference. NULL: there is none, and *ret_lost is the revision up to which
- * some may have been dropped. */
+/* Returns the next entry, which the caller must release. If the queue is empty, returns NULL, and
+ * sets *ret_lost to the revision up to which entries may have been dropped. */
 struct changes *feed_take(struct feed *feed, size_t port, uint64_t *ret_lost);
 
-/* The numbers of the records with these keys, in ascending order. There is room for all. Returns how
- * many there are. */
+/* Writes the indexes of the records in the range `keys` to `ret_numbers`, in ascending order, and
+ * returns their number. `ret_numbers` needs room for changes->n elements. */
 size_t changes_find(const struct changes *changes, const struct range_keys *keys,
                     uint32_t *ret_numbers);
 void changes_retain(struct changes *changes);

@@ -1,4 +1,5 @@
-/* See headcount.h. A host has a poll for each of its prefixes, and the newest of their reports counts. */
+/* Counts the hosts (`tierkv sync`, `render` or `exec` processes) that poll this node, by their
+ * state. A host has one long poll for each of its prefixes, and only its newest report counts. */
 #include "core/watch/headcount.h"
 
 #include "base/array.h"
@@ -26,11 +27,13 @@ static enum headcount_state state_of(const struct delivery_report *report)
                                                                      : HEADCOUNT_OK;
 }
 
-/* HEADCOUNT_STATES: it does not count. */
+/* Returns the state that one poll indicates for its host, or HEADCOUNT_STATES if the poll is not
+ * counted. */
 static enum headcount_state poll_judge(const struct spectator *spectator, uint64_t now_ms)
 {
     const struct delivery_report *report = spectator->delivery;
-    /* The poll for a plan may wait on another node than that for the keys. */
+    /* Skip ordinary watchers, and polls for a rollout's plan. A host may poll for the plan on one
+     * node, and for its keys on another. */
     if (report == NULL || (spectator->keys.from_len >= FORM_STAGE_BYTES &&
                            memcmp(spectator->keys.from, FORM_STAGE, FORM_STAGE_BYTES) == 0)) {
         return HEADCOUNT_STATES;
@@ -62,7 +65,7 @@ static void report_add(void *context, const struct spectator *spectator, uint64_
         state == HEADCOUNT_SILENT ? 0 : report->serial, state};
 }
 
-/* By process, and its newest and worst first. */
+/* Orders reports by process, then newest first, then in the order of enum headcount_state. */
 static int reports_compare(const void *a, const void *b)
 {
     const struct headcount_report *first = a, *second = b;

@@ -1,7 +1,10 @@
-/* Counts the hosts (sync, render, exec) of this node by what they report. Any thread.
+/* Counts the hosts (`tierkv sync`, `render` or `exec` processes) that poll this node, by the state
+ * that they report. Any thread may call it.
  *
- * A host counts where its poll waits, or where it got the change that it is applying. One that has ended in failure counts as
- * long as it is listed. Revisions of other keys play no part. */
+ * A host is counted on the node where its poll waits, or where it received the change that it is
+ * applying. A host that has exited with a failure is counted as long as audience.h lists it.
+ * Changes of keys that a host does not watch never make it count as behind.
+ */
 #ifndef TIERKV_CORE_WATCH_HEADCOUNT_H
 #define TIERKV_CORE_WATCH_HEADCOUNT_H
 
@@ -9,16 +12,18 @@
 
 #define HEADCOUNT_SILENCE_MS 15000
 
-/* The first that applies. */
+/* A host is counted in the first of these states that applies. */
 enum headcount_state {
-    HEADCOUNT_FAILING, /* Its --health fails, or it could apply nothing */
-    HEADCOUNT_BEHIND,  /* It has not applied the last change of its keys */
+    HEADCOUNT_FAILING, /* The host's --health check fails, or it could not apply any revision */
+    HEADCOUNT_BEHIND,  /* The host has not applied the latest change of its keys */
     HEADCOUNT_OK,
-    HEADCOUNT_SILENT, /* It has not signed off: it is dead, frozen, or polls another node */
+    /* The host stopped polling without a final report. It is dead, is frozen, or polls another
+     * node. */
+    HEADCOUNT_SILENT,
     HEADCOUNT_STATES
 };
 
-/* False: out of memory. */
+/* Writes the number of hosts in each state to `ret_counts`. Returns false if out of memory. */
 bool headcount_take(struct audience *audience, uint64_t now_ms,
                     size_t ret_counts[static HEADCOUNT_STATES]);
 

@@ -1,4 +1,15 @@
-/* See hub.h. */
+/* Delivers changes of keys to the watchers of one event loop. hub.h explains why none is missed or
+ * repeated.
+ *
+ * - hub_put() takes a log entry from the feed (feed.h), stores it in `recent`, and marks the
+ *   watchers of its keys as "behind".
+ * - A watcher that is behind, and is ready for more data, joins the queue `due`.
+ * - hub_run() gives each due watcher one page of events from `recent`. If `recent` lacks them, it
+ *   asks the history.
+ *
+ * A watcher waits in `delayed` if the feed has not started, memory is short, or too many history
+ * queries are running. If its history query fails, its `failed` callback is called.
+ */
 #include "core/watch/hub.h"
 
 #include "base/array.h"
@@ -9,19 +20,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A page ends with the entry in which it reaches this size. */
+/* A page ends after the log entry with which it reaches this size. */
 #define PAGE_BYTES (256u << 10)
-/* A page with more events must be admitted, and its memory is not kept. */
+/* A page with more events needs the approval of options.admit, and its buffer is freed at the end
+ * of hub_run(). */
 #define EVENTS_KEPT_MAX 4096
-/* Questions to the history at one time. Other watchers wait. */
+/* Most concurrent history queries. Further watchers wait. */
 #define READINGS_MAX 4
 
-/* Keys that one or more watchers wait for. */
+/* A watched key range, shared by all watchers of exactly that range. */
 struct subject {
-    struct range range; /* First */
+    struct range range; /* Must be first: a struct range is cast to its subject */
     struct watcher_link watchers;
-    struct subject *next, **link; /* All subjects of the hub */
-    struct subject *touched;      /* Others that an entry changes */
+    struct subject *next, **link; /* Links in the list hub->subjects */
+    struct subject *touched;      /* Next subject that the current log entry changes */
     bool is_touched;
     unsigned char keys[];
 };
@@ -31,25 +43,27 @@ struct hub {
     struct ranges ranges;
     struct subject *subjects;
     size_t n_watchers, n_readings;
-    uint64_t position; /* Of the feed */
-    bool asked, begun; /* The feed was asked for; it runs */
+    uint64_t position; /* The latest revision received from the feed */
+    bool asked, begun; /* Whether the feed was requested, and whether it has started */
     struct recent recent;
-    struct watcher_link due; /* Ready and behind */
-    struct watcher_link
-        delayed; /* The same, but the feed or the history must answer others first */
+    struct watcher_link due; /* Watchers that are behind, and ready for a page */
+    /* Like `due`, but waiting for the feed to start, for memory, or for other history queries to
+     * end. */
+    struct watcher_link delayed;
     struct subject *touched;
 
-    /* The last page made from `recent`, for other watchers at the same position */
+    /* The last page built from `recent`. It is reused for other watchers with the same range and
+     * position. */
     const struct subject *page_subject;
     uint64_t page_after;
     struct watch_page page;
     struct watch_event *events, *previous;
     uint32_t *numbers;
     size_t events_max, previous_max, numbers_max;
-    bool has_previous; /* Of all its events so far */
+    bool has_previous; /* The previous version of every event in the page so far is known */
 };
 
-/* ---- Rings of watchers ---- */
+/* ---- Circular lists of watchers ---- */
 
 static void ring_open(struct watcher_link *ring)
 {
@@ -82,7 +96,8 @@ static struct watcher *of_fellows(struct watcher_link *link)
     return (struct watcher *)(void *)((char *)link - offsetof(struct watcher, fellows));
 }
 
-/* A watcher that is ready and behind gets its turn. */
+/* Adds the watcher to hub->due if it is ready and behind, unless it is already queued or waits for
+ * the history. */
 static void watcher_queue(struct hub *hub, struct watcher *watcher)
 {
     if (watcher->ready && watcher->behind && watcher->reading == NULL &&
@@ -130,7 +145,8 @@ static struct watch_event event_of(const struct tiers_record *record)
     return event;
 }
 
-/* For the next event of the page. Returns its bytes. */
+/* Stores the previous version for the page's next event, and returns the size of its value. Clears
+ * hub->has_previous if that version is unknown or does not fit. */
 static size_t previous_add(struct hub *hub, const struct watch_event *event,
                            const struct tiers_record *former)
 {
@@ -148,7 +164,8 @@ static size_t previous_add(struct hub *hub, const struct watch_event *event,
     return hub->previous[hub->page.n].value_len;
 }
 
-/* Adds the events of an entry after that revision. Returns their bytes. SIZE_MAX: out of memory. */
+/* Appends to the page an entry's events that are in `keys` and newer than `after`. Returns their
+ * size, or SIZE_MAX if out of memory. */
 static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t after,
                        const struct changes *changes)
 {
@@ -174,7 +191,8 @@ static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t 
     return bytes;
 }
 
-/* Makes the page of `recent` after that revision. false: out of memory. */
+/* Builds hub->page from the subject's changes in `recent` that are newer than `after`. Returns
+ * false if out of memory. */
 static bool page_make(struct hub *hub, const struct subject *subject, uint64_t after)
 {
     if (hub->page_subject == subject && hub->page_after == after) {
@@ -233,7 +251,7 @@ static struct subject *subject_get(struct hub *hub, const struct range_keys *key
 static void subject_free(struct hub *hub, struct subject *subject)
 {
     if (hub->page_subject == subject) {
-        hub->page_subject = NULL; /* Another one may get its address */
+        hub->page_subject = NULL; /* A new subject at the same address must not get this page */
     }
     ranges_remove(&hub->ranges, &subject->range);
     if (hub->options.interest != NULL) {
@@ -304,7 +322,8 @@ uint64_t watcher_position(const struct hub *hub, const struct watcher *watcher, 
     return watcher->behind || watcher->position > hub->position ? watcher->position : hub->position;
 }
 
-/* From now on its position is its own. */
+/* Marks an up-to-date watcher as behind at `position`. From now on its position no longer follows
+ * hub->position. */
 static void watcher_fall_behind(struct hub *hub, struct watcher *watcher, uint64_t position)
 {
     if (!watcher->behind) {
@@ -344,7 +363,8 @@ static bool needs_history(const struct hub *hub, const struct watcher *watcher)
             erased_touches(hub->options.erased, watcher_keys(watcher), watcher->position));
 }
 
-/* Gives a watcher that is ready and behind its next page, from wherever it can come. */
+/* Serves a watcher that is ready and behind. It gets its next page from `recent` or from the
+ * history, or is marked as up to date. */
 static void watcher_advance(struct hub *hub, struct watcher *watcher)
 {
     if (hub->begun && watcher->position >= hub->position) {
@@ -375,7 +395,7 @@ void hub_run(struct hub *hub)
         hub->options.begin(hub->options.context);
     }
     if (hub->begun && hub->n_readings == 0) {
-        delayed_queue(hub); /* Memory was short */
+        delayed_queue(hub); /* Retry the watchers that were delayed for lack of memory */
     }
     while (hub->due.newer != &hub->due) {
         struct watcher *watcher = of_queue(hub->due.newer);
@@ -430,7 +450,7 @@ void hub_put(struct hub *hub, struct changes *changes)
         return;
     }
     hub_lose(hub, changes->before);
-    if (changes->n == 0) { /* It takes no place in `recent` */
+    if (changes->n == 0) { /* An entry without changed keys is not stored in `recent` */
         hub->position = changes->revision;
         changes_release(changes);
         return;
@@ -464,7 +484,8 @@ void hub_end(struct hub *hub)
 
 /* ---- The history ---- */
 
-/* Returns the watcher that asked. NULL: it is gone, or it takes no page now and asks again later. */
+/* Frees a finished history query, and returns its watcher. Returns NULL if the watcher was removed,
+ * or if it is paused and so will query again later. */
 static struct watcher *reading_end(struct hub_reading *reading)
 {
     struct hub *hub = reading->hub;

@@ -1,9 +1,12 @@
-/* See interest.h. */
+/* A counting filter that tells quickly whether a key may be in a watched range. Each range
+ * increments the counter for the hash of its bounds' common prefix. A lookup checks the counters of
+ * the key's own prefixes. */
 #include "core/watch/interest.h"
 
 #include <string.h>
 
-/* Prefixes are cut to a multiple of STEP_BYTES. So a key has few that need to be looked up. */
+/* Prefixes are truncated to a multiple of STEP_BYTES, so that only a few prefixes of a key need to
+ * be looked up. */
 #define STEP_BYTES       sizeof(uint32_t)
 #define PREFIX_BYTES_MAX 32
 

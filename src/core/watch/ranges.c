@@ -1,12 +1,13 @@
-/* See ranges.h. A treap: a tree by the beginnings of the ranges, balanced by random priorities. Each
- * node knows the latest end below it. */
+/* An interval tree of key ranges, implemented as a treap. The tree is ordered by the ranges' lower
+ * bounds, and is balanced by random priorities. Each node points to the range with the highest
+ * upper bound in its subtree. */
 #include "core/watch/ranges.h"
 
 #include "base/key.h"
 
 #include <string.h>
 
-/* An end of length 0 is the last one. */
+/* Compares the upper bounds of two ranges. An empty bound means "unbounded", and sorts last. */
 static int ends_compare(const struct range_keys *a, const struct range_keys *b)
 {
     if (a->to_len == 0 || b->to_len == 0) {
@@ -42,7 +43,8 @@ size_t range_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)
 size_t range_key_end(const void *key, size_t n, size_t key_bytes_max, unsigned char *ret_end)
 {
     if (n == key_bytes_max) {
-        return range_prefix_end(key, n, ret_end); /* No longer key comes between */
+        /* At the maximum length, no other key has this key as its prefix. */
+        return range_prefix_end(key, n, ret_end);
     }
     memcpy(ret_end, key, n);
     ret_end[n] = '\0';
@@ -73,14 +75,15 @@ static void latest_renew(struct range *range)
     }
 }
 
-/* Ranges with the same keys lie in the order of their addresses. */
+/* Returns whether `a` sorts before `b` in the tree. Ranges with equal bounds are ordered by their
+ * addresses. */
 static bool is_before(const struct range *a, const struct range *b)
 {
     const int order = keys_compare(&a->keys, &b->keys);
     return order != 0 ? order < 0 : (uintptr_t)a < (uintptr_t)b;
 }
 
-/* Splits a tree into what comes before `at`, and the rest. */
+/* Splits the tree `range` into the nodes that sort before `at`, and the rest. */
 static void split(struct range *range, const struct range *at, struct range **ret_before,
                   struct range **ret_rest)
 {
@@ -98,7 +101,7 @@ static void split(struct range *range, const struct range *at, struct range **re
     latest_renew(range);
 }
 
-/* All of `a` comes before `b`. */
+/* Joins two trees, and returns the new root. All nodes of `a` must sort before all nodes of `b`. */
 static struct range *join(struct range *a, struct range *b)
 {
     if (a == NULL || b == NULL) {
@@ -144,7 +147,7 @@ static struct range *remove_below(struct range *top, const struct range *range)
 
 void ranges_add(struct ranges *ranges, struct range *range)
 {
-    /* A step of splitmix64 */
+    /* Draw a random priority with splitmix64. */
     uint64_t mixed = ranges->random += 0x9e3779b97f4a7c15;
     mixed = (mixed ^ mixed >> 30) * 0xbf58476d1ce4e5b9;
     mixed = (mixed ^ mixed >> 27) * 0x94d049bb133111eb;
@@ -179,7 +182,7 @@ void ranges_visit(const struct ranges *ranges, const void *key, size_t key_len,
         below.root = range->left;
         ranges_visit(&below, key, key_len, visit, context);
         if (range_begins_after(&range->keys, key, key_len)) {
-            break; /* Those on the right begin even later */
+            break; /* The ranges in the right subtree begin even later */
         }
         if (ends_after(&range->keys, key, key_len)) {
             visit(context, range);

@@ -1,4 +1,5 @@
-/* See recent.h. */
+/* A ring buffer of the latest log entries' changes, from which an event loop serves its watchers.
+ * It is limited in both entries and bytes. */
 #include "core/watch/recent.h"
 
 #define BYTES_MAX (4u << 20)

@@ -1,5 +1,5 @@
-/* The latest changes that a front loop has got from the feed, up to a limit. They are references, so
- * that all loops share the memory. One thread. */
+/* A bounded ring buffer of the latest changes that an event loop has received from the feed
+ * (feed.h). It holds references, so all loops share the memory. Not thread-safe. */
 #ifndef TIERKV_CORE_WATCH_RECENT_H
 #define TIERKV_CORE_WATCH_RECENT_H
 
@@ -7,18 +7,20 @@
 
 #define RECENT_MAX 4096
 
-/* Begins as zeros. */
+/* A zeroed struct is an empty buffer. */
 struct recent {
-    uint64_t begin; /* It has everything after this revision */
+    uint64_t begin; /* The buffer has all changes after this revision */
     size_t first, n, bytes;
     struct changes *ring[RECENT_MAX];
 };
 
-/* Takes over the reference. Drops the oldest if there are too many. */
+/* Appends an entry, and takes over the reference to it. Drops the oldest entries if the buffer is
+ * full. */
 void recent_add(struct recent *recent, struct changes *changes);
-/* Drops all. It has what comes after that revision. */
+/* Drops all entries. The buffer then starts after the revision `begin`. */
 void recent_clear(struct recent *recent, uint64_t begin);
-/* The number of the first entry with changes after that revision. */
+/* Returns the index of the first entry with changes after the revision `after`, or recent->n if
+ * there is none. */
 size_t recent_find(const struct recent *recent, uint64_t after);
 
 static inline struct changes *recent_at(const struct recent *recent, size_t i)
