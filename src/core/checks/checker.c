@@ -105,8 +105,10 @@ static void tasks_follow(struct checker *checker)
     struct task **tasks = malloc((naming_items_max(&catalog) + 1) * sizeof(struct task *));
     if (tasks != NULL) {
         for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
-            tasks[n] =
-                (check->flags & NAMING_PROBED) != 0 ? task_follow(checker, &at, check) : NULL;
+            if ((check->flags & NAMING_PROBED) == 0) {
+                continue;
+            }
+            tasks[n] = task_follow(checker, &at, check);
             n += tasks[n] != NULL;
         }
         tasks_replace(checker, at, tasks, n);

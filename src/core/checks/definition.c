@@ -16,7 +16,10 @@ char *check_definition_write(const struct check_definition *definition)
     failed |= json_object_set_new(root, #member, json_integer((json_int_t)definition->member));
     CHECK_DEFINITION_NUMBERS(X)
 #undef X
-    char *text = failed == 0 ? json_dumps(root, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (failed == 0) {
+        text = json_dumps(root, JSON_COMPACT);
+    }
     json_decref(root);
     return text;
 }

@@ -182,22 +182,32 @@ static json_t *checks_list(const struct inquiries *inquiries, size_t seat)
 static void seat_ask(struct inquiries *inquiries, size_t seat, const char *host)
 {
     json_t *checks = checks_list(inquiries, seat);
-    json_t *question =
-        json_array_size(checks) == 0
-            ? NULL
-            : json_pack("{s:I, s:s, s:O}", "run", inquiries->run, "host", host, "checks", checks);
-    char *text = question != NULL ? json_dumps(question, JSON_COMPACT) : NULL;
-    struct replica_operation *operation =
-        text != NULL ? replica_ask_new(inquiries->seats[seat].name, text, strlen(text)) : NULL;
-    if (operation != NULL) {
-        operation->asked = inquiries->seats[seat].raft_id;
-        operation->is_about_checks = true;
-        operation->reply = inquiries->inbox;
-        inquiries->seats[seat].is_asked = replica_submit(inquiries->replica, operation) == 0;
-        if (!inquiries->seats[seat].is_asked) {
-            replica_operation_free(operation);
-        }
+    json_t *question = NULL;
+    char *text = NULL;
+    if (json_array_size(checks) == 0) {
+        goto done;
     }
+    question = json_pack("{s:I, s:s, s:O}", "run", inquiries->run, "host", host, "checks", checks);
+    if (question == NULL) {
+        goto done;
+    }
+    text = json_dumps(question, JSON_COMPACT);
+    if (text == NULL) {
+        goto done;
+    }
+    struct replica_operation *operation =
+        replica_ask_new(inquiries->seats[seat].name, text, strlen(text));
+    if (operation == NULL) {
+        goto done;
+    }
+    operation->asked = inquiries->seats[seat].raft_id;
+    operation->is_about_checks = true;
+    operation->reply = inquiries->inbox;
+    inquiries->seats[seat].is_asked = replica_submit(inquiries->replica, operation) == 0;
+    if (!inquiries->seats[seat].is_asked) {
+        replica_operation_free(operation);
+    }
+done:
     free(text);
     json_decref(question);
     json_decref(checks);
@@ -233,7 +243,10 @@ static void vote_take(struct inquiry *inquiry, size_t seat, uint64_t raft_id, in
         return;
     }
     free(inquiry->cause);
-    inquiry->cause = *cause != '\0' ? strdup(cause) : NULL;
+    inquiry->cause = NULL;
+    if (*cause != '\0') {
+        inquiry->cause = strdup(cause);
+    }
 }
 
 static void answer_take(struct inquiries *inquiries, size_t seat, const json_t *answer)

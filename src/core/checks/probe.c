@@ -154,31 +154,45 @@ static const char *url_of(const struct probe *probe)
 
 static bool headers_prepare(struct probe *probe)
 {
-    bool done = true, has_accept = false;
-    for (const char *line = probe->definition->headers; *line != '\0' && done;) {
+    bool has_accept = false;
+    for (const char *line = probe->definition->headers; *line != '\0';) {
         const int n = (int)strcspn(line, "\n");
         has_accept = has_accept || strncasecmp(line, "Accept:", 7) == 0;
-        done = !redirect_keeps_header(&probe->redirect, line) ||
-               line_add(&probe->headers, "%.*s", n, line);
+        if (redirect_keeps_header(&probe->redirect, line) &&
+            !line_add(&probe->headers, "%.*s", n, line)) {
+            return false;
+        }
         line += n + (line[n] == '\n');
     }
-    return done && (has_accept || line_add(&probe->headers, "Accept: text/plain, text/*, */*")) &&
-           line_add(&probe->headers, "Connection: close");
+    if (!has_accept && !line_add(&probe->headers, "Accept: text/plain, text/*, */*")) {
+        return false;
+    }
+    return line_add(&probe->headers, "Connection: close");
 }
 
 static bool http_prepare(struct probe *probe)
 {
     const char *method = probe->definition->method, *body = probe->definition->body;
-    bool done = headers_prepare(probe) && SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    if (strcmp(method, "HEAD") == 0) {
-        done = done && SET(NOBODY, 1L);
-    } else if (!probe->redirect.is_get && (*body != '\0' || strcmp(method, "GET") != 0)) {
-        /* The empty "Content-Type:" and "Expect:" suppress the headers that libcurl would add. */
-        done = done && SET(POSTFIELDS, body) && line_add(&probe->headers, "Content-Type:") &&
-               line_add(&probe->headers, "Expect:") &&
-               (strcmp(method, "POST") == 0 || SET(CUSTOMREQUEST, method));
+    if (!headers_prepare(probe) || !SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1)) {
+        return false;
     }
-    return done;
+    if (strcmp(method, "HEAD") == 0) {
+        return SET(NOBODY, 1L);
+    }
+    if (probe->redirect.is_get || (*body == '\0' && strcmp(method, "GET") == 0)) {
+        return true;
+    }
+    if (!SET(POSTFIELDS, body)) {
+        return false;
+    }
+    /* The empty "Content-Type:" and "Expect:" suppress the headers that libcurl would add. */
+    if (!line_add(&probe->headers, "Content-Type:") || !line_add(&probe->headers, "Expect:")) {
+        return false;
+    }
+    if (strcmp(method, "POST") == 0) {
+        return true;
+    }
+    return SET(CUSTOMREQUEST, method);
 }
 
 /* Prepares a gRPC health request. Its message is a HealthCheckRequest, whose only field is the
@@ -248,6 +262,17 @@ static bool transfer_prepare(struct probe *probe)
            SET(PREREQDATA, probe) && SET(WRITEFUNCTION, body_take) && SET(WRITEDATA, probe);
 }
 
+static bool protocol_prepare(struct probe *probe)
+{
+    if (probe->kind == PROBE_HTTP) {
+        return http_prepare(probe);
+    }
+    if (probe->kind == PROBE_GRPC) {
+        return grpc_prepare(probe);
+    }
+    return SET(CONNECT_ONLY, 1L);
+}
+
 static void transfer_free(struct probe *probe)
 {
     curl_easy_cleanup(probe->transfer);
@@ -265,13 +290,19 @@ bool probe_open(struct probe *probe)
                             .redirect = probe->redirect,
                             .transfer = curl_easy_init(),
                             .url = curl_url()};
-    return probe->transfer != NULL && transfer_prepare(probe) && tls_prepare(probe) &&
-           curl_url_set(probe->url, CURLUPART_URL, url_of(probe), 0) == CURLUE_OK &&
-           (probe->kind == PROBE_HTTP   ? http_prepare(probe)
-            : probe->kind == PROBE_GRPC ? grpc_prepare(probe)
-                                        : SET(CONNECT_ONLY, 1L)) &&
-           (*probe->definition->server_name == '\0' || server_name_prepare(probe)) &&
-           SET(CURLU, probe->url) && SET(HTTPHEADER, probe->headers);
+    if (probe->transfer == NULL || !transfer_prepare(probe) || !tls_prepare(probe)) {
+        return false;
+    }
+    if (curl_url_set(probe->url, CURLUPART_URL, url_of(probe), 0) != CURLUE_OK) {
+        return false;
+    }
+    if (!protocol_prepare(probe)) {
+        return false;
+    }
+    if (*probe->definition->server_name != '\0' && !server_name_prepare(probe)) {
+        return false;
+    }
+    return SET(CURLU, probe->url) && SET(HTTPHEADER, probe->headers);
 }
 
 bool probe_address_skip(struct probe *probe)
@@ -327,12 +358,13 @@ static void target_tell(enum probe_kind kind, const struct check_definition *def
 {
     const char *url = definition->url;
     char *host = probe_url_part(url, CURLUPART_HOST), *port = probe_url_part(url, CURLUPART_PORT);
+    char *path = NULL;
     if (kind == PROBE_HTTP) {
         output_add(output, "HTTP %s %.*s://", definition->method, (int)strcspn(url, ":"), url);
+        path = probe_url_part(url, CURLUPART_PATH);
     } else {
         output_add(output, kind == PROBE_TCP ? "TCP connect " : "gRPC check ");
     }
-    char *path = kind == PROBE_HTTP ? probe_url_part(url, CURLUPART_PATH) : NULL;
     output_add(output, "%s%s%s%s: ", host != NULL ? host : "", port != NULL ? ":" : "",
                port != NULL ? port : "", path != NULL ? path : "");
     curl_free(host);

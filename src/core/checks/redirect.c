@@ -42,7 +42,10 @@ bool redirect_follow(struct redirect *redirect, const char *first_url, long stat
         return false;
     }
     char *url = url_resolve(redirect->url != NULL ? redirect->url : first_url, location);
-    char *host = url != NULL ? probe_url_part(url, CURLUPART_HOST) : NULL;
+    char *host = NULL;
+    if (url != NULL) {
+        host = probe_url_part(url, CURLUPART_HOST);
+    }
     char *first_host = probe_url_part(first_url, CURLUPART_HOST);
     const bool follows = host != NULL && first_host != NULL;
     if (follows) {

@@ -29,8 +29,8 @@ operation_new(const struct naming_item *node, enum naming_verb verb, const struc
         {.type = KV_CHANGE_DELETE,
          .key = {verbs + 1, 1},
          .value = {bytes + node_bytes, item_bytes}}};
-    struct replica_operation *operation =
-        node != NULL ? kv_catalog_operation(steps, 2) : kv_catalog_operation(steps + 1, 1);
+    const size_t first = node != NULL ? 0 : 1;
+    struct replica_operation *operation = kv_catalog_operation(steps + first, 2 - first);
     free(bytes);
     return operation;
 }
@@ -98,9 +98,11 @@ struct replica_operation *report_members(const struct naming_catalog *catalog,
         const bool was_down = (check->flags & NAMING_MEMBER_DOWN) != 0;
         const bool is_down =
             is_silent(status, check->node, down_ms) && (was_down || listened_ms >= down_ms);
-        if (is_down != was_down) {
-            return is_down ? down_report(catalog, check)
-                           : operation_new(NULL, NAMING_REMOVE, check);
+        if (is_down && !was_down) {
+            return down_report(catalog, check);
+        }
+        if (was_down && !is_down) {
+            return operation_new(NULL, NAMING_REMOVE, check);
         }
     }
     return NULL;

@@ -167,7 +167,9 @@ static void checks_take(struct witness *witness, const json_t *checks, json_t *a
         const bool is_named = json_is_array(entry);
         const json_int_t ticket = json_integer_value(is_named ? json_array_get(entry, 0) : entry);
         struct witness_errand *errand = errand_follow(witness, &at, ticket);
-        errand = errand != NULL ? errand : errand_new(witness, entry, &catalog);
+        if (errand == NULL) {
+            errand = errand_new(witness, entry, &catalog);
+        }
         if (errand == NULL) {
             json_array_append_new(answer, json_pack("[Iis]", ticket, WITNESS_UNKNOWN, ""));
             continue;

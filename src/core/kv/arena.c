@@ -95,16 +95,24 @@ void *arena_take(struct arena *arena, size_t n)
 
 void *arena_take_zeros(struct arena *arena, size_t count, size_t size)
 {
-    void *piece = size != 0 && count > SIZE_MAX / size ? NULL : arena_take(arena, count * size);
-
-    return piece != NULL ? memset(piece, 0, count * size) : NULL;
+    if (size != 0 && count > SIZE_MAX / size) {
+        return NULL;
+    }
+    void *piece = arena_take(arena, count * size);
+    if (piece == NULL) {
+        return NULL;
+    }
+    return memset(piece, 0, count * size);
 }
 
 void *arena_copy(struct arena *arena, const void *bytes, size_t n)
 {
     void *piece = arena_take(arena, n);
 
-    return piece != NULL && n > 0 ? memcpy(piece, bytes, n) : piece;
+    if (piece == NULL || n == 0) {
+        return piece;
+    }
+    return memcpy(piece, bytes, n);
 }
 
 bool arena_reserve(struct arena *arena, void **items, size_t n, size_t *capacity, size_t size)

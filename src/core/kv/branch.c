@@ -211,8 +211,12 @@ static bool op_need(struct kv_call *call, struct branch_op *op)
     case KV_BRANCH:
         break;
     }
-    op->read = reads ? kv_txn_read(call, &need) : NULL;
-    return !reads || op->read != NULL;
+    if (!reads) {
+        op->read = NULL;
+        return true;
+    }
+    op->read = kv_txn_read(call, &need);
+    return op->read != NULL;
 }
 
 static bool lacks_key(const struct branch_op *op)

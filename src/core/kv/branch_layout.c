@@ -53,24 +53,33 @@ static enum kv_error branch_add(struct kv_call *call, struct branch_op *op)
 {
     struct branching *branching = call->branching;
     const struct kv_branch *request = &op->request->txn;
-    enum kv_error error = KV_OK;
 
     op->compares = &branching->compares[branching->n_compares];
     branching->n_compares += request->n_compares;
-    for (size_t i = 0; i < request->n_compares && error == KV_OK; i++) {
+    for (size_t i = 0; i < request->n_compares; i++) {
         const struct kv_compare *compare = &request->compares[i];
         op->compares[i] = (struct branch_compare){.request = compare};
-        error = span_check(call, compare->key, compare->range_end, &op->compares[i].span);
+        const enum kv_error error =
+            span_check(call, compare->key, compare->range_end, &op->compares[i].span);
+        if (error != KV_OK) {
+            return error;
+        }
     }
-    for (size_t i = 0; i < request->success.n && error == KV_OK; i++) {
-        error = op_add(call, &request->success.ops[i], op);
+    for (size_t i = 0; i < request->success.n; i++) {
+        const enum kv_error error = op_add(call, &request->success.ops[i], op);
+        if (error != KV_OK) {
+            return error;
+        }
     }
     op->failure = branching->end;
-    for (size_t i = 0; i < request->failure.n && error == KV_OK; i++) {
-        error = op_add(call, &request->failure.ops[i], op);
+    for (size_t i = 0; i < request->failure.n; i++) {
+        const enum kv_error error = op_add(call, &request->failure.ops[i], op);
+        if (error != KV_OK) {
+            return error;
+        }
     }
     op->end = branching->end;
-    return error;
+    return KV_OK;
 }
 
 static enum kv_error op_add(struct kv_call *call, const struct kv_op *request,
@@ -83,7 +92,10 @@ static enum kv_error op_add(struct kv_call *call, const struct kv_op *request,
     switch (request->type) {
     case KV_PUT:
         error = span_check(call, request->put.key, (struct kv_bytes){0}, &op->span);
-        return error == KV_OK ? put_check(call, &request->put) : error;
+        if (error != KV_OK) {
+            return error;
+        }
+        return put_check(call, &request->put);
     case KV_RANGE:
         return span_check(call, request->range.key, request->range.range_end, &op->span);
     case KV_DELETE:
@@ -200,7 +212,12 @@ enum kv_error branch_layout(struct kv_call *call)
         return KV_NO_ROOM;
     }
     enum kv_error error = op_add(call, &branching->request, NULL);
-    error = error == KV_OK ? duplicates_check(call, branching->ops + 1, branching->ops->failure)
-                           : error;
-    return error == KV_OK ? duplicates_check(call, branching->ops->failure, branching->end) : error;
+    if (error != KV_OK) {
+        return error;
+    }
+    error = duplicates_check(call, branching->ops + 1, branching->ops->failure);
+    if (error != KV_OK) {
+        return error;
+    }
+    return duplicates_check(call, branching->ops->failure, branching->end);
 }

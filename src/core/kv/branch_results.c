@@ -127,8 +127,10 @@ enum kv_error branch_results(struct kv_call *call)
             continue;
         }
         struct kv_result *parent = op->parent != NULL ? op->parent->answer : NULL;
-        struct kv_result *result =
-            parent != NULL ? &parent->answers[parent->n_answers++] : &call->result;
+        struct kv_result *result = &call->result;
+        if (parent != NULL) {
+            result = &parent->answers[parent->n_answers++];
+        }
         if (!op_result(call, op, &revision, result)) {
             return KV_NO_ROOM;
         }

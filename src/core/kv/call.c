@@ -76,9 +76,10 @@ bool kv_call_rewind(struct kv_call *call)
 
 struct replica_operation *kv_call_withdraw(struct kv_call *call)
 {
-    struct replica_operation *operation =
-        call->contender != 0 ? kv_write_operation(&(struct kv_write){0}, NULL, 0) : NULL;
-
+    if (call->contender == 0) {
+        return NULL;
+    }
+    struct replica_operation *operation = kv_write_operation(&(struct kv_write){0}, NULL, 0);
     if (operation != NULL) {
         operation->contender = call->contender;
         operation->forward = true;
@@ -157,7 +158,9 @@ enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation
     operation->forward = operation->forward || !call->redirects;
     if (call->conflicts >= CONFLICTS_BORNE && !call->gives_way &&
         operation->type == REPLICA_WRITE) {
-        call->contender = call->contender != 0 ? call->contender : kv_lease_id_new();
+        if (call->contender == 0) {
+            call->contender = kv_lease_id_new();
+        }
         operation->contender = call->contender;
     }
     call->operation = operation;
@@ -166,9 +169,10 @@ enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation
 
 enum kv_step kv_too_early(struct kv_call *call, kv_resume *again)
 {
-    return call->awaits_upgrade && call->waits++ < WAITS_MAX
-               ? kv_go(call, again, KV_STEP_WAIT)
-               : kv_fail_with(call, KV_REPLICA, REPLICA_TOO_EARLY);
+    if (call->awaits_upgrade && call->waits++ < WAITS_MAX) {
+        return kv_go(call, again, KV_STEP_WAIT);
+    }
+    return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_EARLY);
 }
 
 static enum kv_step confirmed(struct kv_call *call)
@@ -199,7 +203,10 @@ enum kv_step kv_fresh(struct kv_call *call, kv_resume *then)
     }
     if (!kv_level_is_met(freshness, call->replica, age)) {
         const int obstacle = kv_level_obstacle(freshness, call->replica, call->redirects);
-        return obstacle == 0 ? kv_confirm(call, then) : kv_fail_with(call, KV_REPLICA, obstacle);
+        if (obstacle != 0) {
+            return kv_fail_with(call, KV_REPLICA, obstacle);
+        }
+        return kv_confirm(call, then);
     }
     if (freshness->level == KV_STALE) {
         tiers_position_applied(call->tiers, &position);

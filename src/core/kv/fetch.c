@@ -71,8 +71,10 @@ enum kv_step fetch_lost(struct kv_call *call, kv_resume *again)
     if (call->fetch.at != 0) {
         return kv_fail(call, KV_COMPACTED);
     }
-    return ++call->losses < LOSSES_MAX ? kv_go(call, again, KV_STEP_AGAIN)
-                                       : kv_fail(call, KV_ANSWER_TOO_LARGE);
+    if (++call->losses >= LOSSES_MAX) {
+        return kv_fail(call, KV_ANSWER_TOO_LARGE);
+    }
+    return kv_go(call, again, KV_STEP_AGAIN);
 }
 
 static bool keeps_best(const struct fetch *fetch)
@@ -206,7 +208,10 @@ static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
         }
         fetch->rest.from = ret_page->to;
     }
-    return fetch->at > fetch->present ? kv_fail(call, KV_FUTURE_REVISION) : KV_STEP_AGAIN;
+    if (fetch->at > fetch->present) {
+        return kv_fail(call, KV_FUTURE_REVISION);
+    }
+    return KV_STEP_AGAIN;
 }
 
 /* Sets fetch->rest to the next range to read, starting at or after `key`. Skips the keys outside
@@ -296,8 +301,10 @@ static enum kv_step count_taken(struct kv_call *call)
         return step;
     }
     if (call->fetch.at != 0 && call->fetch.at != call->fetch.present) {
-        return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, rows_counted)
-                               : kv_fail_memory(call);
+        if (!page_keep(call)) {
+            return kv_fail_memory(call);
+        }
+        return span_rebase(call, REBASE_BACK, &page, rows_counted);
     }
     return span_rebase(call, REBASE_COUNT, &page, count_rebased);
 }
@@ -465,17 +472,20 @@ static enum kv_step best_move(struct kv_call *call)
             fetch->at = fetch->revision;
             fetch->is_at_own |= fetch->asked_at == 0;
             fetch->peeks = true;
-            return span_make(&call->scratch, row->key, (struct kv_bytes){0}, &fetch->span)
-                       ? fetch_key(call, best_found)
-                       : kv_fail_memory(call);
+            if (!span_make(&call->scratch, row->key, (struct kv_bytes){0}, &fetch->span)) {
+                return kv_fail_memory(call);
+            }
+            return fetch_key(call, best_found);
         }
         if (!row_add(call, *row)) {
             return kv_fail_memory(call);
         }
     }
     arena_clear(&call->scratch);
-    return fetch->bytes > fetch->bytes_max ? kv_fail(call, KV_ANSWER_TOO_LARGE)
-                                           : fetch_end(call, false);
+    if (fetch->bytes > fetch->bytes_max) {
+        return kv_fail(call, KV_ANSWER_TOO_LARGE);
+    }
+    return fetch_end(call, false);
 }
 
 static enum kv_step best_found(struct kv_call *call)
@@ -492,7 +502,10 @@ static enum kv_step best_found(struct kv_call *call)
     const bool has_room = row_add(call, row_of_record(record));
     tiers_record_release(record);
     call->record = NULL;
-    return has_room ? best_move(call) : kv_fail_memory(call);
+    if (!has_room) {
+        return kv_fail_memory(call);
+    }
+    return best_move(call);
 }
 
 /* Adds fetch->page to the best rows, and then reads the next page or finishes the search. Before
@@ -625,8 +638,10 @@ static enum kv_step page_taken(struct kv_call *call)
         return page_borrow(call);
     }
     if (goes_back) {
-        return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, page_rebased)
-                               : kv_fail_memory(call);
+        if (!page_keep(call)) {
+            return kv_fail_memory(call);
+        }
+        return span_rebase(call, REBASE_BACK, &page, page_rebased);
     }
     for (size_t i = 0; i < fetch->n_read; i++) {
         if (!row_add(call, row_of_page(&call->range.rows[i]))) {
@@ -648,10 +663,11 @@ static enum kv_step key_found(struct kv_call *call)
     const struct tiers_record *record = call->record;
 
     if (record == NULL) {
-        return fetch->wants_absence && fetch->at == 0 && !fetch->is_unreadable &&
-                       tiers_revision_deleted(call->tiers) > fetch->present
-                   ? rows_continue(call)
-                   : fetch_end(call, fetch->is_lost);
+        if (fetch->wants_absence && fetch->at == 0 && !fetch->is_unreadable &&
+            tiers_revision_deleted(call->tiers) > fetch->present) {
+            return rows_continue(call);
+        }
+        return fetch_end(call, fetch->is_lost);
     }
     struct kv_row row = row_of_record(record);
     fetch->rest.empty = true;
@@ -660,12 +676,18 @@ static enum kv_step key_found(struct kv_call *call)
         fetch->bytes = row.key.n + row.value.n;
         fetch->rows = (struct kv_rows){
             .rows = arena_copy(&call->arena, &row, sizeof(row)), .n = 1, .capacity = 1};
-        return fetch->rows.rows != NULL ? rows_continue(call) : kv_fail_memory(call);
+        if (fetch->rows.rows == NULL) {
+            return kv_fail_memory(call);
+        }
+        return rows_continue(call);
     }
     const bool has_room = row_add(call, row);
     tiers_record_release(record);
     call->record = NULL;
-    return has_room ? rows_continue(call) : kv_fail_memory(call);
+    if (!has_room) {
+        return kv_fail_memory(call);
+    }
+    return rows_continue(call);
 }
 
 enum kv_step fetch_begin(struct kv_call *call)
@@ -679,8 +701,10 @@ enum kv_step fetch_begin(struct kv_call *call)
     fetch->revision = fetch->at != 0 ? fetch->at : fetch->present;
     rest_seek(fetch, fetch->span.from);
     if (fetch->span.empty || fetch->rest.empty) {
-        return fetch->at > fetch->present ? kv_fail(call, KV_FUTURE_REVISION)
-                                          : fetch_end(call, false);
+        if (fetch->at > fetch->present) {
+            return kv_fail(call, KV_FUTURE_REVISION);
+        }
+        return fetch_end(call, false);
     }
     if (keeps_best(fetch)) {
         assert(!fetch->span.single && fetch->view == NULL && fetch->separator.n == 0);
@@ -689,8 +713,9 @@ enum kv_step fetch_begin(struct kv_call *call)
     /* Look up a single key directly, unless the client has named the current or a later revision.
      * That revision may belong to the log entry that is being applied. A page read waits for the
      * end of that entry, and needs no history for the current revision. */
-    return fetch->span.single && !fetch->avoids_value &&
-                   (fetch->at == 0 || fetch->at < fetch->present)
-               ? fetch_key(call, key_found)
-               : rows_continue(call);
+    if (fetch->span.single && !fetch->avoids_value &&
+        (fetch->at == 0 || fetch->at < fetch->present)) {
+        return fetch_key(call, key_found);
+    }
+    return rows_continue(call);
 }

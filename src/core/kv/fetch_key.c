@@ -35,7 +35,10 @@ static void record_drop(struct kv_call *call)
 
 static enum kv_step history_failed(struct kv_call *call)
 {
-    return rebase_lacks_history(call) ? key_end(call, true) : kv_fail(call, KV_REPLICA);
+    if (!rebase_lacks_history(call)) {
+        return kv_fail(call, KV_REPLICA);
+    }
+    return key_end(call, true);
 }
 
 static enum kv_step record_make(struct kv_call *call, struct kv_bytes value,
@@ -49,7 +52,10 @@ static enum kv_step record_make(struct kv_call *call, struct kv_bytes value,
     if (account_reserve(&call->account, value.n)) {
         call->record = tiers_record_make(key.at, key.n, value.at, value.n, meta, claims);
     }
-    return call->record != NULL ? key_end(call, false) : kv_fail_memory(call);
+    if (call->record == NULL) {
+        return kv_fail_memory(call);
+    }
+    return key_end(call, false);
 }
 
 /* Asks the history for the key's first change after the wanted revision, and continues with
@@ -140,9 +146,10 @@ static enum kv_step recent_taken(struct kv_call *call)
     if (version->value == NULL) {
         /* The replaced value is not in memory. A sorted or filtered list restarts once, because
          * from now on the engine keeps replaced values in memory. Other reads ask the history. */
-        return call->fetch.search != NULL && call->fetch.asked_at == 0 && call->losses == 0
-                   ? key_end(call, true)
-                   : version_ask(call);
+        if (call->fetch.search != NULL && call->fetch.asked_at == 0 && call->losses == 0) {
+            return key_end(call, true);
+        }
+        return version_ask(call);
     }
     const struct tiers_meta meta = {.create_revision = version->created,
                                     .mod_revision = version->revision,
@@ -176,8 +183,10 @@ static enum kv_step present_judge(struct kv_call *call)
     } else if (!fetch->is_unreadable || fetch->avoids_value) {
         return key_end(call, false);
     }
-    return fetch->is_at_own && call->record == NULL ? next_ask(call, recent_taken)
-                                                    : version_ask(call);
+    if (fetch->is_at_own && call->record == NULL) {
+        return next_ask(call, recent_taken);
+    }
+    return version_ask(call);
 }
 
 static enum kv_step row_taken(struct kv_call *call)

@@ -230,10 +230,13 @@ bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer)
     text_add(&text, (const char *)&sample, sizeof(sample));
     for (size_t i = 0; i < answer->rows->n; i++) {
         const struct kv_row *row = &answer->rows->rows[i];
+        if (!is_key(row)) {
+            continue;
+        }
         const bool has_value = row->tier == TIERS_TIER_COLD && is_counted(call);
         const struct note note = {(uint32_t)row->key.n, has_value ? (uint32_t)row->value.n : 0};
         const size_t n = sizeof(note) + note.key_len + note.value_len;
-        char *out = is_key(row) ? text_room(&text, n) : NULL;
+        char *out = text_room(&text, n);
         if (out != NULL) {
             out = mempcpy(mempcpy(out, &note, sizeof(note)), row->key.at, note.key_len);
             if (note.value_len > 0) {

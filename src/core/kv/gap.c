@@ -137,9 +137,10 @@ static enum kv_step deletes_taken(struct kv_call *call)
             return kv_fail_memory(call);
         }
     }
-    return gap->changes.n > n_before && gap->upto > gap->after + 1
-               ? deletes_ask(call, &gap->span, gap->after + 1)
-               : puts_ask(call, PUTS_MAX, false);
+    if (gap->changes.n > n_before && gap->upto > gap->after + 1) {
+        return deletes_ask(call, &gap->span, gap->after + 1);
+    }
+    return puts_ask(call, PUTS_MAX, false);
 }
 
 static enum kv_step gap_begin(struct kv_call *call)

@@ -34,25 +34,28 @@ struct replica_operation *kv_import_operation(const struct kv_import *import)
     const char *source = import->source != NULL ? import->source : "-";
     unsigned char numbers[COMMAND_IMPORT_HEAD_BYTES];
     struct arena arena = {0};
+    struct replica_operation *operation = NULL;
     struct command_op *ops = arena_take(&arena, (1 + import->n_keys) * sizeof(*ops));
-    bool has_room = ops != NULL;
 
+    if (ops == NULL) {
+        goto done;
+    }
     little_endian_put(numbers, import->run, 8);
     little_endian_put(numbers + 8, import->number, 8);
-    if (has_room) {
-        ops[0] = (struct command_op){.type = COMMAND_OP_GUARD,
-                                     .key = source,
-                                     .key_len = strlen(source),
-                                     .value = numbers,
-                                     .value_len = sizeof(numbers),
-                                     .flags = import->revision,
-                                     .expires_ms = import->step};
+    ops[0] = (struct command_op){.type = COMMAND_OP_GUARD,
+                                 .key = source,
+                                 .key_len = strlen(source),
+                                 .value = numbers,
+                                 .value_len = sizeof(numbers),
+                                 .flags = import->revision,
+                                 .expires_ms = import->step};
+    for (size_t i = 0; i < import->n_keys; i++) {
+        if (!key_op(&arena, &import->keys[i], &ops[1 + i])) {
+            goto done;
+        }
     }
-    for (size_t i = 0; i < import->n_keys && has_room; i++) {
-        has_room = key_op(&arena, &import->keys[i], &ops[1 + i]);
-    }
-    struct replica_operation *operation =
-        has_room ? replica_command_new(COMMAND_IMPORT, ops, 1 + import->n_keys) : NULL;
+    operation = replica_command_new(COMMAND_IMPORT, ops, 1 + import->n_keys);
+done:
     arena_clear(&arena);
     return operation;
 }

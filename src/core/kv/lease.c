@@ -140,14 +140,19 @@ bool lease_row_keep(struct kv_call *call, const struct tiers_row *row, struct kv
 
 static enum kv_step lease_take(struct kv_call *call, const struct tiers_row *row)
 {
-    return lease_row_keep(call, row, &call->lease) ? KV_STEP_AGAIN : kv_fail_memory(call);
+    if (!lease_row_keep(call, row, &call->lease)) {
+        return kv_fail_memory(call);
+    }
+    return KV_STEP_AGAIN;
 }
 
 enum kv_step lease_find(struct kv_call *call, uint64_t id, kv_resume *then)
 {
     call->lease = (struct kv_lease){.id = id};
-    return id != 0 ? lease_rows_read(call, LEASE_ROW, id, 1, lease_take, then)
-                   : kv_go(call, then, KV_STEP_AGAIN);
+    if (id != 0) {
+        return lease_rows_read(call, LEASE_ROW, id, 1, lease_take, then);
+    }
+    return kv_go(call, then, KV_STEP_AGAIN);
 }
 
 static enum kv_step find_read(struct kv_call *call)
@@ -203,7 +208,9 @@ static enum kv_step grant_send(struct kv_call *call)
     if (n >= sizeof(text)) {
         return kv_fail(call, KV_TOO_LARGE);
     }
-    lease->id = lease->id != 0 ? lease->id : lease_id_choose(call);
+    if (lease->id == 0) {
+        lease->id = lease_id_choose(call);
+    }
     lease->ttl_ms = grant->ttl_ms;
     lease->exists = true;
     lease_text_read(text, n, &read);
@@ -237,8 +244,10 @@ uint64_t lease_id_choose(const struct kv_call *call)
 {
     const struct kv_bytes id = call->request_id;
 
-    return id.n > 0 ? little_endian_get((const unsigned char *)id.at, 8) >> 1 | 1
-                    : kv_lease_id_new();
+    if (id.n == 0) {
+        return kv_lease_id_new();
+    }
+    return little_endian_get((const unsigned char *)id.at, 8) >> 1 | 1;
 }
 
 void kv_lease_grant(struct kv_call *call, const struct kv_grant *grant)
@@ -280,8 +289,10 @@ static enum kv_step revoke_begin(struct kv_call *call)
     if (call->lease.id == 0) {
         return kv_fail_with(call, KV_REPLICA, REPLICA_NO_LEASE);
     }
-    return kv_has(call, LEASE_RIGHTS, LEASE_ALL_KEYS) ? revoke_confirmed(call)
-                                                      : kv_confirm(call, revoke_confirmed);
+    if (kv_has(call, LEASE_RIGHTS, LEASE_ALL_KEYS)) {
+        return revoke_confirmed(call);
+    }
+    return kv_confirm(call, revoke_confirmed);
 }
 
 void kv_lease_revoke(struct kv_call *call, uint64_t id)
@@ -328,9 +339,10 @@ static enum kv_step renew_send(struct kv_call *call)
 static enum kv_step renew_begin(struct kv_call *call)
 {
     call->leasing->renews = true;
-    return kv_permit(call, LEASE_RIGHTS, (struct scope){.shape = SCOPE_SOME})
-               ? use_permit(call, renew_send)
-               : KV_STEP_DONE;
+    if (!kv_permit(call, LEASE_RIGHTS, (struct scope){.shape = SCOPE_SOME})) {
+        return KV_STEP_DONE;
+    }
+    return use_permit(call, renew_send);
 }
 
 void kv_lease_renew(struct kv_call *call, uint64_t id)
@@ -345,9 +357,12 @@ static enum kv_step key_take(struct kv_call *call, const struct tiers_row *row)
     const struct scope scope = scope_key(row->value, row->value_len);
     void *keys = lease->keys;
 
-    if (leasing->skips_hidden ? !kv_has(call, RIGHT_READ, scope)
-                              : !kv_permit(call, RIGHT_READ, scope)) {
-        return leasing->skips_hidden ? KV_STEP_AGAIN : KV_STEP_DONE;
+    if (leasing->skips_hidden) {
+        if (!kv_has(call, RIGHT_READ, scope)) {
+            return KV_STEP_AGAIN;
+        }
+    } else if (!kv_permit(call, RIGHT_READ, scope)) {
+        return KV_STEP_DONE;
     }
     if (lease->n_keys == leasing->keys_max) {
         lease->more_keys = true;
@@ -384,9 +399,10 @@ static enum kv_step looked(struct kv_call *call)
 
 static enum kv_step look_begin(struct kv_call *call)
 {
-    return lease_id_permit(call, call->lease.id)
-               ? kv_submit(call, replica_lease_new(REPLICA_LEASE_GET, call->lease.id), looked)
-               : KV_STEP_DONE;
+    if (!lease_id_permit(call, call->lease.id)) {
+        return KV_STEP_DONE;
+    }
+    return kv_submit(call, replica_lease_new(REPLICA_LEASE_GET, call->lease.id), looked);
 }
 
 void kv_lease_look(struct kv_call *call, uint64_t id, size_t keys_max, bool skips_hidden)
@@ -436,10 +452,11 @@ static enum kv_step foreign_drop(struct kv_call *call)
 
 static enum kv_step foreign_find(struct kv_call *call)
 {
-    return call->n_leases == 0 || !call->leasing->skips_hidden ||
-                   kv_has(call, LEASE_RIGHTS_TO_LOOK, LEASE_ALL_KEYS)
-               ? KV_STEP_DONE
-               : lease_rows_read(call, LEASE_ROW_KEYS, 0, PAGE_ROWS, foreign_mark, foreign_drop);
+    if (call->n_leases == 0 || !call->leasing->skips_hidden ||
+        kv_has(call, LEASE_RIGHTS_TO_LOOK, LEASE_ALL_KEYS)) {
+        return KV_STEP_DONE;
+    }
+    return lease_rows_read(call, LEASE_ROW_KEYS, 0, PAGE_ROWS, foreign_mark, foreign_drop);
 }
 
 static enum kv_step listed_take(struct kv_call *call, const struct tiers_row *row)

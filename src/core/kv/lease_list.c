@@ -108,8 +108,10 @@ static enum kv_step lease_take(struct kv_call *call, const struct tiers_row *row
         leases->next = lease_row_id(row);
         return kv_go(call, keys_count, KV_STEP_AGAIN);
     }
-    return lease_row_keep(call, row, &call->leases[call->n_leases++]) ? KV_STEP_AGAIN
-                                                                      : kv_fail_memory(call);
+    if (!lease_row_keep(call, row, &call->leases[call->n_leases++])) {
+        return kv_fail_memory(call);
+    }
+    return KV_STEP_AGAIN;
 }
 
 static enum kv_step leases_read(struct kv_call *call)
@@ -118,15 +120,18 @@ static enum kv_step leases_read(struct kv_call *call)
 
     kv_attempt(call, leases_read);
     leases->next = 0;
-    return list_open(call, leases->limit, leases_finish)
-               ? lease_rows_read_from(call, LEASE_ROW, leases->from, lease_take, keys_count)
-               : kv_fail_memory(call);
+    if (!list_open(call, leases->limit, leases_finish)) {
+        return kv_fail_memory(call);
+    }
+    return lease_rows_read_from(call, LEASE_ROW, leases->from, lease_take, keys_count);
 }
 
 static enum kv_step leases_begin(struct kv_call *call)
 {
-    return kv_permit(call, RIGHT_ADMIN, (struct scope){0}) ? kv_fresh(call, leases_read)
-                                                           : KV_STEP_DONE;
+    if (!kv_permit(call, RIGHT_ADMIN, (struct scope){0})) {
+        return KV_STEP_DONE;
+    }
+    return kv_fresh(call, leases_read);
 }
 
 void kv_leases(struct kv_call *call, struct kv_leases *leases)
@@ -174,8 +179,10 @@ static enum kv_step value_taken(struct kv_call *call)
 
     holder->id = row->claims.holder;
     if (call->status != 0) {
-        return call->status == TIERS_NOT_FOUND ? value_ask(call)
-                                               : kv_fail_with(call, KV_TIERS, call->status);
+        if (call->status != TIERS_NOT_FOUND) {
+            return kv_fail_with(call, KV_TIERS, call->status);
+        }
+        return value_ask(call);
     }
     *row = row_of_record(call->record);
     if (!row_keep(&call->work, row)) {
@@ -207,9 +214,10 @@ static enum kv_step hint_take(struct kv_call *call, const struct tiers_row *row)
     if (locks->leased.n == HINTS_MAX) {
         return kv_go(call, scan_walk, KV_STEP_AGAIN);
     }
-    return row_keep(&call->work, &hint) && kv_rows_add(&call->work, &locks->leased, hint)
-               ? KV_STEP_AGAIN
-               : kv_fail_memory(call);
+    if (!row_keep(&call->work, &hint) || !kv_rows_add(&call->work, &locks->leased, hint)) {
+        return kv_fail_memory(call);
+    }
+    return KV_STEP_AGAIN;
 }
 
 static enum kv_step hints_read(struct kv_call *call)
@@ -219,9 +227,10 @@ static enum kv_step hints_read(struct kv_call *call)
     locks->scan.hints = NULL;
     locks->leased = (struct kv_rows){0};
     locks->value_bytes = 0;
-    return list_open(call, locks->scan.limit, scan_finish)
-               ? lease_rows_read_from(call, LEASE_ROW_KEYS, 0, hint_take, hints_use)
-               : kv_fail_memory(call);
+    if (!list_open(call, locks->scan.limit, scan_finish)) {
+        return kv_fail_memory(call);
+    }
+    return lease_rows_read_from(call, LEASE_ROW_KEYS, 0, hint_take, hints_use);
 }
 
 void kv_locks(struct kv_call *call, struct kv_locks *locks)

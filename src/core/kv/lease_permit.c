@@ -137,8 +137,10 @@ static enum kv_step key_permit(struct kv_call *call, const struct tiers_row *row
     if (++leasing->n_keys != KEYS_FEW + 1 || leasing->reads_all || !memo_fits(call, memo)) {
         return KV_STEP_AGAIN;
     }
-    return memo->revision >= call->revision ? kv_go(call, use_end, KV_STEP_AGAIN)
-                                            : changes_ask(call, memo->revision);
+    if (memo->revision >= call->revision) {
+        return kv_go(call, use_end, KV_STEP_AGAIN);
+    }
+    return changes_ask(call, memo->revision);
 }
 
 static enum kv_step keys_read(struct kv_call *call)
@@ -179,8 +181,10 @@ static enum kv_step leader_told(struct kv_call *call)
             return refuse(call, scope);
         }
     }
-    return told->n_keys > 0 || lease_rule_allows_empty(call, &lease) ? use_end(call)
-                                                                     : refuse(call, LEASE_ALL_KEYS);
+    if (told->n_keys == 0 && !lease_rule_allows_empty(call, &lease)) {
+        return refuse(call, LEASE_ALL_KEYS);
+    }
+    return use_end(call);
 }
 
 static enum kv_step lease_found(struct kv_call *call)
@@ -188,12 +192,16 @@ static enum kv_step lease_found(struct kv_call *call)
     const struct kv_lease *lease = &call->lease;
 
     if (!call->leasing->is_confirmed && !(lease->exists && lease_is_own(call, lease))) {
-        return call->leasing->renews && !replica_is_leader(call->replica)
-                   ? kv_submit(call, replica_lease_new(REPLICA_LEASE_GET, lease->id), leader_told)
-                   : kv_confirm(call, use_confirmed);
+        if (call->leasing->renews && !replica_is_leader(call->replica)) {
+            return kv_submit(call, replica_lease_new(REPLICA_LEASE_GET, lease->id), leader_told);
+        }
+        return kv_confirm(call, use_confirmed);
     }
     call->leasing->reads_all = false;
-    return !lease->exists || lease_rule_is_settled(call, lease) ? use_end(call) : keys_read(call);
+    if (!lease->exists || lease_rule_is_settled(call, lease)) {
+        return use_end(call);
+    }
+    return keys_read(call);
 }
 
 static enum kv_step use_begin(struct kv_call *call)

@@ -68,9 +68,10 @@ static enum kv_step key_read(struct kv_call *call, uint64_t at, kv_resume *then)
 
     kv_attempt(call, NULL);
     call->fetch = (struct fetch){.at = at, .avoids_value = true, .peeks = true};
-    return span_make(&call->arena, lock->key, (struct kv_bytes){0}, &call->fetch.span)
-               ? fetch_key(call, then)
-               : kv_fail_memory(call);
+    if (!span_make(&call->arena, lock->key, (struct kv_bytes){0}, &call->fetch.span)) {
+        return kv_fail_memory(call);
+    }
+    return fetch_key(call, then);
 }
 
 /* Derives the outcome and the fencing token from the key as it was read after the write. */
@@ -109,8 +110,10 @@ static enum kv_step lock_replied(struct kv_call *call)
         (call->status == REPLICA_NO_LEASE && lock->is_made && call->request_id.n > 0);
     const bool is_permitted = permit(call);
 
-    if (!is_permitted || (is_refused && lock->is_made)) {
-        farewell_set(call, lock->is_made ? replica_lease_end_new(lock->lease) : release_new(lock));
+    if (lock->is_made && (!is_permitted || is_refused)) {
+        farewell_set(call, replica_lease_end_new(lock->lease));
+    } else if (!is_permitted) {
+        farewell_set(call, release_new(lock));
     }
     if (!is_permitted) {
         return KV_STEP_DONE;
@@ -158,12 +161,19 @@ static enum kv_step looked(struct kv_call *call)
     if (is_data(call->record) && !has_id) {
         /* Only a request without an id is refused this early. A request with an id may be a retry
          * that got the lock before the data was written. */
-        return call->is_confirmed ? end(call, KV_LOCK_DATA) : kv_confirm(call, look);
+        if (call->is_confirmed) {
+            return end(call, KV_LOCK_DATA);
+        }
+        return kv_confirm(call, look);
     }
     lock->is_made = lock->lease == 0;
     if (lock->is_made) {
         lock->lease = lease_id_choose(call);
-        farewell_set(call, has_id ? NULL : replica_lease_end_new(lock->lease));
+        if (has_id) {
+            farewell_set(call, NULL);
+        } else {
+            farewell_set(call, replica_lease_end_new(lock->lease));
+        }
         kv_lease_grant(
             call,
             &(struct kv_grant){.id = lock->lease, .ttl_ms = lock->ttl_ms, .kind = LEASE_KIND_LOCK});
@@ -176,12 +186,18 @@ static enum kv_step looked(struct kv_call *call)
 
 static enum kv_step look(struct kv_call *call)
 {
-    return permit(call) ? key_read(call, 0, looked) : KV_STEP_DONE;
+    if (!permit(call)) {
+        return KV_STEP_DONE;
+    }
+    return key_read(call, 0, looked);
 }
 
 static enum kv_step lock_begin(struct kv_call *call)
 {
-    return permit(call) ? kv_fresh(call, look) : KV_STEP_DONE;
+    if (!permit(call)) {
+        return KV_STEP_DONE;
+    }
+    return kv_fresh(call, look);
 }
 
 void kv_lock(struct kv_call *call, struct kv_lock *lock)
@@ -203,7 +219,11 @@ static enum kv_step released(struct kv_call *call)
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     call->revision = call->reply->revision;
-    farewell_set(call, lock->is_made ? replica_lease_end_new(lock->lease) : NULL);
+    if (lock->is_made) {
+        farewell_set(call, replica_lease_end_new(lock->lease));
+    } else {
+        farewell_set(call, NULL);
+    }
     return end(call, KV_LOCK_DONE);
 }
 

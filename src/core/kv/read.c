@@ -263,7 +263,10 @@ static enum kv_step key_end(struct kv_call *call)
 
 static enum kv_step absence_checked(struct kv_call *call)
 {
-    return call->fetch.rows.n > 0 ? read_begin(call) : key_end(call);
+    if (call->fetch.rows.n > 0) {
+        return read_begin(call);
+    }
+    return key_end(call);
 }
 
 /* Handles the lookup of a single key. An absent key may have been deleted after call->revision. In
@@ -289,8 +292,10 @@ static enum kv_step key_read(struct kv_call *call)
     call->fetch = (struct fetch){.span = listing->span,
                                  .at = (uint64_t)listing->range.revision,
                                  .is_past = listing->range.revision != 0};
-    return call->fetch.at > call->revision ? kv_fail(call, KV_FUTURE_REVISION)
-                                           : fetch_key(call, key_found);
+    if (call->fetch.at > call->revision) {
+        return kv_fail(call, KV_FUTURE_REVISION);
+    }
+    return fetch_key(call, key_found);
 }
 
 /* ---- Ranges ---- */
@@ -306,7 +311,10 @@ static enum kv_step page_finish(struct kv_call *call)
     }
     call->revision = call->page.present;
     call->page.may_hide = call->listing->fingerprint != 0;
-    return view_changed ? read_begin(call) : KV_STEP_DONE;
+    if (view_changed) {
+        return read_begin(call);
+    }
+    return KV_STEP_DONE;
 }
 
 /* Reports the rows before index `end` to the tiers as accesses. Each row is reported only once,
@@ -421,16 +429,18 @@ static enum kv_step page_make(struct kv_call *call)
     struct kv_result selected;
 
     select_keys(&listing->range, fetch->rows, fetch->count, fetch->is_cut, &selected);
-    call->page = (struct kv_page){
-        .rows = selected.kvs,
-        .n = selected.kvs.n,
-        .count = selected.count,
-        .more = listing->list.counts ? selected.more : fetch->next.n > 0,
-        .next = {fetch->next.n > 0 ? arena_copy(&call->work, fetch->next.at, fetch->next.n) : "",
-                 fetch->next.n},
-        .revision = fetch->revision,
-        .present = fetch->present,
-        .is_exact = !fetch->is_inexact};
+    struct kv_bytes next = {"", fetch->next.n};
+    if (next.n > 0) {
+        next.at = arena_copy(&call->work, fetch->next.at, next.n);
+    }
+    call->page = (struct kv_page){.rows = selected.kvs,
+                                  .n = selected.kvs.n,
+                                  .count = selected.count,
+                                  .more = listing->list.counts ? selected.more : fetch->next.n > 0,
+                                  .next = next,
+                                  .revision = fetch->revision,
+                                  .present = fetch->present,
+                                  .is_exact = !fetch->is_inexact};
     if (call->page.next.at == NULL ||
         (encodes && (call->page.blob = blob_new(&call->account)) == NULL)) {
         return kv_fail_memory(call);
@@ -451,7 +461,10 @@ static enum kv_step page_make(struct kv_call *call)
 
 static enum kv_step page_fetched(struct kv_call *call)
 {
-    return call->fetch.is_lost ? fetch_lost(call, page_refetch) : page_make(call);
+    if (call->fetch.is_lost) {
+        return fetch_lost(call, page_refetch);
+    }
+    return page_make(call);
 }
 
 static enum kv_step page_fetch(struct kv_call *call)
@@ -487,9 +500,13 @@ static enum kv_step page_fetch(struct kv_call *call)
 
 static enum kv_step page_shared(struct kv_call *call)
 {
-    return call->error != KV_OK      ? KV_STEP_DONE
-           : call->page.blob != NULL ? page_finish(call)
-                                     : page_fetch(call);
+    if (call->error != KV_OK) {
+        return KV_STEP_DONE;
+    }
+    if (call->page.blob != NULL) {
+        return page_finish(call);
+    }
+    return page_fetch(call);
 }
 
 static char *bytes_put(char *to, struct kv_bytes bytes)
@@ -497,7 +514,10 @@ static char *bytes_put(char *to, struct kv_bytes bytes)
     const uint32_t n = (uint32_t)bytes.n;
 
     to = mempcpy(to, &n, sizeof(n));
-    return n > 0 ? mempcpy(to, bytes.at, n) : to;
+    if (n == 0) {
+        return to;
+    }
+    return mempcpy(to, bytes.at, n);
 }
 
 /* Builds call->question, the cache key under which calls share a response. It contains every
@@ -605,9 +625,10 @@ static enum kv_step look(struct kv_call *call)
     if (listing->answers || listing->is_key) {
         return read_begin(call);
     }
-    return (listing->wait.needs_keys || listing->wait.widens) && listing->fingerprint == 0
-               ? first_key_fetch(call)
-               : watch_begin(call, listing->wait.after);
+    if ((listing->wait.needs_keys || listing->wait.widens) && listing->fingerprint == 0) {
+        return first_key_fetch(call);
+    }
+    return watch_begin(call, listing->wait.after);
 }
 
 static enum kv_step listing_begin(struct kv_call *call)
@@ -619,15 +640,23 @@ static enum kv_step listing_begin(struct kv_call *call)
     if (range->key.n == 0 && !range->is_prefix) {
         return kv_fail(call, KV_EMPTY_KEY);
     }
-    if (range->is_prefix ? !span_of_prefix(&call->arena, range->key, &listing->span)
-                         : !span_make(&call->arena, range->key, range->range_end, &listing->span)) {
+    bool has_room;
+    if (range->is_prefix) {
+        has_room = span_of_prefix(&call->arena, range->key, &listing->span);
+    } else {
+        has_room = span_make(&call->arena, range->key, range->range_end, &listing->span);
+    }
+    if (!has_room) {
         return kv_fail_memory(call);
     }
     listing->rest = listing->span;
     listing->rest.from = listing->list.from.n > 0 ? listing->list.from : listing->span.from;
     call->grants_version = call->losses = 0;
     call->is_over = false;
-    return rights_check(call, &view_changed) ? kv_fresh(call, look) : KV_STEP_DONE;
+    if (!rights_check(call, &view_changed)) {
+        return KV_STEP_DONE;
+    }
+    return kv_fresh(call, look);
 }
 
 void kv_range(struct kv_call *call, const struct kv_range *range, const struct kv_list *list)

@@ -52,7 +52,10 @@ bool rebase_lacks_history(struct kv_call *call)
 
 static enum kv_step history_failed(struct kv_call *call)
 {
-    return rebase_lacks_history(call) ? rebase_end(call, true) : kv_fail(call, KV_REPLICA);
+    if (rebase_lacks_history(call)) {
+        return rebase_end(call, true);
+    }
+    return kv_fail(call, KV_REPLICA);
 }
 
 /* Replaces the row's value and metadata by those of `to`, but keeps its key and its placement
@@ -120,8 +123,10 @@ static enum kv_step later_taken(struct kv_call *call)
         return history_failed(call);
     }
     const struct history_versions *found = &call->reply->history->versions;
-    return found->n > 0 && found->versions[0].created > call->rebase.after ? absence_note(call)
-                                                                           : rebase_end(call, true);
+    if (found->n == 0 || found->versions[0].created <= call->rebase.after) {
+        return rebase_end(call, true);
+    }
+    return absence_note(call);
 }
 
 /* Applies the version that the history has found to the current row, and continues with the next
@@ -138,11 +143,11 @@ static enum kv_step version_taken(struct kv_call *call)
     struct kv_row *row = &rebase->rows->rows[rebase->next];
     call->oldest = found->oldest;
     if (found->n == 0 && found->oldest > 1) {
-        return row->mod_revision == ROW_DOUBTED && row->version != 0
-                   ? kv_submit(call,
-                               replica_history_new(row->key.at, row->key.n, row->version, 1, 1),
-                               later_taken)
-                   : rebase_end(call, true);
+        if (row->mod_revision != ROW_DOUBTED || row->version == 0) {
+            return rebase_end(call, true);
+        }
+        return kv_submit(call, replica_history_new(row->key.at, row->key.n, row->version, 1, 1),
+                         later_taken);
     }
     if (found->n == 0 || version->deleted) {
         return absence_note(call);
@@ -157,7 +162,10 @@ static enum kv_step version_taken(struct kv_call *call)
                                    .flags = version->flags,
                                    .expires_ms = version->expires_ms,
                                    .claims = version->claims};
-    return row_set(rebase, row, earlier) ? version_ask(call) : kv_fail_memory(call);
+    if (!row_set(rebase, row, earlier)) {
+        return kv_fail_memory(call);
+    }
+    return version_ask(call);
 }
 
 /* ---- Changes ---- */
@@ -341,9 +349,10 @@ static enum kv_step changes_taken(struct kv_call *call)
     const struct history_changes *found = call->reply->changes;
     call->oldest = found->deletes_only ? call->oldest : found->oldest;
     if (found->upto <= found->after) {
-        return rebase->way == REBASE_BACK && !found->deletes_only
-                   ? changes_ask(call, found->after, true)
-                   : rebase_end(call, true);
+        if (rebase->way != REBASE_BACK || found->deletes_only) {
+            return rebase_end(call, true);
+        }
+        return changes_ask(call, found->after, true);
     }
     rebase->is_abridged = rebase->is_abridged || found->deletes_only;
     if (found->is_cut && !span_cut(call, key_of(&found->changes[found->n - 1]))) {
@@ -373,14 +382,18 @@ static enum kv_step changes_taken(struct kv_call *call)
     if (rebase->way != REBASE_COUNT) {
         absent_drop(rebase->rows);
     }
-    return rebase->way == REBASE_BACK ? version_ask(call) : rebase_end(call, false);
+    if (rebase->way == REBASE_BACK) {
+        return version_ask(call);
+    }
+    return rebase_end(call, false);
 }
 
 enum kv_step rebase_begin(struct kv_call *call)
 {
     const struct rebase *rebase = &call->rebase;
 
-    return rebase->after >= rebase->upto || rebase->span.empty
-               ? rebase_end(call, false)
-               : changes_ask(call, rebase->after, false);
+    if (rebase->after >= rebase->upto || rebase->span.empty) {
+        return rebase_end(call, false);
+    }
+    return changes_ask(call, rebase->after, false);
 }

@@ -16,7 +16,9 @@ static const void *bound_copy(char **room, struct kv_bytes bound)
 {
     const void *copy = *room;
 
-    *room = bound.n > 0 ? mempcpy(*room, bound.at, bound.n) : *room;
+    if (bound.n > 0) {
+        *room = mempcpy(*room, bound.at, bound.n);
+    }
     return copy;
 }
 
@@ -31,8 +33,10 @@ static struct replica_operation *operation_new(const struct kv_revisions *asked,
         bytes += sizeof(struct history_span) + view->parts[i].from.n + view->parts[i].to.n;
     }
     struct history_revisions *back = malloc(bytes);
-    struct replica_operation *operation =
-        back != NULL ? replica_changes_new("", 0, "", 0, 0, bytes_enough) : NULL;
+    if (back == NULL) {
+        return NULL;
+    }
+    struct replica_operation *operation = replica_changes_new("", 0, "", 0, 0, bytes_enough);
     if (operation == NULL) {
         free(back);
         return NULL;
@@ -119,7 +123,10 @@ static enum kv_step replied(struct kv_call *call)
         return kv_fail_memory(call);
     }
     call->page.blob = kv_call_blob(call, &text);
-    return call->page.blob != NULL ? KV_STEP_DONE : kv_fail_memory(call);
+    if (call->page.blob == NULL) {
+        return kv_fail_memory(call);
+    }
+    return KV_STEP_DONE;
 }
 
 /* Computes the ranges that the caller may read, reserves memory, and submits the query. */
@@ -143,9 +150,10 @@ static enum kv_step attempt(struct kv_call *call)
     if (asked->except.n > 0 && !view_cut(&call->work, &view, asked->except)) {
         return kv_fail_memory(call);
     }
-    return account_reserve(&call->account, 2 * bytes)
-               ? kv_submit(call, operation_new(asked, &view, bytes), replied)
-               : kv_fail_memory(call);
+    if (!account_reserve(&call->account, 2 * bytes)) {
+        return kv_fail_memory(call);
+    }
+    return kv_submit(call, operation_new(asked, &view, bytes), replied);
 }
 
 static enum kv_step begin(struct kv_call *call)

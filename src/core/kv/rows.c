@@ -40,7 +40,11 @@ bool row_keep(struct arena *arena, struct kv_row *row)
     }
     row->key.at = memcpy(bytes, row->key.at, row->key.n);
     bytes += row->key.n;
-    row->value.at = row->value.n > 0 ? memcpy(bytes, row->value.at, row->value.n) : "";
+    if (row->value.n > 0) {
+        row->value.at = memcpy(bytes, row->value.at, row->value.n);
+    } else {
+        row->value.at = "";
+    }
     return true;
 }
 

@@ -65,8 +65,10 @@ static bool row_examine(struct kv_call *call, struct kv_scan *scan, const struct
     }
     struct kv_row kept = row_of_page(row);
     kept.key.at = arena_copy(&call->work, row->key, row->key_len);
-    kept.value = row->value != NULL ? excerpt_make(&call->work, row, scan->contains.n)
-                                    : (struct kv_bytes){"", 0};
+    kept.value = (struct kv_bytes){"", 0};
+    if (row->value != NULL) {
+        kept.value = excerpt_make(&call->work, row, scan->contains.n);
+    }
     return kept.key.at != NULL && kept.value.at != NULL &&
            kv_rows_add(&call->work, &found->rows, kept);
 }
@@ -77,8 +79,10 @@ static enum kv_step walk_end(struct kv_call *call, struct kv_bytes next)
 {
     struct kv_scan *scan = call->context;
 
-    scan->found.next =
-        (struct kv_bytes){next.n > 0 ? arena_copy(&call->work, next.at, next.n) : "", next.n};
+    scan->found.next = (struct kv_bytes){"", next.n};
+    if (next.n > 0) {
+        scan->found.next.at = arena_copy(&call->work, next.at, next.n);
+    }
     if (scan->found.next.at == NULL) {
         return kv_fail_memory(call);
     }
@@ -151,8 +155,10 @@ static enum kv_step page_taken(struct kv_call *call)
     if (range->more && !span_behind(&call->work, key, &next)) {
         return kv_fail_memory(call);
     }
-    return next.n == 0 || (range->more && clock_now_ms() >= scan->until_ms) ? walk_end(call, next)
-                                                                            : page_ask(call, next);
+    if (next.n == 0 || (range->more && clock_now_ms() >= scan->until_ms)) {
+        return walk_end(call, next);
+    }
+    return page_ask(call, next);
 }
 
 enum kv_step scan_walk(struct kv_call *call)
@@ -185,12 +191,18 @@ static enum kv_step attempt(struct kv_call *call)
         return KV_STEP_DONE;
     }
     call->revision = kv_applied(call);
-    return scan->prepare != NULL ? scan->prepare(call) : scan_walk(call);
+    if (scan->prepare != NULL) {
+        return scan->prepare(call);
+    }
+    return scan_walk(call);
 }
 
 enum kv_step scan_finish(struct kv_call *call)
 {
-    return kv_grants_changed(call) ? kv_go(call, attempt, KV_STEP_AGAIN) : KV_STEP_DONE;
+    if (kv_grants_changed(call)) {
+        return kv_go(call, attempt, KV_STEP_AGAIN);
+    }
+    return KV_STEP_DONE;
 }
 
 static enum kv_step scan_begin(struct kv_call *call)

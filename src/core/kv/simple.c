@@ -63,7 +63,10 @@ static enum kv_step write_replied(struct kv_call *call)
 
 static enum kv_step write_begin(struct kv_call *call)
 {
-    return call->error == KV_OK ? kv_submit(call, call->operation, write_replied) : KV_STEP_DONE;
+    if (call->error != KV_OK) {
+        return KV_STEP_DONE;
+    }
+    return kv_submit(call, call->operation, write_replied);
 }
 
 /* Checks RIGHT_WRITE on the keys of a change. A prefix of the maximum key length matches only one
@@ -91,7 +94,11 @@ void kv_write(struct kv_call *call, const struct kv_write *write, const struct k
     while (n_permitted < n && change_permit(call, &changes[n_permitted])) {
         n_permitted++;
     }
-    kv_operate(call, n_permitted == n ? kv_write_operation(write, changes, n) : NULL);
+    struct replica_operation *operation = NULL;
+    if (n_permitted == n) {
+        operation = kv_write_operation(write, changes, n);
+    }
+    kv_operate(call, operation);
     call->written =
         (struct kv_written){.first_guard = first, .first_change = first + write->n_guards};
     call->resume = write_begin;

@@ -49,7 +49,10 @@ static enum kv_step decide(struct kv_call *call);
 
 static enum kv_step plan_failed(struct kv_call *call, enum kv_error error)
 {
-    return error == KV_NO_ROOM ? kv_fail_memory(call) : kv_fail(call, error);
+    if (error == KV_NO_ROOM) {
+        return kv_fail_memory(call);
+    }
+    return kv_fail(call, error);
 }
 
 /* Returns whether the request has an id, and a retry must reproduce its reads in order to give the
@@ -281,8 +284,10 @@ static enum kv_step reads_continue(struct kv_call *call)
 static enum kv_step read_fetched(struct kv_call *call)
 {
     if (call->fetch.is_lost) {
-        return call->txn.is_replay ? kv_fail_with(call, KV_REPLICA, REPLICA_FORGOTTEN)
-                                   : fetch_lost(call, attempt_begin);
+        if (call->txn.is_replay) {
+            return kv_fail_with(call, KV_REPLICA, REPLICA_FORGOTTEN);
+        }
+        return fetch_lost(call, attempt_begin);
     }
     read_take(&call->txn, &call->fetch);
     return reads_continue(call);
@@ -296,9 +301,16 @@ static enum kv_error answer_note(struct kv_call *call)
     struct kv_txn *txn = &call->txn;
 
     txn->shown_bytes = txn->answer_bytes = 0;
-    const enum kv_error error = txn->plan->answer != NULL ? txn->plan->answer(call) : KV_OK;
-    return error == KV_OK && !account_reserve(&call->account, txn->answer_bytes) ? KV_NO_ROOM
-                                                                                 : error;
+    if (txn->plan->answer != NULL) {
+        const enum kv_error error = txn->plan->answer(call);
+        if (error != KV_OK) {
+            return error;
+        }
+    }
+    if (!account_reserve(&call->account, txn->answer_bytes)) {
+        return KV_NO_ROOM;
+    }
+    return KV_OK;
 }
 
 /* Ends the call with `error`, which is the result of answer_note(). On success, reports the listed
@@ -337,7 +349,10 @@ static enum kv_step committed_answer(struct kv_call *call)
             error = txn->reads[i]->skips_hidden ? KV_DENIED : error;
         }
     }
-    return answer_end(call, error == KV_OK ? answer_note(call) : error);
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    return answer_end(call, answer_note(call));
 }
 
 /* ---- Rebasing the reads to txn->before ---- */
@@ -361,7 +376,10 @@ static enum kv_step stale_lost(struct kv_call *call)
 {
     call->txn.is_unaided = true;
     call->txn.is_contended = false;
-    return call->txn.is_committed ? kv_fail(call, KV_UNCERTAIN) : attempt_begin(call);
+    if (call->txn.is_committed) {
+        return kv_fail(call, KV_UNCERTAIN);
+    }
+    return attempt_begin(call);
 }
 
 static enum kv_step stale_rebased(struct kv_call *call)
@@ -371,13 +389,19 @@ static enum kv_step stale_rebased(struct kv_call *call)
     read->count = read->rows.n;
     read->revision = call->txn.before;
     read->is_inexact = false;
-    return call->rebase.is_lost ? stale_lost(call) : stale_continue(call);
+    if (call->rebase.is_lost) {
+        return stale_lost(call);
+    }
+    return stale_continue(call);
 }
 
 static enum kv_step stale_fetched(struct kv_call *call)
 {
     read_take(&call->txn, &call->fetch);
-    return call->fetch.is_lost ? stale_lost(call) : stale_continue(call);
+    if (call->fetch.is_lost) {
+        return stale_lost(call);
+    }
+    return stale_continue(call);
 }
 
 /* Brings the next outdated read to the revision txn->before. When none is left, builds the
@@ -387,7 +411,10 @@ static enum kv_step stale_continue(struct kv_call *call)
     struct kv_txn *txn = &call->txn;
 
     if (!stale_find(txn)) {
-        return txn->is_committed ? committed_answer(call) : decide(call);
+        if (txn->is_committed) {
+            return committed_answer(call);
+        }
+        return decide(call);
     }
     struct kv_read *read = txn->reads[txn->next];
     txn->is_rebased = txn->is_committed;
@@ -440,7 +467,10 @@ static enum kv_step command_committed(struct kv_call *call)
         (txn->counts = arena_copy(&call->work, counts, txn->n_changes * sizeof(*counts))) == NULL) {
         return kv_fail_memory(call);
     }
-    return txn->is_committed ? stale_continue(call) : committed_answer(call);
+    if (txn->is_committed) {
+        return stale_continue(call);
+    }
+    return committed_answer(call);
 }
 
 /* Handles the result of the command: a saved result of an earlier request, a success, an error, or
@@ -466,7 +496,10 @@ static enum kv_step command_replied(struct kv_call *call)
         const bool was_too_early = txn->is_too_early;
         /* The plan may now choose a command that older members support. */
         txn->is_too_early = true;
-        return was_too_early ? kv_too_early(call, attempt_begin) : attempt_begin(call);
+        if (was_too_early) {
+            return kv_too_early(call, attempt_begin);
+        }
+        return attempt_begin(call);
     }
     if (call->status != REPLICA_REFUSED && call->status != REPLICA_NO_LEASE) {
         return kv_fail_with(call, KV_REPLICA, call->status);
@@ -526,8 +559,10 @@ static enum kv_error command_make(struct kv_call *call)
         kv_txn_guard(call, &write_no_guard);
     }
     assert(txn->n_ops <= txn->ops_max);
-    return error == KV_OK && txn->n_ops - txn->n_changes - first > COMMAND_OPS_MAX ? KV_TOO_MANY_OPS
-                                                                                   : error;
+    if (error != KV_OK) {
+        return error;
+    }
+    return txn->n_ops - txn->n_changes - first > COMMAND_OPS_MAX ? KV_TOO_MANY_OPS : KV_OK;
 }
 
 static bool shows_keys(const struct kv_txn *txn)
@@ -655,15 +690,21 @@ static enum kv_step decide(struct kv_call *call)
         return reads_continue(call);
     }
     assert(!txn->is_undecided);
-    return txn->writes || is_once(call) ? command_prepare(call) : reads_answer(call);
+    if (txn->writes || is_once(call)) {
+        return command_prepare(call);
+    }
+    return reads_answer(call);
 }
 
 static enum kv_step attempt_begin(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
-    const enum kv_error error = kv_grants_changed(call) ? txn->plan->permit(call) : KV_OK;
+    enum kv_error error = KV_OK;
     size_t places = 2;
 
+    if (kv_grants_changed(call)) {
+        error = txn->plan->permit(call);
+    }
     kv_attempt(call, attempt_begin);
     if (error != KV_OK) {
         return plan_failed(call, error);
@@ -694,9 +735,10 @@ static enum kv_step txn_begin(struct kv_call *call)
     if (error != KV_OK) {
         return plan_failed(call, error);
     }
-    return txn->options.is_read_only
-               ? kv_fresh(call, attempt_fresh)
-               : lease_permit(call, txn->options.uses, txn->options.n_uses, attempt_begin);
+    if (txn->options.is_read_only) {
+        return kv_fresh(call, attempt_fresh);
+    }
+    return lease_permit(call, txn->options.uses, txn->options.n_uses, attempt_begin);
 }
 
 void kv_txn(struct kv_call *call, const struct kv_plan *plan, const struct kv_txn_options *options)

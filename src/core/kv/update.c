@@ -129,9 +129,10 @@ static enum kv_step update_attempt(struct kv_call *call)
                                  .keep = SIZE_MAX,
                                  .bytes_max = SIZE_MAX,
                                  .then = update_fetched};
-    return span_make(&call->work, update->key, (struct kv_bytes){0}, &call->fetch.span)
-               ? fetch_begin(call)
-               : kv_fail_memory(call);
+    if (!span_make(&call->work, update->key, (struct kv_bytes){0}, &call->fetch.span)) {
+        return kv_fail_memory(call);
+    }
+    return fetch_begin(call);
 }
 
 void kv_update(struct kv_call *call, struct kv_update *update)

@@ -108,7 +108,10 @@ static enum kv_step present_taken(struct kv_call *call)
     if (has_secrets(call)) {
         secrets_hide(versions, row.mod_revision);
     }
-    return !is_listed || present_add(versions, &row) ? KV_STEP_DONE : kv_fail_memory(call);
+    if (is_listed && !present_add(versions, &row)) {
+        return kv_fail_memory(call);
+    }
+    return KV_STEP_DONE;
 }
 
 static enum kv_step history_replied(struct kv_call *call)
@@ -148,7 +151,10 @@ static enum kv_step history_ask(struct kv_call *call)
 
 static enum kv_step versions_begin(struct kv_call *call)
 {
-    return permit(call) ? kv_fresh(call, history_ask) : KV_STEP_DONE;
+    if (!permit(call)) {
+        return KV_STEP_DONE;
+    }
+    return kv_fresh(call, history_ask);
 }
 
 void kv_versions(struct kv_call *call, struct kv_versions *versions)

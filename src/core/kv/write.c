@@ -88,10 +88,13 @@ static struct replica_operation *operation_new(const struct kv_write *write,
     struct command_op few[OPS_FEW];
     size_t n = kv_write_first(&write->origin);
     const size_t n_max = n + write->n_guards + n_changes + 1;
-    struct command_op *ops = n_max <= OPS_FEW ? few : malloc(n_max * sizeof(*ops));
+    struct command_op *ops = few;
 
-    if (ops == NULL) {
-        return NULL;
+    if (n_max > OPS_FEW) {
+        ops = malloc(n_max * sizeof(*ops));
+        if (ops == NULL) {
+            return NULL;
+        }
     }
     write_origin(&write->origin, ops);
     for (size_t i = 0; i < write->n_guards; i++) {

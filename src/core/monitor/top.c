@@ -68,7 +68,10 @@ static struct entry *entry_of(struct table *table, const char *name, size_t n)
             lowest = entry;
         }
     }
-    char *copy = lowest != NULL ? malloc(n) : NULL;
+    if (lowest == NULL) {
+        return NULL;
+    }
+    char *copy = malloc(n);
     if (copy == NULL) {
         return NULL;
     }

@@ -194,9 +194,14 @@ static int head_give(const struct backup_head *head, struct turn *turn)
 static int bytes_put(void *context, const void *bytes, size_t n)
 {
     struct turn *turn = context;
-    const int error = turn->lacks_head ? head_give(&turn->snapshot->head, turn) : 0;
-    turn->lacks_head = false;
-    return error ? error : backup_packer_put(&turn->packer, bytes, n);
+    if (turn->lacks_head) {
+        const int error = head_give(&turn->snapshot->head, turn);
+        turn->lacks_head = false;
+        if (error != 0) {
+            return error;
+        }
+    }
+    return backup_packer_put(&turn->packer, bytes, n);
 }
 
 /* Callback for each lost value in the checkpoint. Counts the value, and appends its key to
@@ -230,12 +235,17 @@ static int state_write(struct turn *turn, uint32_t part)
 {
     const struct snapshot *snapshot = turn->snapshot;
     int error = backup_packer_open(&turn->packer, snapshot->head.id, part, piece_give, turn);
-    if (error == 0) {
-        tiers_checkpoint_observe_lost(snapshot->checkpoint, lost_note, turn);
-        error = tiers_checkpoint_write_again(snapshot->checkpoint,
-                                             (uint64_t)part * BACKUP_PART_BYTES, bytes_put, turn);
+    if (error != 0) {
+        goto done;
     }
-    error = error == 0 ? backup_packer_end(&turn->packer) : error;
+    tiers_checkpoint_observe_lost(snapshot->checkpoint, lost_note, turn);
+    error = tiers_checkpoint_write_again(snapshot->checkpoint, (uint64_t)part * BACKUP_PART_BYTES,
+                                         bytes_put, turn);
+    if (error != 0) {
+        goto done;
+    }
+    error = backup_packer_end(&turn->packer);
+done:
     backup_packer_close(&turn->packer);
     return error;
 }
@@ -310,12 +320,33 @@ static bool needs_salvage(struct tiers *tiers)
     tiers_stats(tiers, &stats);
     struct tiers_damaged *lost = calloc(stats.lost_values + 1, sizeof(*lost));
     bool is_needed = tiers_index_is_damaged(tiers);
-    for (size_t i = lost != NULL ? tiers_repair_lost(tiers, lost, stats.lost_values) : 0; i > 0;
-         i--) {
+    if (lost == NULL) {
+        return is_needed;
+    }
+    for (size_t i = tiers_repair_lost(tiers, lost, stats.lost_values); i > 0; i--) {
         is_needed |= lost[i - 1].space != TIERS_SPACE_USER;
     }
     free(lost);
     return is_needed;
+}
+
+/* Flushes the engine, and opens a checkpoint without the versions that were erased before the
+ * request. Returns TIERS_BUSY while a repair waits for another member. */
+static int snapshot_checkpoint_open(struct snapshot *snapshot)
+{
+    struct tiers *tiers = snapshot->backups->options.tiers;
+    const bool is_purged = tiers_purged(tiers) >= snapshot->erasure;
+    if (tiers_repair_waiting(tiers, NULL) > 0) {
+        return TIERS_BUSY;
+    }
+    if (!is_purged) {
+        return tiers_checkpoint_open_purged(tiers, &snapshot->checkpoint);
+    }
+    const int error = tiers_flush(tiers);
+    if (error != 0) {
+        return error;
+    }
+    return tiers_checkpoint_open(tiers, &snapshot->checkpoint);
 }
 
 /* Opens the engine's checkpoint, and fills in the backup's header. The checkpoint includes every
@@ -326,14 +357,7 @@ static int snapshot_take(struct snapshot *snapshot)
     struct tiers_stats stats;
     struct tiers_position position;
     struct timespec now;
-    const bool is_purged = tiers_purged(tiers) >= snapshot->erasure;
-    int error = tiers_repair_waiting(tiers, NULL) > 0 ? TIERS_BUSY
-                : is_purged                           ? tiers_flush(tiers)
-                                                      : 0;
-    if (error == 0) {
-        error = (is_purged ? tiers_checkpoint_open
-                           : tiers_checkpoint_open_purged)(tiers, &snapshot->checkpoint);
-    }
+    int error = snapshot_checkpoint_open(snapshot);
     if (error != 0) {
         return error;
     }
@@ -497,8 +521,9 @@ static void snapshot_run(void *argument)
         stream_serve(snapshot);
     }
     if (snapshot->stream != NULL) {
+        const bool has_failed = error != 0 && error != TIERS_BUSY;
         stream_fail(snapshot->stream, BACKUP_PIECE_FAILED,
-                    error != 0 && error != TIERS_BUSY ? tiers_strerror(error) : ENDED);
+                    has_failed ? tiers_strerror(error) : ENDED);
     }
     snapshot->closing = true;
     pthread_mutex_unlock(&backups->mutex);

@@ -79,7 +79,9 @@ static void checker_run(void *argument)
         thread_unlock(&watch->checker);
         int error = tiers_cold_check(options->tiers, options->writes, text, sizeof(text));
         space_measure(options->directory, error == TIERS_NOT_FOUND);
-        is_done = is_done || (error == 0 && options->chore(options->chore_context));
+        if (!is_done && error == 0) {
+            is_done = options->chore(options->chore_context);
+        }
         thread_lock(&watch->checker);
         watch->checking = false;
         watch->looks = watch->idle_looks = 0;

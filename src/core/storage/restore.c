@@ -33,8 +33,12 @@ static int keys_set(struct tiers *tiers, storage_rollback_next next, void *conte
     uint64_t n_ended = 0;
     tiers_position_applied(tiers, &position);
     int error = rollback_open(tiers, &store);
-    int more = error == 0 ? next(context, &from) : 0;
-    while (error == 0 && more > 0) {
+    while (error == 0) {
+        const int more = next(context, &from);
+        if (more <= 0) {
+            error = more;
+            break;
+        }
         const struct rollback_key key = {.key = from.key,
                                          .key_len = from.key_len,
                                          .value = from.value,
@@ -56,13 +60,12 @@ static int keys_set(struct tiers *tiers, storage_rollback_next next, void *conte
         if (error == 0 && !tiers_apply_ready(tiers)) {
             error = tiers_flush(tiers);
         }
-        more = error == 0 ? next(context, &from) : 0;
     }
     if (n_ended > 0) {
         log_info("keys are left out of the restore: they ended with their leases",
                  LOG_U64("keys", n_ended));
     }
-    return error != 0 ? error : more;
+    return error;
 }
 
 int storage_rollback(const char *warm_path, const char *cold_path, storage_rollback_next next,
@@ -83,16 +86,12 @@ static void serial_note(void *context, const struct state_erasure *erasure)
     *(uint64_t *)context = erasure->serial;
 }
 
-int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision,
-                          struct tiers_position *ret_position, uint64_t *ret_erased)
+/* Does the work of storage_bump_revision() on the open engine. */
+static int revision_advance(struct tiers *tiers, uint64_t revision,
+                            struct tiers_position *ret_position, uint64_t *ret_erased)
 {
-    struct tiers *tiers = NULL;
-    int error = engine_open(warm_path, cold_path, &tiers);
+    const int error = rollback_rollouts(tiers);
     if (error != 0) {
-        return error;
-    }
-    if ((error = rollback_rollouts(tiers)) != 0) {
-        (void)tiers_close(tiers);
         return error;
     }
     uint64_t last;
@@ -102,7 +101,18 @@ int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t
     bump_revision(tiers, last);
     tiers_position_applied(tiers, ret_position);
     *ret_erased = 0;
-    error = erasure_rows_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);
+    return erasure_rows_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);
+}
+
+int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision,
+                          struct tiers_position *ret_position, uint64_t *ret_erased)
+{
+    struct tiers *tiers = NULL;
+    int error = engine_open(warm_path, cold_path, &tiers);
+    if (error != 0) {
+        return error;
+    }
+    error = revision_advance(tiers, revision, ret_position, ret_erased);
     const int closed = tiers_close(tiers);
     return error != 0 ? error : closed;
 }

@@ -104,8 +104,14 @@ int salvage_reindex(const char *warm_path, const char *cold_path, bool is_lossy,
 {
     struct tiers_reindexed result = {0};
     const bool is_restored = salvage_pages_restore(warm_path);
-    const int error = (is_lossy ? tiers_reindex : tiers_reindex_strict)(
-        warm_path, cold_path, STORE_ROW_KEY_BYTES_MAX, &result, error_text, error_text_size);
+    int error;
+    if (is_lossy) {
+        error = tiers_reindex(warm_path, cold_path, STORE_ROW_KEY_BYTES_MAX, &result, error_text,
+                              error_text_size);
+    } else {
+        error = tiers_reindex_strict(warm_path, cold_path, STORE_ROW_KEY_BYTES_MAX, &result,
+                                     error_text, error_text_size);
+    }
     if (error == 0) {
         log_warning(result.is_whole ? "index mended: no key is lost"
                                     : "index mended, but some keys are damaged",

@@ -120,23 +120,26 @@ static int options_apply(struct storage *storage, struct tiers_options *options,
     struct config_prefix *prefixes = calloc(n + 1, sizeof(*prefixes));
     struct tiers_key *keys = calloc(n + 1, sizeof(*keys));
     int error = TIERS_NO_MEMORY;
-    if (prefixes != NULL && keys != NULL) {
-        for (size_t i = 0; i < n; i++) {
-            (void)config_prefix_next(&keep_warm, &prefixes[i]);
-            keys[i] = (struct tiers_key){.bytes = prefixes[i].bytes, .len = prefixes[i].len};
-        }
-        options->keep_warm = keys;
-        options->n_keep_warm = n;
-        struct tiers *tiers = storage->tiers;
-        error = tiers == NULL
-                    ? tiers_open_finding(options, &tiers, ret_found, error_text, error_text_size)
-                    : tiers_resize(tiers, options, error_text, error_text_size);
-        pthread_mutex_lock(&storage->mutex);
-        storage->tiers = tiers;
-        pthread_mutex_unlock(&storage->mutex);
-    } else {
+    if (prefixes == NULL || keys == NULL) {
         snprintf(error_text, error_text_size, "%s", tiers_strerror(error));
+        goto done;
     }
+    for (size_t i = 0; i < n; i++) {
+        (void)config_prefix_next(&keep_warm, &prefixes[i]);
+        keys[i] = (struct tiers_key){.bytes = prefixes[i].bytes, .len = prefixes[i].len};
+    }
+    options->keep_warm = keys;
+    options->n_keep_warm = n;
+    struct tiers *tiers = storage->tiers;
+    if (tiers == NULL) {
+        error = tiers_open_finding(options, &tiers, ret_found, error_text, error_text_size);
+    } else {
+        error = tiers_resize(tiers, options, error_text, error_text_size);
+    }
+    pthread_mutex_lock(&storage->mutex);
+    storage->tiers = tiers;
+    pthread_mutex_unlock(&storage->mutex);
+done:
     free(keys);
     free(prefixes);
     return error;
@@ -206,9 +209,10 @@ enum tiers_finding storage_open(struct storage *storage, const struct config *co
         return found;
     }
     snprintf(error_text, error_text_size, "a block or an item of data.mdb fails its check");
-    return cold_watch_open(storage, config, place, error_text, error_text_size) == 0
-               ? found
-               : TIERS_FOUND_OTHER;
+    if (cold_watch_open(storage, config, place, error_text, error_text_size) != 0) {
+        return TIERS_FOUND_OTHER;
+    }
+    return found;
 }
 
 bool storage_lacks_index(const char *warm_path, char *ret_reason, size_t size)
@@ -233,10 +237,9 @@ int storage_resize(struct storage *storage, const struct config *config,
         return -1;
     }
     struct tiers_options options = options_make(storage, config, place);
-    return options_apply(storage, &options, config->keep_warm, NULL, error_text, error_text_size) ==
-                   0
-               ? 0
-               : -1;
+    const int error =
+        options_apply(storage, &options, config->keep_warm, NULL, error_text, error_text_size);
+    return error == 0 ? 0 : -1;
 }
 
 void storage_lead_to(struct storage *storage, struct replica *replica)
@@ -269,7 +272,10 @@ int storage_close(struct storage *storage)
     if (storage->cold_watch != NULL) {
         cold_watch_stop(storage->cold_watch);
     }
-    int error = storage->tiers != NULL ? tiers_close(storage->tiers) : 0;
+    int error = 0;
+    if (storage->tiers != NULL) {
+        error = tiers_close(storage->tiers);
+    }
     storage->cold_watch = NULL;
     storage->tiers = NULL;
     return error;

@@ -88,7 +88,10 @@ static size_t client_length(const char *client)
 
 static unsigned char *append(unsigned char *at, const void *bytes, size_t n)
 {
-    return n > 0 ? mempcpy(at, bytes, n) : at;
+    if (n == 0) {
+        return at;
+    }
+    return mempcpy(at, bytes, n);
 }
 
 /* Returns a non-zero id for the reporting process. The network address is not part of the id,

@@ -316,8 +316,10 @@ void feed_begin(struct feed *feed)
 void feed_put(struct feed *feed, const struct tiers_record *const *records, size_t n,
               uint64_t revision, const struct tiers_record *const *formers, size_t n_formers)
 {
-    struct changes *changes =
-        records != NULL ? changes_new(records, n, feed->n_ports, formers, n_formers) : NULL;
+    struct changes *changes = NULL;
+    if (records != NULL) {
+        changes = changes_new(records, n, feed->n_ports, formers, n_formers);
+    }
     struct delivery *deliveries = changes != NULL ? (struct delivery *)(void *)(changes + 1) : NULL;
     unsigned begun = atomic_load(&feed->begun);
     if (changes != NULL) {

@@ -151,10 +151,9 @@ static size_t previous_add(struct hub *hub, const struct watch_event *event,
                            const struct tiers_record *former)
 {
     const bool is_new = !event->deleted && event->created == event->revision;
-    hub->has_previous = hub->has_previous && (is_new || former != NULL) &&
-                        hub->page.n < EVENTS_KEPT_MAX / 2 &&
-                        array_reserve(&hub->previous, &hub->previous_max, hub->page.n + 1);
-    if (!hub->has_previous) {
+    if (!hub->has_previous || (!is_new && former == NULL) || hub->page.n >= EVENTS_KEPT_MAX / 2 ||
+        !array_reserve(&hub->previous, &hub->previous_max, hub->page.n + 1)) {
+        hub->has_previous = false;
         return 0;
     }
     hub->previous[hub->page.n] = (struct watch_event){0};
@@ -342,7 +341,10 @@ static void watcher_deliver(struct watcher *watcher, struct watch_page *page)
 
 static void watcher_read(struct hub *hub, struct watcher *watcher)
 {
-    struct hub_reading *reading = hub->n_readings < READINGS_MAX ? malloc(sizeof(*reading)) : NULL;
+    struct hub_reading *reading = NULL;
+    if (hub->n_readings < READINGS_MAX) {
+        reading = malloc(sizeof(*reading));
+    }
     if (reading == NULL) {
         ring_add(&hub->delayed, &watcher->queue);
         return;
