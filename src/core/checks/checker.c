@@ -59,8 +59,8 @@ static int check_compare(const struct naming_item *a, const struct naming_item *
 /* Returns the existing task of `check`, or a new one; NULL if none can be created. Advances *at
  * through the old, sorted task list, and drops the tasks that it skips, whose checks are gone or
  * redefined. */
-static struct task *task_follow(struct checker *checker, size_t *at,
-                                const struct naming_item *check)
+static struct task *find_or_create_task(struct checker *checker, size_t *at,
+                                        const struct naming_item *check)
 {
     while (*at < checker->n_tasks) {
         struct task *task = checker->tasks[*at];
@@ -90,7 +90,7 @@ static void tasks_replace(struct checker *checker, size_t at, struct task **task
 
 /* Rebuilds the task list if the catalog's checks have changed. If the list cannot be allocated, the
  * next turn tries again. */
-static void tasks_follow(struct checker *checker)
+static void sync_tasks_with_catalog(struct checker *checker)
 {
     struct naming_registry *registry = replica_naming(checker->shared.replica);
     const uint64_t stamp = naming_registry_stamp(registry, naming_topic(NAMING_OF_CHECKS, ""));
@@ -108,7 +108,7 @@ static void tasks_follow(struct checker *checker)
             if ((check->flags & NAMING_PROBED) == 0) {
                 continue;
             }
-            tasks[n] = task_follow(checker, &at, check);
+            tasks[n] = find_or_create_task(checker, &at, check);
             n += tasks[n] != NULL;
         }
         tasks_replace(checker, at, tasks, n);
@@ -178,7 +178,7 @@ static void members_turn(struct checker *checker)
 }
 
 /* Resets the checker's state if this node's leadership has changed. */
-static void leading_follow(struct checker *checker)
+static void handle_leadership_change(struct checker *checker)
 {
     struct task_context *shared = &checker->shared;
     const uint64_t version =
@@ -208,9 +208,9 @@ static void turn(struct checker *checker, uint64_t now_ms)
     if (paused_ms > 0) {
         shared->inquiries.listens_ms = now_ms;
     }
-    leading_follow(checker);
+    handle_leadership_change(checker);
     if (shared->version != 0) {
-        tasks_follow(checker);
+        sync_tasks_with_catalog(checker);
     }
     runs_turn(shared->runs, paused_ms);
     tasks_turn(checker);

@@ -50,7 +50,7 @@ static void seat_votes_set(struct inquiries *inquiries, size_t seat, enum witnes
 
 /* Updates the seats from the current member list, at most once for each value of `now_ms`. If a
  * voter moves to another seat, its votes are reset and it is asked again. */
-static void seats_follow(struct inquiries *inquiries)
+static void update_seats(struct inquiries *inquiries)
 {
     struct replica_status status;
     size_t n = 0;
@@ -93,7 +93,7 @@ void inquiry_open(struct inquiries *inquiries, struct inquiry *inquiry,
     if (inquiry->check != NULL) {
         return;
     }
-    seats_follow(inquiries);
+    update_seats(inquiries);
     *inquiry = (struct inquiry){.check = naming_item_retain(check),
                                 .result = NAMING_CRITICAL,
                                 .voter = inquiry->voter,
@@ -218,7 +218,7 @@ void inquiries_turn(struct inquiries *inquiries, const char *host)
     if (inquiries->first == NULL) {
         return;
     }
-    seats_follow(inquiries);
+    update_seats(inquiries);
     for (size_t i = 0; i < inquiries->n_seats; i++) {
         if (!inquiries->seats[i].is_asked && !seat_is_down(inquiries, i)) {
             seat_ask(inquiries, i, host);

@@ -353,8 +353,8 @@ __attribute__((format(printf, 2, 3))) static void output_add(char *output, const
 
 /* Appends the check's target to `output`. Omits the URL's user, password and query, which may be
  * secrets. */
-static void target_tell(enum probe_kind kind, const struct check_definition *definition,
-                        char *output)
+static void append_target(enum probe_kind kind, const struct check_definition *definition,
+                          char *output)
 {
     const char *url = definition->url;
     char *host = probe_url_part(url, CURLUPART_HOST), *port = probe_url_part(url, CURLUPART_PORT);
@@ -438,7 +438,7 @@ void probe_output(enum probe_kind kind, const struct check_definition *definitio
                   const char *cause, char ret_output[static CHECK_OUTPUT_BYTES_MAX + 1])
 {
     *ret_output = '\0';
-    target_tell(kind, definition, ret_output);
+    append_target(kind, definition, ret_output);
     output_add(ret_output, "%s", cause);
     utf8_repair(ret_output, strlen(ret_output));
 }

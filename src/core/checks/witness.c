@@ -88,7 +88,8 @@ static void errand_free(struct witness *witness, struct witness_errand *errand)
 
 /* Returns the errand with this ticket, or NULL. Advances *at through the old list, and frees the
  * errands that it skips, which the leader no longer asks for. */
-static struct witness_errand *errand_follow(struct witness *witness, size_t *at, json_int_t ticket)
+static struct witness_errand *advance_to_errand(struct witness *witness, size_t *at,
+                                                json_int_t ticket)
 {
     while (*at < witness->n_errands && witness->errands[*at]->ticket <= ticket) {
         struct witness_errand *errand = witness->errands[(*at)++];
@@ -136,7 +137,7 @@ void witness_work(struct witness *witness)
 
 /* ---- Questions ---- */
 
-static void leader_follow(struct witness *witness, json_int_t run, const char *host)
+static void note_asking_leader(struct witness *witness, json_int_t run, const char *host)
 {
     const uint64_t now_ms = clock_now_ms();
     if (run != witness->leader_run || now_ms >= witness->asked_ms + FORGET_MS) {
@@ -166,7 +167,7 @@ static void checks_take(struct witness *witness, const json_t *checks, json_t *a
         json_t *entry = json_array_get(checks, i);
         const bool is_named = json_is_array(entry);
         const json_int_t ticket = json_integer_value(is_named ? json_array_get(entry, 0) : entry);
-        struct witness_errand *errand = errand_follow(witness, &at, ticket);
+        struct witness_errand *errand = advance_to_errand(witness, &at, ticket);
         if (errand == NULL) {
             errand = errand_new(witness, entry, &catalog);
         }
@@ -196,7 +197,7 @@ static char *question_answer(struct witness *witness, const char *text, size_t b
     if (json_unpack(question, "{s:I, s:s, s:o}", "run", &run, "host", &host, "checks", &checks) ==
             0 &&
         json_array_size(checks) <= WITNESS_CHECKS_MAX) {
-        leader_follow(witness, run, host);
+        note_asking_leader(witness, run, host);
         checks_take(witness, checks, answer);
         written = json_dumps(answer, JSON_COMPACT);
     }

@@ -138,7 +138,7 @@ static const struct branch_compare *first_failed(const struct branch_op *op)
 
 /* Requests the reads for all comparisons, and sets txn.is_undecided if any of them is still
  * pending. Returns false if out of memory. */
-static bool compares_need(struct kv_call *call)
+static bool request_compare_reads(struct kv_call *call)
 {
     const struct branching *branching = call->branching;
 
@@ -178,7 +178,7 @@ static bool follows_change(const struct branching *branching, const struct branc
 
 /* Requests the read that an operation needs, if any, and stores it in op->read. Returns false if
  * out of memory. */
-static bool op_need(struct kv_call *call, struct branch_op *op)
+static bool request_op_read(struct kv_call *call, struct branch_op *op)
 {
     const struct kv_op *request = op->request;
     struct kv_read need = {.span = op->span, .keep = SIZE_MAX, .is_written = branch_op_writes(op)};
@@ -235,7 +235,7 @@ static enum kv_error decide(struct kv_call *call)
     struct kv_txn *txn = &call->txn;
 
     txn->is_final = txn->writes = branching->options.is_direct;
-    if (!txn->is_final && !compares_need(call)) {
+    if (!txn->is_final && !request_compare_reads(call)) {
         return KV_NO_ROOM;
     }
     if (txn->is_undecided) {
@@ -253,7 +253,7 @@ static enum kv_error decide(struct kv_call *call)
     }
     branching->lacks_key = false;
     for (struct branch_op *op = branching->ops; op < branching->end; op++) {
-        if (op->runs && !op_need(call, op)) {
+        if (op->runs && !request_op_read(call, op)) {
             return KV_NO_ROOM;
         }
         branching->lacks_key = branching->lacks_key || (op->runs && lacks_key(op));

@@ -5,7 +5,7 @@
 #include "core/kv/select.h"
 #include "runtime/expiry_time.h"
 
-static void delete_show(struct kv_rows *rows, const struct kv_span *span)
+static void apply_delete(struct kv_rows *rows, const struct kv_span *span)
 {
     size_t kept = 0;
 
@@ -19,8 +19,8 @@ static void delete_show(struct kv_rows *rows, const struct kv_span *span)
 
 /* Applies a put to `rows`: updates the key's row, or appends a new one. The key keeps its lock.
  * Only the first `n_sorted` rows are sorted and searched. Returns false if out of memory. */
-static bool put_show(struct kv_call *call, struct kv_rows *rows, size_t n_sorted,
-                     const struct branch_op *op)
+static bool apply_put(struct kv_call *call, struct kv_rows *rows, size_t n_sorted,
+                      const struct branch_op *op)
 {
     const struct kv_change put = branch_put_change(op);
     struct kv_row *old = kv_rows_find(rows->rows, n_sorted, put.key);
@@ -45,7 +45,8 @@ static bool put_show(struct kv_call *call, struct kv_rows *rows, size_t n_sorted
  * For a single key, the changes are applied in order. For a range, all deletes are applied first.
  * That is correct because ranges are read only in transactions that write no key twice.
  */
-static bool read_show(struct kv_call *call, const struct branch_op *reader, struct kv_rows *rows)
+static bool build_visible_rows(struct kv_call *call, const struct branch_op *reader,
+                               struct kv_rows *rows)
 {
     const struct branching *branching = call->branching;
     const struct kv_read *read = reader->read;
@@ -59,16 +60,16 @@ static bool read_show(struct kv_call *call, const struct branch_op *reader, stru
     }
     for (const struct branch_op *op = branching->ops; op < reader && !is_single; op++) {
         if (op->runs && op->request->type == KV_DELETE) {
-            delete_show(rows, &op->span);
+            apply_delete(rows, &op->span);
         }
     }
     const size_t n_sorted = rows->n;
     for (const struct branch_op *op = branching->ops; op < reader; op++) {
         if (op->runs && op->request->type == KV_DELETE && is_single) {
-            delete_show(rows, &op->span);
+            apply_delete(rows, &op->span);
         } else if (op->runs && op->request->type == KV_PUT &&
                    span_contains(&read->span, op->span.from) &&
-                   !put_show(call, rows, is_single ? rows->n : n_sorted, op)) {
+                   !apply_put(call, rows, is_single ? rows->n : n_sorted, op)) {
             return false;
         }
     }
@@ -96,16 +97,16 @@ static bool op_result(struct kv_call *call, struct branch_op *op, uint64_t *revi
         return result->answers != NULL;
     case KV_PUT:
         result->revision = *revision = call->revision;
-        return !request->put.prev_kv || read_show(call, op, &result->kvs);
+        return !request->put.prev_kv || build_visible_rows(call, op, &result->kvs);
     case KV_DELETE:
         result->count =
             branch_op_writes(op) && call->txn.counts != NULL ? call->txn.counts[op->change] : 0;
         result->revision = *revision = result->count > 0 ? call->revision : *revision;
-        return !request->delete_range.prev_kv || read_show(call, op, &result->kvs);
+        return !request->delete_range.prev_kv || build_visible_rows(call, op, &result->kvs);
     case KV_RANGE:
         break;
     }
-    if (!read_show(call, op, &result->kvs)) {
+    if (!build_visible_rows(call, op, &result->kvs)) {
         return false;
     }
     result->revision = *revision;

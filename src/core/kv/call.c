@@ -13,7 +13,7 @@
 #define WAITS_MAX 30
 /* After this many conflicts in a row, a call asks the leader to reserve its keys. Most calls end
  * sooner, because a comparison that has become false needs no second command. */
-#define CONFLICTS_BORNE 2
+#define CONFLICTS_BEFORE_RESERVING 2
 
 void kv_call_open(struct kv_call *call)
 {
@@ -156,7 +156,7 @@ enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation
         return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_LARGE);
     }
     operation->forward = operation->forward || !call->redirects;
-    if (call->conflicts >= CONFLICTS_BORNE && !call->gives_way &&
+    if (call->conflicts >= CONFLICTS_BEFORE_RESERVING && !call->gives_way &&
         operation->type == REPLICA_WRITE) {
         if (call->contender == 0) {
             call->contender = kv_lease_id_new();

@@ -169,7 +169,7 @@ static const char *separator_find(const struct fetch *fetch, struct kv_bytes key
 /* Shortens a page that has only the first key of each folder. The page ends at the first such key
  * that was created after the wanted revision, because that key does not prove that its folder
  * existed. */
-static void names_cut(struct fetch *fetch, const struct tiers_range *range)
+static void cut_page_at_new_folder(struct fetch *fetch, const struct tiers_range *range)
 {
     for (size_t i = 0; i < fetch->n_read; i++) {
         const struct kv_row row = row_of_page(&range->rows[i]);
@@ -183,7 +183,7 @@ static void names_cut(struct fetch *fetch, const struct tiers_range *range)
 /* Accounts for the page that was just read: records its revision and its number of rows, and
  * advances fetch->rest past it. *ret_page receives the key range that the page covers. Returns
  * KV_STEP_AGAIN on success. */
-static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
+static enum kv_step advance_past_page(struct kv_call *call, struct kv_span *ret_page)
 {
     struct fetch *fetch = &call->fetch;
     const struct tiers_range *range = &call->range;
@@ -198,7 +198,7 @@ static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
     fetch->n_read = range->n;
     fetch->is_page_cut = false;
     if (range->options.separator.len > 0 && !fetch->ignores_changes) {
-        names_cut(fetch, range);
+        cut_page_at_new_folder(fetch, range);
     }
     fetch->rest.empty = !range->more && !fetch->is_page_cut;
     if (!fetch->rest.empty) {
@@ -295,7 +295,7 @@ static bool page_keep(struct kv_call *call)
 static enum kv_step count_taken(struct kv_call *call)
 {
     struct kv_span page;
-    const enum kv_step step = page_pass(call, &page);
+    const enum kv_step step = advance_past_page(call, &page);
 
     if (step != KV_STEP_AGAIN) {
         return step;
@@ -585,7 +585,7 @@ static enum kv_step page_rebased(struct kv_call *call)
 
 /* Returns whether this page is small and is already the complete result, so that its rows can be
  * used without a copy. */
-static bool page_is_all(const struct kv_call *call)
+static bool page_is_whole_result(const struct kv_call *call)
 {
     const struct fetch *fetch = &call->fetch;
     size_t bytes = 0;
@@ -625,7 +625,7 @@ static enum kv_step page_taken(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
     struct kv_span page;
-    const enum kv_step step = page_pass(call, &page);
+    const enum kv_step step = advance_past_page(call, &page);
 
     if (step != KV_STEP_AGAIN) {
         return step;
@@ -633,7 +633,7 @@ static enum kv_step page_taken(struct kv_call *call)
     const bool goes_back =
         keeps_best(fetch) || ((fetch->at != 0 || fetch->separator.n > 0) &&
                               !fetch->ignores_changes && fetch->revision != fetch->present);
-    fetch->borrows_page = fetch->borrows_page && page_is_all(call);
+    fetch->borrows_page = fetch->borrows_page && page_is_whole_result(call);
     if (fetch->borrows_page) {
         return page_borrow(call);
     }

@@ -308,7 +308,7 @@ static enum kv_step over_confirmed(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
-static enum kv_step told(struct kv_call *call, kv_resume *then)
+static enum kv_step handle_leader_reply(struct kv_call *call, kv_resume *then)
 {
     call->lease = (struct kv_lease){.id = call->lease.id, .exists = call->status == 0};
     if (call->status == REPLICA_NO_LEASE) {
@@ -326,7 +326,7 @@ static enum kv_step told(struct kv_call *call, kv_resume *then)
 
 static enum kv_step renewed(struct kv_call *call)
 {
-    return told(call, done);
+    return handle_leader_reply(call, done);
 }
 
 static enum kv_step renew_send(struct kv_call *call)
@@ -394,7 +394,7 @@ static enum kv_step keys_confirm(struct kv_call *call)
 
 static enum kv_step looked(struct kv_call *call)
 {
-    return told(call, call->leasing->keys_max > 0 ? keys_confirm : done);
+    return handle_leader_reply(call, call->leasing->keys_max > 0 ? keys_confirm : done);
 }
 
 static enum kv_step look_begin(struct kv_call *call)

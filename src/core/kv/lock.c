@@ -234,7 +234,7 @@ static enum kv_step release_send(struct kv_call *call)
 
 /* Releases the lock but keeps its lease, because the caller may not delete the lease's other keys.
  */
-static enum kv_step lease_spare(struct kv_call *call)
+static enum kv_step release_and_keep_lease(struct kv_call *call)
 {
     struct kv_lock *lock = call->context;
 
@@ -248,7 +248,8 @@ static enum kv_step kind_found(struct kv_call *call)
     struct kv_lock *lock = call->context;
 
     lock->is_made = call->lease.exists && bytes_compare(call->lease.kind, kind) == 0;
-    call->leasing->one = (struct kv_lease_use){.lease = lock->lease, .denied = lease_spare};
+    call->leasing->one =
+        (struct kv_lease_use){.lease = lock->lease, .denied = release_and_keep_lease};
     return lease_permit(call, &call->leasing->one, lock->is_made, release_send);
 }
 

@@ -81,7 +81,7 @@ static bool view_renew(struct kv_call *call, bool *ret_changed)
 }
 
 /* Returns true if the caller may not read any key of the requested range. */
-static bool is_blind(struct kv_call *call)
+static bool may_read_nothing(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
     struct scope part = span_scope(&listing->span);
@@ -98,7 +98,7 @@ static bool view_permit(struct kv_call *call)
                               identity_holds(call->host->grants(call), call->identity);
 
     if ((!listing->list.skips_hidden || (listing->waits && view->n == 0) ||
-         (!may_be_empty && is_blind(call))) &&
+         (!may_be_empty && may_read_nothing(call))) &&
         !kv_permit_span(call, RIGHT_READ, &listing->span)) {
         return false;
     }
@@ -128,7 +128,7 @@ static bool rights_check(struct kv_call *call, bool *ret_changed)
 
 /* ---- Waiting ---- */
 
-static enum kv_step look(struct kv_call *call);
+static enum kv_step read_or_wait(struct kv_call *call);
 
 static enum kv_step watch_begin(struct kv_call *call, uint64_t after);
 
@@ -180,7 +180,7 @@ static enum kv_step watch_ended(struct kv_call *call)
     case KV_WATCH_AHEAD: /* Ask the leader whether the client's revision exists */
         call->freshness.level = KV_CONFIRMED;
         listing->wait.doubts_future = true;
-        return kv_fresh(call, look);
+        return kv_fresh(call, read_or_wait);
     case KV_WATCH_STOPPING: /* Use a stale read, because the leader may be stopping too */
         call->freshness.level = listing->wait.reads_at_end ? KV_STALE : call->freshness.level;
         call->is_over = true;
@@ -198,7 +198,7 @@ static enum kv_step watch_ended(struct kv_call *call)
         break;
     }
     listing->answers = true;
-    return kv_fresh(call, look);
+    return kv_fresh(call, read_or_wait);
 }
 
 static enum kv_step watch_begin(struct kv_call *call, uint64_t after)
@@ -221,7 +221,7 @@ static enum kv_step first_key_fetched(struct kv_call *call)
     listing->answers = is_empty && listing->wait.needs_keys;
     listing->widen_ms = is_empty && soon_ms < listing->wait.until_ms ? soon_ms : 0;
     listing->wait.needs_keys = listing->wait.widens = false;
-    return look(call);
+    return read_or_wait(call);
 }
 
 static enum kv_step first_key_fetch(struct kv_call *call)
@@ -522,7 +522,7 @@ static char *bytes_put(char *to, struct kv_bytes bytes)
 
 /* Builds call->question, the cache key under which calls share a response. It contains every
  * parameter that affects the response, except the stored data. Returns false if out of memory. */
-static bool question_make(struct kv_call *call)
+static bool build_cache_key(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
     const struct kv_range *range = &listing->range;
@@ -579,7 +579,7 @@ static enum kv_step read_begin(struct kv_call *call)
         call->question.n = 0;
         return page_fetch(call);
     }
-    if (!question_make(call)) {
+    if (!build_cache_key(call)) {
         return kv_fail_memory(call);
     }
     call->span = listing->rest;
@@ -591,7 +591,7 @@ static enum kv_step read_begin(struct kv_call *call)
 
 /* Decides whether to read now, to wait for a change, or to end the call. Runs whenever this node's
  * state has become fresh enough for the read level. */
-static enum kv_step look(struct kv_call *call)
+static enum kv_step read_or_wait(struct kv_call *call)
 {
     struct listing *listing = call->listing;
     bool view_changed;
@@ -602,7 +602,7 @@ static enum kv_step look(struct kv_call *call)
     if (call->freshness.confirms_future && listing->range.revision > (int64_t)kv_applied(call) &&
         !call->is_confirmed) {
         call->freshness.level = KV_CONFIRMED;
-        return kv_fresh(call, look);
+        return kv_fresh(call, read_or_wait);
     }
     if (!listing->waits) {
         return read_begin(call);
@@ -656,7 +656,7 @@ static enum kv_step listing_begin(struct kv_call *call)
     if (!rights_check(call, &view_changed)) {
         return KV_STEP_DONE;
     }
-    return kv_fresh(call, look);
+    return kv_fresh(call, read_or_wait);
 }
 
 void kv_range(struct kv_call *call, const struct kv_range *range, const struct kv_list *list)

@@ -272,7 +272,7 @@ static bool rows_rebase(struct kv_call *call, struct history_change *changes, si
 
 /* Marks the rows that are too new, but whose changes the history has all dropped. These keys were
  * not deleted, so their create_revision says whether they existed. */
-static void unseen_judge(const struct rebase *rebase)
+static void mark_rows_without_changes(const struct rebase *rebase)
 {
     for (size_t i = 0; i < rebase->rows->n; i++) {
         struct kv_row *row = &rebase->rows->rows[i];
@@ -377,7 +377,7 @@ static enum kv_step changes_taken(struct kv_call *call)
         return changes_ask(call, found->upto, false);
     }
     if (rebase->is_abridged) {
-        unseen_judge(rebase);
+        mark_rows_without_changes(rebase);
     }
     if (rebase->way != REBASE_COUNT) {
         absent_drop(rebase->rows);

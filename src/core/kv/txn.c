@@ -57,7 +57,7 @@ static enum kv_step plan_failed(struct kv_call *call, enum kv_error error)
 
 /* Returns whether the request has an id, and a retry must reproduce its reads in order to give the
  * same response. */
-static bool is_once(const struct kv_call *call)
+static bool must_be_replayable(const struct kv_call *call)
 {
     return call->request_id.n > 0 && !call->txn.is_final;
 }
@@ -461,7 +461,7 @@ static enum kv_step command_committed(struct kv_call *call)
     }
     txn->committed = call->reply->revision;
     txn->before = txn->committed - has_changed;
-    call->account.forces = txn->is_committed = txn->n_changes > 0 || is_once(call);
+    call->account.forces = txn->is_committed = txn->n_changes > 0 || must_be_replayable(call);
     txn->next = txn->is_committed ? 0 : txn->n_reads;
     if (counts != NULL &&
         (txn->counts = arena_copy(&call->work, counts, txn->n_changes * sizeof(*counts))) == NULL) {
@@ -480,7 +480,7 @@ static enum kv_step command_replied(struct kv_call *call)
     struct kv_txn *txn = &call->txn;
     const size_t first = txn->n_ops - txn->n_changes;
 
-    if (is_once(call) && !txn->is_replay &&
+    if (must_be_replayable(call) && !txn->is_replay &&
         (call->status == 0 || call->status == REPLICA_FORGOTTEN) &&
         (call->reply->marks & COMMAND_REPEATED) != 0) {
         txn->is_replay = txn->is_fresh = true;
@@ -507,7 +507,7 @@ static enum kv_step command_replied(struct kv_call *call)
     call->revision = call->reply->revision;
     /* With a request id, treat every refusal as a failed guard. The refusal may be the saved result
      * of a different command, so `refused_at` is unreliable. */
-    const bool is_guard = call->reply->refused_at < first || is_once(call);
+    const bool is_guard = call->reply->refused_at < first || must_be_replayable(call);
     txn->refused_at = is_guard ? SIZE_MAX : call->reply->refused_at - first;
     if (call->status == REPLICA_NO_LEASE || txn->refused_at != SIZE_MAX || txn->is_final) {
         return kv_fail_with(call, KV_REFUSED, call->status);
@@ -527,7 +527,7 @@ static bool is_rebased_later(const struct kv_call *call, const struct kv_read *r
 {
     const struct kv_txn *txn = &call->txn;
 
-    return (txn->writes || is_once(call)) &&
+    return (txn->writes || must_be_replayable(call)) &&
            (txn->is_contended ||
             (read->count > COMMAND_RANGE_KEYS_MAX && !txn->is_unaided && has_history(call)));
 }
@@ -580,7 +580,7 @@ static enum kv_step command_send(struct kv_call *call)
     struct kv_txn *txn = &call->txn;
     enum kv_error error = command_make(call);
 
-    if (error == KV_OK && (txn->writes || is_once(call)) && shows_keys(txn)) {
+    if (error == KV_OK && (txn->writes || must_be_replayable(call)) && shows_keys(txn)) {
         error = answer_note(call);
     }
     if (error != KV_OK) {
@@ -690,7 +690,7 @@ static enum kv_step decide(struct kv_call *call)
         return reads_continue(call);
     }
     assert(!txn->is_undecided);
-    if (txn->writes || is_once(call)) {
+    if (txn->writes || must_be_replayable(call)) {
         return command_prepare(call);
     }
     return reads_answer(call);

@@ -252,7 +252,7 @@ done:
 
 /* If repairs are waiting for an answer from another member, describes that in `text` and returns
  * true. */
-static bool waiting_tell(struct tiers *tiers, char text[TEXT_BYTES])
+static bool describe_waiting_repairs(struct tiers *tiers, char text[TEXT_BYTES])
 {
     char awaited[TIERS_AWAITED_BYTES];
     const size_t n = tiers_repair_waiting(tiers, awaited);
@@ -276,7 +276,7 @@ static struct failure failure_of(const struct turn *turn, int error)
         (error == TIERS_CORRUPT && !needs_all && !turn->snapshot->skips_hidden)) {
         failure = (struct failure){BACKUP_PIECE_REPAIRS,
                                    "the backup has met damage, which the node now repairs"};
-        (void)waiting_tell(turn->snapshot->backups->options.tiers, failure.text);
+        (void)describe_waiting_repairs(turn->snapshot->backups->options.tiers, failure.text);
         return failure;
     }
     if (error == TIERS_NO_SPACE) {
@@ -396,7 +396,7 @@ static void snapshot_end(struct snapshot *snapshot)
 
 /* Ends all snapshots that nobody is downloading. Open snapshots prevent compaction from rewriting a
  * damaged segment, and prevent a purge from finishing. The caller holds the mutex. */
-static void idle_end(struct backups *backups)
+static void end_idle_snapshots(struct backups *backups)
 {
     for (struct snapshot *each = backups->snapshots; each != NULL; each = each->next) {
         if (each->stream == NULL) {
@@ -428,7 +428,7 @@ static int snapshot_await(struct snapshot *snapshot)
             /* If a repair waits for another member, report a failure instead of "try again",
              * because that member may never answer. */
             char text[TEXT_BYTES];
-            if (waiting_tell(tiers, text)) {
+            if (describe_waiting_repairs(tiers, text)) {
                 stream_fail(snapshot->stream, BACKUP_PIECE_FAILED, text);
             } else {
                 stream_fail(snapshot->stream, BACKUP_PIECE_WAITS, wait_reason(tiers, error));
@@ -443,7 +443,7 @@ static int snapshot_await(struct snapshot *snapshot)
             if (error != TIERS_BUSY && error != TIERS_PENDING) {
                 return error;
             }
-            idle_end(backups);
+            end_idle_snapshots(backups);
         }
         const struct timespec deadline = clock_deadline(LOOK_MS);
         pthread_cond_timedwait(&snapshot->changed, &backups->mutex, &deadline);
@@ -667,7 +667,7 @@ static struct snapshot *snapshot_find(const struct backups *backups, uint64_t id
 /* If backup `id` has recently failed permanently, fails the stream with the same cause and returns
  * true. The cause is reported only once, so that a later request can start a new backup. The caller
  * holds the mutex. */
-static bool ending_tell(struct backup_stream *stream, uint64_t id)
+static bool report_saved_failure(struct backup_stream *stream, uint64_t id)
 {
     for (size_t i = 0; i < ENDINGS_MAX; i++) {
         struct ending *ending = &stream->backups->endings[i];
@@ -700,7 +700,7 @@ int backup_stream_open(struct backups *backups, const struct backup_request *req
     if (id == 0) {
         error = snapshot_begin(backups, request, &stream->snapshot);
     } else if ((stream->snapshot = snapshot_find(backups, id)) == NULL) {
-        error = ending_tell(stream, id) ? 0 : BACKUPS_GONE;
+        error = report_saved_failure(stream, id) ? 0 : BACKUPS_GONE;
     } else if (stream->snapshot->stream != NULL) {
         stream_fail(stream->snapshot->stream, BACKUP_PIECE_FAILED,
                     "another request goes on with this backup");

@@ -112,7 +112,8 @@ static bool has_progressed(struct cold_watch *watch)
 
 /* Counts one poll, and updates *disk from the recent checks; leaves it unchanged while they are
  * inconclusive. Returns true if the disk hangs now. The caller holds the checker's lock. */
-static bool look(struct cold_watch *watch, bool progressed, struct replica_cold_disk *disk)
+static bool update_disk_state(struct cold_watch *watch, bool progressed,
+                              struct replica_cold_disk *disk)
 {
     watch->looks += watch->checking;
     watch->idle_looks = progressed ? 0 : watch->idle_looks + watch->checking;
@@ -136,7 +137,7 @@ static bool look(struct cold_watch *watch, bool progressed, struct replica_cold_
 /* Reports a changed state to the log, the engine and the `changed` callback. The engine stops using
  * a disk that hangs or is gone. It keeps using a disk that only returns errors: those block nobody,
  * and further attempts show when the disk is back. */
-static void tell(struct cold_watch *watch, const struct replica_cold_disk *disk)
+static void report_disk_state(struct cold_watch *watch, const struct replica_cold_disk *disk)
 {
     if (disk->state == watch->disk.state && strcmp(disk->cause, watch->disk.cause) == 0) {
         return;
@@ -160,10 +161,10 @@ static void judge_run(void *argument)
         struct replica_cold_disk disk = watch->disk;
         bool progressed = has_progressed(watch);
         thread_lock(&watch->checker);
-        bool gives_up = look(watch, progressed, &disk) && watch->give_up_ms != 0 &&
+        bool gives_up = update_disk_state(watch, progressed, &disk) && watch->give_up_ms != 0 &&
                         clock_now_ms() >= watch->give_up_ms;
         thread_unlock(&watch->checker);
-        tell(watch, &disk);
+        report_disk_state(watch, &disk);
         if (gives_up) { /* Exiting is safe: the Raft log has all writes that are not flushed */
             service_fail("stop", disk.cause);
         }
