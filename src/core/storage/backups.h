@@ -13,8 +13,8 @@
  * the SSD space that its snapshot holds. A request that tries to resume it is told the cause.
  *
  * Limits: at most BACKUPS_MAX snapshots exist at a time, and a new backup evicts an idle one. A
- * client must receive each part within BACKUPS_PART_MS_MAX. No snapshot lasts longer than
- * BACKUPS_MS_MAX.
+ * client must receive each part within BACKUPS_PART_MS_MAX. A snapshot that is older than
+ * BACKUPS_MS_MAX is closed as soon as no download is running.
  */
 #ifndef TIERKV_CORE_STORAGE_BACKUPS_H
 #define TIERKV_CORE_STORAGE_BACKUPS_H
