@@ -1,4 +1,4 @@
-/* See array.h. */
+/* Reallocates growing arrays, with checks for overflow. See array.h. */
 #include "base/array.h"
 
 #include <assert.h>

@@ -1,7 +1,9 @@
-/* Arrays that grow. An array is a pointer from malloc, which begins as NULL and ends with free().
- * `items` is the address of that pointer. Growing may move the array; new items are not initialized.
+/* Arrays that grow. An array is a plain pointer: initialize it to NULL, and release it with free().
+ * `items` is the address of that pointer. Growing may move the array; new items are not
+ * initialized.
  *
- * Both calls return false if memory is short or the size overflows. Nothing has changed then. */
+ * Both macros return false if allocation fails or the size overflows. The array is unchanged then.
+ */
 #ifndef TIERKV_BASE_ARRAY_H
 #define TIERKV_BASE_ARRAY_H
 
@@ -10,14 +12,16 @@
 
 #define ARRAY_CAPACITY_MIN 8
 
-/* Makes room for `n` items in all. `*capacity` begins as 0. It grows to `n` and half of what it was, so
- * that appending takes constant time, and at most a third of a large array is spare. */
+/* Makes room for a total of `n` items. Initialize `*capacity` to 0. If the array must grow, its new
+ * capacity is `n` plus half of the old capacity. So appending takes amortized constant time, and at
+ * most a third of a large array is unused. */
 #define array_reserve(items, capacity, n) array_reserve_sized(items, capacity, n, sizeof(**(items)))
 
-/* Makes room for exactly `n` items, at least one. For an array whose owner dictates the size. */
+/* Reallocates the array to exactly `n` items, for callers that choose the capacity themselves. `n`
+ * must be at least 1. */
 #define array_resize(items, n) array_resize_sized(items, n, sizeof(**(items)))
 
-/* For the macros. */
+/* The following functions implement the macros above. */
 bool array_resize_sized(void *items, size_t n, size_t item_bytes);
 bool array_grow(void *items, size_t *capacity, size_t n, size_t item_bytes);
 

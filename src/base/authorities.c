@@ -1,4 +1,5 @@
-/* See authorities.h. */
+/* Finds the system's CA certificates, from the environment or at the usual paths of Linux
+ * distributions. See authorities.h. */
 #include "base/authorities.h"
 
 #include <stdatomic.h>

@@ -1,16 +1,19 @@
-/* Where this system keeps its CA certificates. A bundled libcurl knows only the place of the system that built it. */
+/* Finds this system's CA certificates. A bundled libcurl cannot: it knows only the path on the
+ * system where it was built. */
 #ifndef TIERKV_BASE_AUTHORITIES_H
 #define TIERKV_BASE_AUTHORITIES_H
 
-/* The paths stay valid until the environment changes. NULL: there is none. */
+/* The paths of the CA certificates. Either path may be NULL. The strings stay valid until the
+ * environment changes. */
 struct authorities {
-    const char *file;   /* Certificates in the format PEM */
-    const char *folder; /* Certificates under their hashes, as from `openssl rehash` */
+    const char *file;   /* A bundle of certificates in PEM format */
+    const char *folder; /* Certificates named by their hashes, as by `openssl rehash` */
 };
 
-/* SSL_CERT_FILE and SSL_CERT_DIR name them, unless empty. Else the file is the first that exists of `preferred` and
- * the usual places. `preferred` is NULL or a static string. Any thread may call; once a file was found, no call looks
- * at the disk. */
+/* Returns the paths in SSL_CERT_FILE and SSL_CERT_DIR; an empty variable counts as unset. Without
+ * SSL_CERT_FILE, tries `preferred` and then the usual paths, and takes the first readable file.
+ * `preferred` is NULL or a static string. Any thread may call. A file that was found is cached, so
+ * later calls do not access the disk. */
 struct authorities authorities_of_system(const char *preferred);
 
 #endif

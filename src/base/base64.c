@@ -1,4 +1,5 @@
-/* See base64.h. */
+/* Encodes and decodes Base64. The encoder uses AVX2 if available, and otherwise a table of digit
+ * pairs. See base64.h. */
 #include "base/base64.h"
 
 #include <endian.h>
@@ -16,7 +17,7 @@
     a "a" a "b" a "c" a "d" a "e" a "f" a "g" a "h" a "i" a "j" a "k" a "l" a "m" \
     a "n" a "o" a "p" a "q" a "r" a "s" a "t" a "u" a "v" a "w" a "x" a "y" a "z" \
     a "0" a "1" a "2" a "3" a "4" a "5" a "6" a "7" a "8" a "9" a "+" a "/"
-/* The two digits for each value of 12 bits. */
+/* Maps each 12-bit value to its two Base64 digits. */
 static const char pairs[] =
     ROW("A") ROW("B") ROW("C") ROW("D") ROW("E") ROW("F") ROW("G") ROW("H") ROW("I") ROW("J")
     ROW("K") ROW("L") ROW("M") ROW("N") ROW("O") ROW("P") ROW("Q") ROW("R") ROW("S") ROW("T")
@@ -34,8 +35,9 @@ static inline void group_write(char *out, size_t group)
 }
 
 #ifdef __x86_64__
-/* Encodes 24 bytes at a time, and returns their number. Multiplications shift the four values of each group into bytes
- * of their own. A table has the distance from each class of values to its digits. */
+/* Encodes 24 bytes at a time with AVX2, and returns the number of input bytes consumed.
+ * Multiplications shift the four 6-bit values of each 3-byte group into separate bytes. `distances`
+ * holds, for each range of values, the offset that turns a value into its ASCII digit. */
 __attribute__((target("avx2"))) static size_t blocks_encode(char *out, const unsigned char *from,
                                                             size_t n)
 {
@@ -117,7 +119,8 @@ char *base64_string(const void *bytes, size_t n)
     return text;
 }
 
-/* -1: it is no digit. */
+/* Returns the value of a digit of the standard or the URL-safe alphabet, or -1 for any other
+ * character. */
 static int digit_value(char c)
 {
     static const int8_t values['z' - '+' + 1] = {
@@ -168,7 +171,8 @@ bool base64_decode_strict(const char *text, size_t n, void *out, size_t room, si
     for (int i = 0; i < 2 && n > 0 && text[n - 1] == '='; i++) {
         n--;
     }
-    /* A character that is skipped makes the result shorter. */
+    /* base64_decode() skips line breaks and excess padding. The check of `length` detects them,
+     * because they make the result shorter. */
     if (n % 4 == 1 || n * 3 / 4 > room || !base64_decode(text, n, out, &length) ||
         length != n * 3 / 4 ||
         (n > 0 && ((unsigned)digit_value(text[n - 1]) & spare_bits[n % 4]) != 0)) {

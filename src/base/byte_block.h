@@ -13,9 +13,9 @@
 
 #define BYTE_BLOCK 64
 
-/* ---- With words ---- */
+/* ---- Portable implementation, on 64-bit words ---- */
 
-/* A word that has this value in each byte. */
+/* A 64-bit word with `byte` in each of its 8 bytes. */
 #define BYTE_BLOCK_EACH(byte) (UINT64_C(0x0101010101010101) * (unsigned char)(byte))
 
 static inline uint64_t byte_block_word(const unsigned char *at)
@@ -26,7 +26,7 @@ static inline uint64_t byte_block_word(const unsigned char *at)
     return le64toh(word);
 }
 
-/* Collects the high bits of the 8 bytes. */
+/* Packs the high bits of the 8 bytes of `word` into an 8-bit mask. */
 static inline uint64_t byte_block_gather(uint64_t word)
 {
     return ((word & BYTE_BLOCK_EACH(0x80)) >> 7) * UINT64_C(0x0102040810204080) >> 56;
@@ -50,15 +50,15 @@ static inline uint64_t byte_block_from_by_words(const unsigned char *at, unsigne
 
     for (unsigned i = 0; i < BYTE_BLOCK; i += 8) {
         uint64_t word = byte_block_word(at + i);
-        /* The high bit of each sum shows whether the other seven bits are at least those of
-         * `byte`. */
+        /* In each byte of `low`, the high bit is set if the input's lower seven bits are >= the
+         * lower seven bits of `byte`. */
         uint64_t low = (word & BYTE_BLOCK_EACH(0x7f)) + BYTE_BLOCK_EACH(0x80 - (byte & 0x7f));
         mask |= byte_block_gather(byte >= 0x80 ? low & word : low | word) << i;
     }
     return mask;
 }
 
-/* ---- The faster way on this machine ---- */
+/* ---- The functions to call: SSE2 if available, otherwise the portable implementation ---- */
 
 #ifdef __SSE2__
 
@@ -75,7 +75,7 @@ static inline uint64_t byte_block_join(__m128i a, __m128i b, __m128i c, __m128i 
            (uint64_t)(unsigned)_mm_movemask_epi8(d) << 48;
 }
 
-/* Marks the bytes that are equal to `byte`. */
+/* Returns a mask of the bytes in the block that equal `byte`. */
 static inline uint64_t byte_block_equal(const unsigned char *at, unsigned char byte)
 {
     __m128i wanted = _mm_set1_epi8((char)byte);
@@ -91,7 +91,7 @@ static inline __m128i byte_block_reaches(__m128i bytes, __m128i least)
     return _mm_cmpeq_epi8(_mm_max_epu8(bytes, least), bytes);
 }
 
-/* Marks the bytes that are at least `byte`, unsigned. */
+/* Returns a mask of the bytes in the block that are >= `byte`, compared as unsigned. */
 static inline uint64_t byte_block_from(const unsigned char *at, unsigned char byte)
 {
     __m128i least = _mm_set1_epi8((char)byte);

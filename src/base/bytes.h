@@ -1,10 +1,13 @@
-/* Integers and strings in our files and messages. Pure, and all inline: with a constant `size`, an
- * integer costs an instruction or two. Sizes of integers are 1 to 8 bytes.
+/* Encodes and decodes the integers and strings of our file and message formats. All functions are
+ * inline and use no global state. With a constant `size`, an integer costs an instruction or two.
+ * An integer has 1 to 8 bytes.
  *
- * A varint is an unsigned LEB128: 7 bits in each byte, the lowest first, and 128 in all but the last.
+ * A varint is an unsigned LEB128: 7 bits in each byte, the lowest first. The high bit is set in all
+ * bytes but the last.
  *
- * Fields at fixed places are read and written where they stand. Fields that follow each other go
- * through a reader or a writer, which checks the bounds. */
+ * Access fields at fixed offsets directly. For consecutive fields use a reader or a writer, which
+ * checks the bounds.
+ */
 #ifndef TIERKV_BASE_BYTES_H
 #define TIERKV_BASE_BYTES_H
 
@@ -16,7 +19,7 @@
 
 #define VARINT_BYTES_MAX 10
 
-/* ---- In place ---- */
+/* ---- Direct access, without bounds checks ---- */
 
 static inline void little_endian_put(void *to, uint64_t number, size_t size)
 {
@@ -31,7 +34,8 @@ static inline uint64_t little_endian_get(const void *from, size_t size)
     return le64toh(stored);
 }
 
-/* For keys, which then sort like their numbers, and for the protocols of others. */
+/* Writes a big-endian integer. Use it in keys, which then sort in numeric order, and in external
+ * protocols. */
 static inline void big_endian_put(void *to, uint64_t number, size_t size)
 {
     const uint64_t stored = htobe64(number << (64 - 8 * size));
@@ -50,7 +54,7 @@ static inline size_t varint_size(uint64_t number)
     return (70 - (size_t)__builtin_clzll(number | 1)) / 7;
 }
 
-/* Writes varint_size() bytes, and returns their end. */
+/* Writes a varint of varint_size() bytes, and returns the address after it. */
 static inline void *varint_put(void *to, uint64_t number)
 {
     unsigned char *at = to;
@@ -63,14 +67,16 @@ static inline void *varint_put(void *to, uint64_t number)
 
 /* ---- Reading ---- */
 
-/* Trusts no byte, and reads nothing from `end` on. It remembers a failure. So a decoder is a plain list
- * of fields, and checks `failed` before it uses them. */
+/* A cursor over untrusted bytes, which never reads at or beyond `end`. A failed read sets `failed`,
+ * which stays set. So a decoder can read all its fields, and check `failed` once before it uses
+ * them. */
 struct bytes_reader {
     const unsigned char *at, *end;
     bool failed;
 };
 
-/* `bytes` may be NULL if `n` is 0. Taking from it always fails. */
+/* Returns a reader over `n` bytes. `bytes` may be NULL if `n` is 0; bytes_take() then fails even
+ * for 0 bytes. */
 static inline struct bytes_reader bytes_reader_of(const void *bytes, size_t n)
 {
     const unsigned char *at = bytes;
@@ -82,7 +88,8 @@ static inline size_t bytes_left(const struct bytes_reader *reader)
     return (size_t)(reader->end - reader->at);
 }
 
-/* Borrows the next `n` bytes. If fewer are left it fails, takes none, and returns NULL. */
+/* Consumes the next `n` bytes, and returns a pointer to them. If fewer are left, consumes nothing,
+ * sets `failed` and returns NULL. */
 static inline const void *bytes_take(struct bytes_reader *reader, uint64_t n)
 {
     if (n > bytes_left(reader) || reader->at == NULL) {
@@ -94,15 +101,15 @@ static inline const void *bytes_take(struct bytes_reader *reader, uint64_t n)
     return bytes;
 }
 
-/* A little-endian integer; 0 if it fails. */
+/* Reads a little-endian integer of `size` bytes. Returns 0 on failure. */
 static inline uint64_t bytes_get(struct bytes_reader *reader, size_t size)
 {
     const void *bytes = bytes_take(reader, size);
     return bytes != NULL ? little_endian_get(bytes, size) : 0;
 }
 
-/* Never fails: for bytes that a checksum covers. The varint ends with its tenth byte, or with the
- * reader's last one. So a field that is missing at the end is 0. */
+/* Reads a varint without ever failing; use it for bytes that a checksum covers. Stops after ten
+ * bytes at most, or at the end of the input. So a field that is missing at the end reads as 0. */
 static inline uint64_t bytes_get_varint_lax(struct bytes_reader *reader)
 {
     uint64_t number = 0;
@@ -116,7 +123,8 @@ static inline uint64_t bytes_get_varint_lax(struct bytes_reader *reader)
     return number;
 }
 
-/* As in protocol buffers: fails if the varint is cut off, or has more than ten bytes. */
+/* Reads a varint as Protocol Buffers do: sets `failed` if the varint is truncated or has more than
+ * ten bytes. */
 static inline uint64_t bytes_get_varint(struct bytes_reader *reader)
 {
     if (reader->at < reader->end && *reader->at < 128) {
@@ -130,7 +138,8 @@ static inline uint64_t bytes_get_varint(struct bytes_reader *reader)
     return number;
 }
 
-/* Accepts only what varint_put() writes: no zero at the end, and no bit above the 64th. */
+/* Reads a varint, and sets `failed` unless it has the canonical encoding that varint_put() writes:
+ * no redundant zero byte at the end, and no bit above the 64th. */
 static inline uint64_t bytes_get_varint_strict(struct bytes_reader *reader)
 {
     if (reader->at < reader->end && *reader->at < 128) {
@@ -147,7 +156,8 @@ static inline uint64_t bytes_get_varint_strict(struct bytes_reader *reader)
 
 /* ---- Writing ---- */
 
-/* An encoder knows its size beforehand. So it is a defect to write beyond `end`, which is asserted. */
+/* A cursor for encoding into a buffer. The caller computes the size beforehand, so writing beyond
+ * `end` is a bug and fails an assertion. */
 struct bytes_writer {
     unsigned char *at, *end;
 };
@@ -157,7 +167,7 @@ static inline struct bytes_writer bytes_writer_of(void *room, size_t n)
     return (struct bytes_writer){.at = room, .end = (unsigned char *)room + n};
 }
 
-/* Returns the next `n` bytes, as they are, and moves behind them. */
+/* Advances the writer by `n` bytes without changing them, and returns their address. */
 static inline void *bytes_skip(struct bytes_writer *writer, size_t n)
 {
     assert(n <= (size_t)(writer->end - writer->at));
@@ -165,7 +175,7 @@ static inline void *bytes_skip(struct bytes_writer *writer, size_t n)
     return writer->at - n;
 }
 
-/* A little-endian integer. */
+/* Writes a little-endian integer of `size` bytes. */
 static inline void bytes_put(struct bytes_writer *writer, uint64_t number, size_t size)
 {
     little_endian_put(bytes_skip(writer, size), number, size);
@@ -176,7 +186,7 @@ static inline void bytes_put_varint(struct bytes_writer *writer, uint64_t number
     (void)varint_put(bytes_skip(writer, varint_size(number)), number);
 }
 
-/* Without its length. An empty string may be NULL. */
+/* Writes `n` raw bytes, without a length prefix. `bytes` may be NULL if `n` is 0. */
 static inline void bytes_put_string(struct bytes_writer *writer, const void *bytes, size_t n)
 {
     if (n > 0) {

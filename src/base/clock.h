@@ -23,7 +23,7 @@ static inline uint64_t clock_now_us(void)
     return clock_now_ns() / 1000;
 }
 
-/* Unix time, which may jump. */
+/* Returns the Unix time in milliseconds. The value jumps when the system clock is set. */
 static inline uint64_t clock_wall_ms(void)
 {
     struct timespec now;
@@ -31,7 +31,8 @@ static inline uint64_t clock_wall_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* The end of a timed wait of `ms`, for conditions of clock_condition_init. */
+/* Returns the time `ms` from now, for pthread_cond_timedwait() on a condition variable that
+ * clock_condition_init() has initialized. */
 static inline struct timespec clock_deadline(uint64_t ms)
 {
     uint64_t until_ns = clock_now_ns() + ms * 1000000;

@@ -1,4 +1,4 @@
-/* See control_groups.h. */
+/* Reads the cgroup limits of this process from /proc and /sys. See control_groups.h. */
 #include "base/control_groups.h"
 
 #include "base/file.h"
@@ -21,7 +21,7 @@ void control_group_text(const char *folder, const char *name, char *ret_text, si
     }
 }
 
-/* The kernel writes "max" or "-1" for no limit. */
+/* Parses a limit. Returns UINT64_MAX for no limit, which the kernel writes as "max" or "-1". */
 static uint64_t limit_parse(const char *text)
 {
     return *text >= '0' && *text <= '9' ? strtoull(text, NULL, 10) : UINT64_MAX;
@@ -34,7 +34,8 @@ uint64_t control_group_number(const char *folder, const char *name)
     return limit_parse(text);
 }
 
-/* The lowest figure of a group and all groups above it. */
+/* Calls `figure` for the folder of `group` and of each of its ancestors, and returns the lowest
+ * result. */
 static uint64_t hierarchy_least(const char *root, const char *hierarchy, const char *group,
                                 uint64_t (*figure)(const char *folder))
 {
@@ -54,8 +55,9 @@ static uint64_t hierarchy_least(const char *root, const char *hierarchy, const c
     return found;
 }
 
-/* Each line of /proc/self/cgroup is "ID:CONTROLLERS:GROUP". Version 2 names no controllers. Those of version 1 may
- * share a folder, such as "cpu,cpuacct"; each then has a link to it. */
+/* Finds the groups of this process in /proc/self/cgroup, whose lines are "ID:CONTROLLERS:GROUP".
+ * For cgroup v2, CONTROLLERS is empty. Controllers of v1 may share a folder, such as "cpu,cpuacct";
+ * each controller's name is then a symbolic link to that folder. */
 uint64_t control_groups_least(const char *root, const char *controller,
                               uint64_t (*figure)(const char *folder))
 {
@@ -70,7 +72,8 @@ uint64_t control_groups_least(const char *root, const char *controller,
             if (*name == '\0' || strcmp(name, controller) == 0) {
                 found = number_least(found, hierarchy_least(root, name, group, figure));
             }
-            if (*name == '\0') { /* Its place beside version 1 */
+            if (*name == '\0') {
+                /* On a system that also has cgroup v1, v2 is mounted in the folder "unified". */
                 found = number_least(found, hierarchy_least(root, "unified", group, figure));
             }
         }
@@ -78,7 +81,8 @@ uint64_t control_groups_least(const char *root, const char *controller,
     return found;
 }
 
-/* Version 2 has "QUOTA PERIOD" in one file. */
+/* Returns the CPU quota of one group in cores, rounded up, or UINT64_MAX for no limit. cgroup v2
+ * has "QUOTA PERIOD" in cpu.max; v1 has a file for each number. */
 static uint64_t group_cores(const char *folder)
 {
     char text[NUMBERS_BYTES];

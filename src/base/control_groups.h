@@ -1,25 +1,30 @@
-/* The limits that control groups of version 1 and 2 set for this process. Any thread.
+/* Reads the limits that control groups (cgroup v1 and v2) set for this process. Any thread may
+ * call.
  *
- * The group of the process and each one above it may have a limit. A container may see only the groups below its own.
- * Names that do not exist are skipped; the topmost folder then stands for the container. A file that cannot be read or
- * understood sets no limit.
+ * The group of the process and each of its ancestors may have a limit. A container may see only its
+ * own subtree of groups. Folders that do not exist are skipped; the topmost folder then holds the
+ * container's limit. A file that cannot be read or parsed sets no limit.
  *
- * All paths are below `root`, which is "" except in tests. UINT64_MAX means no limit. */
+ * All paths are below `root`, which is "" except in tests. UINT64_MAX means no limit.
+ */
 #ifndef TIERKV_BASE_CONTROL_GROUPS_H
 #define TIERKV_BASE_CONTROL_GROUPS_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* The lowest figure of the groups of a controller, such as "memory". `figure` gets the folder of each group. */
+/* Calls `figure` with the folder of this process's group and of each ancestor, for a controller
+ * such as "memory". Returns the lowest result. */
 uint64_t control_groups_least(const char *root, const char *controller,
                               uint64_t (*figure)(const char *folder));
-/* The text of a file. Empty if it cannot be read. */
+/* Reads the file `name` in `folder` into a string. The string is empty if the file cannot be read.
+ */
 void control_group_text(const char *folder, const char *name, char *ret_text, size_t size);
-/* The number at the start of a file. */
+/* Returns the number at the start of the file `name` in `folder`, or UINT64_MAX if there is none.
+ */
 uint64_t control_group_number(const char *folder, const char *name);
 
-/* The CPU quota in cores, rounded up. */
+/* Returns the CPU quota of this process in cores, rounded up. */
 uint64_t control_groups_cores(const char *root);
 
 #endif

@@ -14,7 +14,8 @@ struct damage_site {
     char text[64]; /* The end of a message, such as " (found at warm/block.c:120)", or empty */
 };
 
-/* For DAMAGE_FOUND. `file` must be a literal. Leaves errno unchanged. */
+/* Stores this thread's note; call it through DAMAGE_FOUND. `file` must be a literal. Leaves errno
+ * unchanged. */
 __attribute__((cold)) void damage_site_note(const char *file, int line);
 
 /* Returns this thread's note, and forgets it. The text is empty if there is no note. */

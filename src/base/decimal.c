@@ -1,4 +1,5 @@
-/* See decimal.h. */
+/* Parses decimal numbers and multiplies them by a unit, with integer arithmetic only. See
+ * decimal.h. */
 #include "base/decimal.h"
 
 #include <ctype.h>
@@ -6,7 +7,8 @@
 
 #define EXPONENT_MAX 18
 
-/* Typesetters put a no-break space, wide or narrow, between a number and its unit. */
+/* Skips spaces, tabs and no-break spaces (U+00A0, U+202F). Typeset text has a no-break space
+ * between a number and its unit. */
 void decimal_blanks_skip(const char **at)
 {
     static const char *const blanks[] = {" ", "\t", "\xc2\xa0", "\xe2\x80\xaf"};
@@ -18,8 +20,8 @@ void decimal_blanks_skip(const char **at)
     }
 }
 
-/* Digits, perhaps with _ between them, behind those of *digits. Their number; 0: there are none, or
- * too many. */
+/* Consumes decimal digits, which may be separated by '_', and appends them to the number in
+ * *digits. Returns the count of digits, or 0 if there are none or the number overflows. */
 static unsigned digits_take(const char **at, uint64_t *digits)
 {
     unsigned n = 0;
@@ -40,7 +42,7 @@ static unsigned digits_take(const char **at, uint64_t *digits)
 bool decimal_take(const char **at, struct decimal *ret_decimal)
 {
     struct decimal decimal = {0};
-    bool ambiguous = false; /* The point may separate thousands */
+    bool ambiguous = false; /* The '.' could be a thousands separator, as in 1.024 */
     const unsigned before = digits_take(at, &decimal.digits);
     if (before == 0) {
         return false;
@@ -54,7 +56,7 @@ bool decimal_take(const char **at, struct decimal *ret_decimal)
         }
         ambiguous = decimal.behind_point == 3 && before <= 3 && whole > 0;
     }
-    /* Programs that fill in templates write large numbers so. */
+    /* Accept an exponent, because template engines write large numbers like 1e+06. */
     const char *exponent = *at + 1 + ((*at)[0] != '\0' && (*at)[1] == '+');
     if (tolower((unsigned char)**at) == 'e' && isdigit((unsigned char)*exponent)) {
         uint64_t value = 0;
@@ -89,6 +91,6 @@ bool decimal_scale(const struct decimal *decimal, uint64_t factor, uint64_t *ret
         __builtin_mul_overflow(digits / divisor, factor, &whole)) {
         return false;
     }
-    /* At most 10^6 times 2^40 */
+    /* The product cannot overflow: the remainder is below 10^6, and `factor` is at most 2^40. */
     return !__builtin_add_overflow(whole, digits % divisor * factor / divisor, ret_number);
 }

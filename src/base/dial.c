@@ -1,4 +1,8 @@
-/* See dial.h. */
+/* Connects to a host by overlapping attempts on its addresses. See dial.h.
+ *
+ * Each round starts a non-blocking connect() to the next address, and polls all pending attempts.
+ * The first connected socket is returned, and the others are closed.
+ */
 #include "base/dial.h"
 
 #include "base/clock.h"
@@ -8,9 +12,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* The next attempt begins after this time, or as soon as one fails. */
+/* The next connection attempt begins after this time, or as soon as an attempt fails. */
 #define STAGGER_MS 100
-/* Further addresses wait until one of the attempts has failed. */
+/* The limit of concurrent attempts. Further addresses wait until an attempt has failed. */
 #define ATTEMPTS_MAX 64
 
 struct attempts {
@@ -41,7 +45,8 @@ static void attempt_begin(struct attempts *attempts, const struct addrinfo *addr
     attempts->sockets[attempts->n++] = (struct pollfd){.fd = fd, .events = POLLOUT};
 }
 
-/* Waits for STAGGER_MS at most, and takes out attempts that have ended. Returns a connected socket, or -1. */
+/* Polls the pending attempts for at most STAGGER_MS, and removes finished attempts from the list.
+ * Returns a connected socket, or -1. */
 static int attempts_await(struct attempts *attempts)
 {
     if (attempts->n == 0 || poll(attempts->sockets, attempts->n, STAGGER_MS) <= 0) {

@@ -1,7 +1,9 @@
-/* Connects to the first address of a host that answers. It blocks, so the Raft loop uses peer/connect.h instead.
+/* Opens a TCP connection to whichever address of a host answers first. dial() blocks, so the Raft
+ * loop uses peer/connect.h instead.
  *
- * The attempts begin one after the other and overlap, as in RFC 8305. So a silent address costs little time, and a
- * distant one is not given up early. */
+ * The attempts begin one after the other and overlap, as in RFC 8305 (Happy Eyeballs). So an
+ * address that never answers costs little time, and a slow address is not given up early.
+ */
 #ifndef TIERKV_BASE_DIAL_H
 #define TIERKV_BASE_DIAL_H
 
@@ -9,8 +11,9 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* Returns a connected socket that does not block, which the caller closes, or a negative errno: -ETIMEDOUT after
- * `timeout_ms`, -ECANCELED once *stopping is set, -ECONNREFUSED if all addresses have failed and one has refused. */
+/* Returns a connected non-blocking socket, which the caller closes, or a negative errno: -ETIMEDOUT
+ * after `timeout_ms`, -ECANCELED once *stopping is set, -ECONNREFUSED if all addresses have failed
+ * and at least one has refused the connection. */
 int dial(const struct addrinfo *addresses, uint64_t timeout_ms, const atomic_bool *stopping);
 
 #endif

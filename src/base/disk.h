@@ -5,10 +5,12 @@
 #include <stdint.h>
 #include <sys/statvfs.h>
 
-/* More than any disk has, and little enough to add to. */
+/* Stands for an unknown amount of free space. The value is larger than any disk, but small enough
+ * that sums do not overflow. */
 #define DISK_BYTES_UNKNOWN (UINT64_MAX / 4)
 
-/* A file system without a size, such as ramfs, does not count as full. */
+/* Returns the bytes available to unprivileged users. Returns DISK_BYTES_UNKNOWN for a file system
+ * that reports no size, such as ramfs, so that it does not count as full. */
 static inline uint64_t disk_free_bytes(const struct statvfs *fs)
 {
     return fs->f_blocks == 0 && fs->f_bavail == 0 ? DISK_BYTES_UNKNOWN

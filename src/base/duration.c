@@ -1,4 +1,5 @@
-/* See duration.h. A duration is a sum of parts, each a number and a unit. */
+/* Parses durations in the four syntaxes of duration.h. A duration is a sum of parts, each a number
+ * and a unit. */
 #include "base/duration.h"
 
 #include "base/decimal.h"
@@ -9,7 +10,8 @@
 
 #define NS_PER_MS 1000000
 #define DIGITS    "0123456789"
-/* Limits of the native syntax: of a number with a unit above ms, and of the sum. */
+/* Limits of the native and the command-line syntax. The first applies to each number whose unit is
+ * larger than ms, the second to the whole duration. */
 #define NATIVE_NUMBER_MAX 1e10
 #define NATIVE_MS_MAX     0x1p62
 
@@ -20,12 +22,12 @@ static const struct unit {
     const char *name;
     uint64_t ns;
     unsigned syntaxes;
-    const char *words[3]; /* For settings */
+    const char *words[3]; /* Longer names of the unit, which only DURATION_SETTING accepts */
 } units[] = {
     {"ns", 1, IN(DURATION_GO), {0}},
     {"us", 1000, IN(DURATION_GO), {0}},
     {"\u00b5s", 1000, IN(DURATION_GO), {0}}, /* The micro sign */
-    {"\u03bcs", 1000, IN(DURATION_GO), {0}}, /* The Greek letter */
+    {"\u03bcs", 1000, IN(DURATION_GO), {0}}, /* The Greek letter mu */
     {"ms", NS_PER_MS, OURS | IN(DURATION_GO), {"msec", "millisecond", "milliseconds"}},
     {"s", UINT64_C(1000) * NS_PER_MS, OURS | IN(DURATION_GO), {"sec", "second", "seconds"}},
     {"m", UINT64_C(60000) * NS_PER_MS, OURS | IN(DURATION_GO), {"min", "minute", "minutes"}},
@@ -41,11 +43,12 @@ static bool word_is(enum duration_syntax syntax, const char *word, const char *t
            (syntax == DURATION_GO ? strncmp(word, text, n) : strncasecmp(word, text, n)) == 0;
 }
 
-/* Reads a unit, and moves behind it. Only a number that stands alone may lack it. NULL: there is none. */
+/* Parses a unit, and advances *at past it. The unit may be omitted only if the whole duration is a
+ * single number. Returns NULL if the unit is not valid in this syntax. */
 static const struct unit *unit_take(enum duration_syntax syntax, const char **at, bool is_first)
 {
     const char *text = *at;
-    /* A no-break space ends the word of a setting. */
+    /* In a setting, a no-break space also ends the unit. In UTF-8 it starts with 0xc2 or 0xe2. */
     const size_t n = strcspn(text, syntax == DURATION_SETTING ? DIGITS " \t\xc2\xe2" : DIGITS ".");
 
     *at += n;
@@ -64,7 +67,8 @@ static const struct unit *unit_take(enum duration_syntax syntax, const char **at
     return NULL;
 }
 
-/* Settings count in whole numbers, as their sizes do. */
+/* Parses a DURATION_SETTING. Uses exact integer arithmetic, like the parser of sizes in settings.
+ */
 static bool setting_read(const char *text, uint64_t *ret_ms)
 {
     uint64_t sum_ms = 0, ms = 0;
@@ -84,7 +88,8 @@ static bool setting_read(const char *text, uint64_t *ret_ms)
     return true;
 }
 
-/* Adds up the parts, in units of `scale_ns`. */
+/* Parses each number and unit in `text`, and stores their sum in units of `scale_ns`. Returns false
+ * if the text is invalid. */
 static bool parts_sum(enum duration_syntax syntax, const char *text, uint64_t scale_ns,
                       double *ret_sum)
 {

@@ -8,18 +8,21 @@
 enum duration_syntax {
     /* The units ms, s, m, h and d, in any letter case. Rounds to the nearest millisecond. */
     DURATION_NATIVE,
-    /* The same. A number alone means seconds. */
+    /* Like DURATION_NATIVE, but also accepts a number without a unit, which means seconds. */
     DURATION_COMMAND_LINE,
-    /* Also blanks, units such as "min" or "hours", and the numbers of base/decimal.h. A number alone means
-     * milliseconds. Rounds down. */
+    /* Accepts the native units, longer names such as "min" or "hours", blanks, and the number
+     * formats of base/decimal.h. A number without a unit means milliseconds. Rounds down. */
     DURATION_SETTING,
-    /* Go's time.ParseDuration: a sign, ns and us, but no days. Rounds as duration_of_ns(). */
+    /* The syntax of Go's time.ParseDuration, which has a sign and the units ns and us, but no days.
+     * Rounds like duration_of_ns(). */
     DURATION_GO,
 };
 
-/* False: the text is no duration, or one that is too long. */
+/* Parses a duration into milliseconds. Returns false if the text is invalid or the duration is too
+ * long. */
 bool duration_parse(enum duration_syntax syntax, const char *text, uint64_t *ret_ms);
-/* Rounds up, since 0 often means "for ever". A negative time becomes 0. False: Go has no such duration. */
+/* Converts nanoseconds to milliseconds. Rounds up, because 0 often means "forever". A negative time
+ * becomes 0. Returns false if `ns` exceeds INT64_MAX, which is the limit of Go's durations. */
 bool duration_of_ns(double ns, uint64_t *ret_ms);
 
 #endif

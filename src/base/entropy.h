@@ -1,16 +1,18 @@
-/* Tells data that will not compress. Pure. */
+/* Guesses cheaply whether data is incompressible. Has no state and no I/O. */
 #ifndef TIERKV_BASE_ENTROPY_H
 #define TIERKV_BASE_ENTROPY_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* This many random bytes have 57 different values on average, Base64 has 41, JSON about 30. */
+/* The size of the sample, and the count of distinct byte values from which the sample counts as
+ * random. On average, 64 random bytes have 57 distinct values, Base64 has 41, and JSON about 30. */
 #define ENTROPY_PROBED_BYTES 64
 #define ENTROPY_DISTINCT_MIN 50
 
-/* Recognizes encrypted and compressed data by a few bytes from all over the value. That costs a
- * fiftieth of a try. It needs no memory of other values, so that a mix of both kinds works. */
+/* Returns true if the value looks encrypted or compressed, judged by a few bytes sampled across it.
+ * This costs a fiftieth of an attempt to compress. Each value is judged alone, so compressible and
+ * incompressible values may be mixed. */
 static inline bool entropy_is_high(const unsigned char *value, size_t value_len)
 {
     if (value_len < ENTROPY_PROBED_BYTES) {
@@ -18,8 +20,9 @@ static inline bool entropy_is_high(const unsigned char *value, size_t value_len)
     }
     bool seen[256] = {false};
     unsigned distinct = 0;
-    size_t step =
-        (value_len / ENTROPY_PROBED_BYTES - 1) | 1; /* Odd: binary fields have even sizes */
+    /* The step is odd, because fields in binary data have even sizes. An even step could sample the
+     * same byte of every field. */
+    size_t step = (value_len / ENTROPY_PROBED_BYTES - 1) | 1;
     for (size_t i = 0; i < ENTROPY_PROBED_BYTES; i++) {
         distinct += !seen[value[i * step]];
         seen[value[i * step]] = true;

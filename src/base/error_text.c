@@ -1,4 +1,4 @@
-/* See base/error_text.h. */
+/* Formats an error message into the caller's buffer. See base/error_text.h. */
 #include "base/error_text.h"
 
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* Error messages in a buffer of the caller. Any thread. */
+/* Formats an error message into the caller's buffer. Any thread may call. */
 #ifndef TIERKV_BASE_ERROR_TEXT_H
 #define TIERKV_BASE_ERROR_TEXT_H
 

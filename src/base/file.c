@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A file system that reports this many interruptions in a row counts as broken. */
+/* An operation fails after this many EINTR errors: the file system then counts as broken. */
 #define TRIES_MAX 1000
 
 static _Atomic(const struct file_faults *) faults_installed;
@@ -22,7 +22,8 @@ void file_faults_set(const struct file_faults *faults)
     atomic_store(&faults_installed, faults);
 }
 
-/* Asks the hook. False: the operation must fail, and errno is set. */
+/* Calls the test hook, if one is installed. Returns false, with errno set, if the hook wants the
+ * operation to fail. */
 static bool operation_allowed(const struct file_op *op)
 {
     const struct file_faults *faults = atomic_load(&faults_installed);
@@ -38,7 +39,7 @@ static bool call_interrupted(int result, unsigned *tries)
     return result == -1 && errno == EINTR && ++*tries < TRIES_MAX;
 }
 
-/* ---- Names ---- */
+/* ---- Opening, renaming and removing ---- */
 
 int file_open(int folder_fd, const char *name, int flags, mode_t mode)
 {
@@ -63,7 +64,9 @@ int file_open_direct(int folder_fd, const char *name, int flags, size_t block_by
     return file_open(folder_fd, name, flags, 0600);
 }
 
-/* A kernel that cannot tell has no file systems on sectors above its page size. */
+/* Compares `block_bytes` with the alignment that O_DIRECT needs. If the kernel is too old to report
+ * the alignment, the blocks fit: such a kernel has no file systems on sectors larger than a page.
+ */
 bool file_direct_fits(int fd, size_t block_bytes)
 {
     struct statx status;
@@ -138,9 +141,10 @@ int file_explain(const char *action, const char *path, char *error_text, size_t 
     return -1;
 }
 
-/* ---- Contents ---- */
+/* ---- Reading, writing and resizing ---- */
 
-/* A pipe may wait for long, and meet any number of signals. */
+/* Returns whether a failed read or write should be retried because of EINTR. For a stream the
+ * retries are unlimited, because any number of signals may arrive while a pipe blocks. */
 static bool transfer_interrupted(uint64_t offset, unsigned *tries)
 {
     return offset == FILE_STREAM ? errno == EINTR : call_interrupted(-1, tries);
@@ -259,7 +263,7 @@ int file_path_sync(const char *path)
     return fd >= 0 ? file_close(fd, file_sync(fd)) : -1;
 }
 
-/* False: errno is set. */
+/* Concatenates `path` and `suffix`. Returns false, with errno set, if the result is too long. */
 static bool path_make(const char *path, const char *suffix, char ret_path[PATH_MAX])
 {
     errno = ENAMETOOLONG;
@@ -282,7 +286,8 @@ int file_parent_sync(const char *path)
 int file_write_back(int fd)
 {
     int rv = sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
-    /* Other errors say that the system does not offer the call. */
+    /* Ignore errors other than these three: they mean that the system does not support
+     * sync_file_range(). */
     return rv != 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT) ? -1 : 0;
 }
 
@@ -296,7 +301,8 @@ int file_folder_open(const char *path)
     return fd < 0 || file_sync(fd) == 0 ? fd : file_close(fd, -1);
 }
 
-/* A folder that cannot be opened for its sync stays as it is. */
+/* Renames the file and syncs its folder. Opens the folder first, so that nothing is renamed if the
+ * folder cannot be opened for the sync. */
 int file_publish(const char *draft_path, const char *path)
 {
     const int fd = parent_open(path);

@@ -1,11 +1,12 @@
-/* All file operations of the engine, the server and the command line, except those that go through io_uring.
+/* All file operations of the engine, the server and the command line, except those that go through
+ * io_uring.
  *
- * They block, and may run on any thread. Through the hook at the end, a test sees each of them and can
- * make it fail, or end the process just before it.
+ * The functions block, and may run on any thread. Through the hook at the end of this file, a test
+ * sees each operation and can make it fail, or end the process just before it.
  *
- * All return what the system calls of the same name return: -1 and errno on failure. An operation
- * that a signal interrupts is repeated. Only a sync is not: a failed one must never be tried again.
- * A `name` is relative to `folder_fd`, which may be AT_FDCWD.
+ * The functions return the same results as the corresponding system calls: -1 and errno on failure.
+ * An operation that a signal interrupts is retried, except a sync: a failed sync must never be
+ * retried. A `name` is relative to `folder_fd`, which may be AT_FDCWD.
  */
 #ifndef TIERKV_BASE_FILE_H
 #define TIERKV_BASE_FILE_H
@@ -16,71 +17,80 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* In place of an offset: at the position of the descriptor, which moves. The file may be a pipe. */
+/* Pass this as the offset to use and advance the descriptor's own position, like read(2) and
+ * write(2). The file may then be a pipe. */
 #define FILE_STREAM UINT64_MAX
 
-/* ---- Names ---- */
+/* ---- Opening, renaming and removing ---- */
 
 /* openat(2) with O_CLOEXEC. */
 int file_open(int folder_fd, const char *name, int flags, mode_t mode);
-/* Opens a file for reads and writes of whole blocks past the page cache. They go through the page cache if
- * the file system refuses that, or if the disk's sectors are larger than a block. New files get mode 0600. */
+/* Opens a file with O_DIRECT, for reads and writes of whole blocks. Falls back to buffered I/O if
+ * the file system refuses O_DIRECT, or if the disk's sectors are larger than a block. New files get
+ * mode 0600. */
 int file_open_direct(int folder_fd, const char *name, int flags, size_t block_bytes);
-/* Whether a file that was opened with O_DIRECT takes such blocks. True if the kernel cannot tell. */
+/* Returns whether a file that was opened with O_DIRECT accepts I/O aligned to `block_bytes`.
+ * Returns true if the kernel cannot tell. */
 bool file_direct_fits(int fd, size_t block_bytes);
-/* Closes a file after work whose `result` was 0 or -1. Returns the first failure of both, with its errno. */
+/* Closes a file. `result` is the outcome of the preceding work on the file, 0 or -1. Returns -1 if
+ * that work or close(2) has failed; errno then describes the earlier failure. */
 int file_close(int fd, int result);
 int file_unlink(int folder_fd, const char *name);
 int file_rename(int folder_fd, const char *name, const char *new_name);
 int file_folder_make(int folder_fd, const char *name, mode_t mode);
 int file_folder_remove(const char *path);
-/* Tells a file that is absent from one that cannot be reached: 1, 0, or -1 with path and cause in error_text. */
+/* Returns 1 if `path` exists, and 0 if it does not. If stat(2) fails for another reason, returns -1
+ * and writes the path and the cause to `error_text`. */
 int file_exists(const char *path, char *error_text, size_t error_text_size);
 /* Whether `path` no longer names the open file: it was renamed or removed, for example by logrotate. */
 bool file_was_rotated(const char *path, int fd);
-/* Writes "cannot ACTION PATH: CAUSE" from errno, with the process's user if rights are lacking. Returns -1. */
+/* Writes "cannot ACTION PATH: CAUSE" to `error_text`, with the cause from errno. For EACCES, adds
+ * the user ID of the process. Returns -1. */
 int file_explain(const char *action, const char *path, char *error_text, size_t error_text_size);
 
-/* ---- Contents ---- */
+/* ---- Reading, writing and resizing ---- */
 
 /* Reads up to `n_bytes`; returns less only at the end of the file. */
 ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset);
-/* Reads the beginning of a file, less than `size` bytes, and adds a NUL. Returns their number. */
+/* Reads at most `size` - 1 bytes from the start of a file, and appends a NUL. Returns the number of
+ * bytes read. */
 ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size);
 /* Writes all bytes. Returns 0 or -1. */
 int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset);
 int file_truncate(int fd, uint64_t bytes);
-/* fallocate(2). */
+/* Calls fallocate(2). */
 int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes);
-/* posix_fallocate(3), or the function of this name that the program defines. Where the file system
- * cannot allocate space, and perhaps elsewhere, it writes zeros. Returns -1 and sets errno on
- * failure. */
+/* Reserves disk space with posix_fallocate(3), which writes zeros if the file system cannot
+ * preallocate. Returns -1 and sets errno on failure. */
 int file_reserve(int fd, uint64_t offset, uint64_t bytes);
 
 /* ---- Durability ---- */
 
 /* fsync(2) of a file or a folder. */
 int file_sync(int fd);
-/* fdatasync(2). */
+/* Calls fdatasync(2). */
 int file_sync_data(int fd);
-/* fsync(2) of a file or a folder that is not open, and of the folder that contains `path`. */
+/* Opens the file or folder at `path`, calls fsync(2), and closes it. */
 int file_path_sync(const char *path);
+/* Calls fsync(2) on the folder that contains `path`. */
 int file_parent_sync(const char *path);
-/* Asks the kernel to write to the disk what was written to the file so far. First waits for the
- * writes that an earlier call began. So a large file reaches the disk in steps, and its final sync
- * does not hold up the syncs of others. Returns -1 if one of those earlier writes has failed, which
- * a later sync does not report again. */
+/* Starts the writeback of the file's dirty pages, after waiting for the writeback that an earlier
+ * call has started. So a large file reaches the disk in steps, and its final sync does not delay
+ * the syncs of other files. Returns -1 if an earlier writeback has failed; a later sync does not
+ * report that failure again. */
 int file_write_back(int fd);
-/* Opens a folder, which it makes with mode 0700 if it is missing. Its name and the names in it are then durable,
- * also those that a killed process has left without a sync. */
+/* Opens a folder, and creates it with mode 0700 if it is missing. Syncs the folder and its parent.
+ * So all entries are then durable, including any that a killed process has left unsynced. */
 int file_folder_open(const char *path);
-/* Durably gives a synced draft its final name, in place of what has that name. */
+/* Durably renames the temporary file `draft_path` to `path`, replacing any file there. The caller
+ * must have synced the file's contents. */
 int file_publish(const char *draft_path, const char *path);
-/* Replaces a small file durably, through PATH.new, which may be left behind. After a crash or a failure the file
- * has the old contents or the new ones. Only this user may read it. */
+/* Replaces a small file durably, through the temporary file PATH.new, which may be left behind.
+ * After a crash or a failure the file has either the old or the new contents. The file gets mode
+ * 0600. */
 int file_replace(const char *path, const void *bytes, size_t n_bytes);
 
-/* ---- The hook ---- */
+/* ---- The test hook for fault injection ---- */
 
 enum file_kind {
     FILE_OPEN,
@@ -98,10 +108,10 @@ enum file_kind {
 struct file_op {
     enum file_kind kind;
     int fd;           /* The file, or the folder that contains `name` */
-    const char *name; /* Open, unlink, rename, make: the name as given; else NULL */
-    int flags;        /* Open: the flags; allocate: the mode */
-    uint64_t offset;  /* Allocate, read and write */
-    uint64_t bytes;   /* Truncate: the new size; allocate, read and write: the number of bytes */
+    const char *name; /* The name to open, unlink, rename or create; otherwise NULL */
+    int flags;        /* The flags of FILE_OPEN, or the mode of FILE_ALLOCATE */
+    uint64_t offset;  /* The file offset of FILE_ALLOCATE, FILE_READ and FILE_WRITE */
+    uint64_t bytes;   /* The length to allocate, read or write; the new size for FILE_TRUNCATE */
 };
 
 /* A hook for tests. It is called before each operation, on the thread of the operation. */
@@ -112,7 +122,8 @@ struct file_faults {
     int (*before)(void *context, const struct file_op *op);
 };
 
-/* NULL removes the hook; there is none at the start. `faults` is borrowed. */
+/* Installs the hook, or removes it if `faults` is NULL. A process starts without a hook. `faults`
+ * is not copied, and must stay valid. */
 void file_faults_set(const struct file_faults *faults);
 
 #endif

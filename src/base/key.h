@@ -1,11 +1,12 @@
-/* The order of keys. For the engine, the server and its clients. */
+/* Defines the sort order of keys, for the engine, the server and its clients. */
 #ifndef TIERKV_BASE_KEY_H
 #define TIERKV_BASE_KEY_H
 
 #include <stddef.h>
 #include <string.h>
 
-/* Byte by byte, as memcmp; a key comes before the longer ones that begin with it. An empty key may be NULL. */
+/* Compares two keys bytewise, like memcmp(). A key sorts before longer keys that begin with it. An
+ * empty key may be NULL. */
 static inline int key_compare(const void *a, size_t a_len, const void *b, size_t b_len)
 {
     const size_t n = a_len < b_len ? a_len : b_len;
@@ -14,7 +15,7 @@ static inline int key_compare(const void *a, size_t a_len, const void *b, size_t
     return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
 }
 
-/* How many of the first `n` bytes are the same in both. */
+/* Returns the length of the common prefix of `a` and `b`, at most `n`. */
 static inline size_t key_shared(const void *a, const void *b, size_t n)
 {
     const unsigned char *x = a, *y = b;

@@ -1,4 +1,5 @@
-/* See named_files.h. */
+/* Counts or removes the files of a folder whose names match a regular expression. See
+ * named_files.h. */
 #include "base/named_files.h"
 
 #include "base/file.h"
@@ -62,7 +63,7 @@ int named_files_remove(const char *path, const char *names)
     if (folder_walk(path, names, true) < 0) {
         return -1;
     }
-    (void)file_folder_remove(
-        path); /* It stays if it has other files, or is a mount point or a link */
+    /* Ignore a failure: the folder stays if it has other files, or is a mount point or a link. */
+    (void)file_folder_remove(path);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* See nearest.h. */
+/* Finds the known name with the smallest edit distance to a misspelled name. See nearest.h. */
 #include "base/nearest.h"
 
 #include <ctype.h>
@@ -6,8 +6,8 @@
 
 #define NAME_LENGTH_MAX 63
 
-/* Copies the letters and digits of a name in lower case. Returns their number, or SIZE_MAX if there
- * are too many for a name. */
+/* Copies a name in lower case, without dashes and underscores. Returns the length of the copy, or
+ * SIZE_MAX if it would exceed NAME_LENGTH_MAX. */
 static size_t letters_of(const char *name, char ret_letters[NAME_LENGTH_MAX + 1])
 {
     size_t length = 0;
@@ -60,7 +60,8 @@ const char *nearest_name(const char *name, const char *const *names, size_t n)
             continue;
         }
         size_t distance = edit_distance(wanted, known, length);
-        /* Two wrong letters of four would match almost anything. */
+        /* Allow at most one edit for every three letters. Otherwise a short name would match almost
+         * anything. */
         if (distance < least && distance * 3 <= length) {
             nearest = names[i];
             least = distance;

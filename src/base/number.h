@@ -1,4 +1,4 @@
-/* Small helpers for whole numbers. Pure. */
+/* Small pure functions on integers. */
 #ifndef TIERKV_BASE_NUMBER_H
 #define TIERKV_BASE_NUMBER_H
 

@@ -7,8 +7,8 @@
 
 #define PREFETCH_LINE_BYTES 64
 
-/* Fetches the cache line of `address`. gcc 12 takes a function that only prefetches for one without
- * effect, and drops its calls. The empty assembler statement prevents this. */
+/* Prefetches the cache line of `address`. gcc 12 assumes that a function which only prefetches has
+ * no effect, and removes calls to it. The empty assembler statement prevents this. */
 static inline void prefetch_line(const void *address)
 {
     __builtin_prefetch(address);

@@ -1,5 +1,8 @@
-/* See progress.h. Blanks erase the line, which works on every terminal. The cursor rests at its start, so that
- * the output of others overwrites it. Failed writes are ignored. */
+/* Draws a progress line on standard error. See progress.h.
+ *
+ * The line is erased by overwriting it with spaces, which works on every terminal. The cursor stays
+ * at the start of the line, so that other output overwrites it. Failed writes are ignored.
+ */
 #include "base/progress.h"
 
 #include <inttypes.h>
@@ -16,7 +19,8 @@
 static uint64_t began_ms, due_ms;
 static int shown_columns;
 
-/* 0: nothing may be drawn. The last column stays free, or the line would wrap. */
+/* Returns the number of columns that the line may use, or 0 if standard error is not a terminal or
+ * the process is in the background. The last column stays free, or the line would wrap. */
 static int columns_free(void)
 {
     struct winsize size;

@@ -1,5 +1,6 @@
-/* One line on standard error that tells how far a long command is. It appears only on a terminal, and only
- * while the program runs in the foreground. One thread at a time. */
+/* Shows the progress of a long command in one line on standard error. The line appears only on a
+ * terminal, and only while the program runs in the foreground. Only one thread may call at a time.
+ */
 #ifndef TIERKV_BASE_PROGRESS_H
 #define TIERKV_BASE_PROGRESS_H
 
@@ -11,7 +12,7 @@
  * estimate. Call it as often as you like: it draws five times a second at most. The text is printable ASCII. */
 __attribute__((format(printf, 3, 4))) void progress_show(uint64_t done, uint64_t total,
                                                          const char *format, ...);
-/* Erases the line, if there is one: before other output, and at the end. */
+/* Erases the progress line, if one is shown. Call this before other output, and at the end. */
 void progress_clear(void);
 
 #endif

@@ -1,4 +1,5 @@
-/* See published.h. */
+/* Shares the current version of an immutable, reference-counted object between threads. See
+ * published.h. */
 #include "base/published.h"
 
 void published_open(struct published *published, const struct published_kind *kind, void *first)

@@ -1,4 +1,5 @@
-/* Linux 5.1 to 5.5 sets up a ring of io_uring, and then fails its plain reads and writes. */
+/* Checks whether the kernel's io_uring supports the operations that we need. Linux 5.1 to 5.5 can
+ * set up a ring, but then fails IORING_OP_READ and IORING_OP_WRITE. */
 #ifndef TIERKV_BASE_RING_PROBE_H
 #define TIERKV_BASE_RING_PROBE_H
 

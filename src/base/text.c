@@ -1,4 +1,4 @@
-/* See text.h. */
+/* Appends to a growing string buffer. See text.h. */
 #include "base/text.h"
 
 #include "base/array.h"
@@ -9,7 +9,8 @@ char *text_room(struct text *text, size_t n)
         text->failed = true;
         return NULL;
     }
-    return text->n > 0 ? text->bytes + text->n : text->bytes; /* It may be NULL */
+    /* `bytes` is NULL before the first allocation, and even NULL + 0 is undefined in C. */
+    return text->n > 0 ? text->bytes + text->n : text->bytes;
 }
 
 void text_add(struct text *text, const char *bytes, size_t n)

@@ -1,23 +1,24 @@
-/* A text that grows while it is written. No I/O. */
+/* A string buffer that grows as bytes are appended. No NUL is added. No I/O. */
 #ifndef TIERKV_BASE_TEXT_H
 #define TIERKV_BASE_TEXT_H
 
 #include <stdbool.h>
 #include <string.h>
 
-/* Begins as zeros; free(bytes) at the end. */
+/* Initialize the buffer to zeros, and release it with free(bytes). */
 struct text {
     char *bytes;
     size_t n, capacity;
-    bool failed; /* Out of memory: the text is not complete */
+    bool failed; /* An allocation has failed, so the text is incomplete */
 };
 
 void text_add(struct text *text, const char *bytes, size_t n);
 void text_add_string(struct text *text, const char *more);
-/* Returns where to write `n` bytes; the caller then adds them to text->n. NULL: out of memory. */
+/* Reserves `n` more bytes, and returns their address, or NULL if out of memory. The caller fills
+ * them, and then increases text->n. */
 char *text_room(struct text *text, size_t n);
 
-/* Whether `n` bytes begin with the string. */
+/* Returns whether the `n` bytes at `bytes` begin with the string `start`. */
 static inline bool text_begins(const char *bytes, size_t n, const char *start)
 {
     return n >= strlen(start) && memcmp(bytes, start, strlen(start)) == 0;

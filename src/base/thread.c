@@ -1,4 +1,8 @@
-/* See thread.h. On Linux a zeroed mutex or condition equals its static initializer, and holds no resources. */
+/* Starts, pauses, wakes and stops threads. See thread.h.
+ *
+ * The mutex and the condition variable are never initialized or destroyed explicitly. On Linux
+ * their static initializers are all zeros, and they hold no resources.
+ */
 #include "base/thread.h"
 
 #include "base/clock.h"
@@ -7,11 +11,11 @@
 #include <errno.h>
 #include <signal.h>
 
-/* ---- On the thread ---- */
+/* ---- Functions that run on the started thread ---- */
 
 bool thread_signal_stack_set(void *bytes)
 {
-    stack_t former; /* A sanitizer sets one */
+    stack_t former; /* A sanitizer may have installed a signal stack already */
     return sigaltstack(NULL, &former) == 0 && (former.ss_flags & SS_DISABLE) != 0 &&
            sigaltstack(&(stack_t){.ss_sp = bytes, .ss_size = THREAD_SIGNAL_STACK_BYTES}, NULL) == 0;
 }
@@ -28,7 +32,9 @@ static void end_tell(struct thread *thread)
     }
 }
 
-/* The stack for signals lies at the top of the thread's own, and takes no memory until it is used. */
+/* The entry point of every thread: installs the alternate signal stack, sets the name, and calls
+ * `run`. The signal stack lies at the top of the thread's own stack, and takes no physical memory
+ * until it is used. */
 static void *thread_main(void *argument)
 {
     char signal_stack[THREAD_SIGNAL_STACK_BYTES];
@@ -58,7 +64,7 @@ bool thread_pause(struct thread *thread, uint64_t ms)
     return !thread->stopping;
 }
 
-/* ---- Any thread ---- */
+/* ---- Functions for any thread ---- */
 
 bool thread_wait(struct thread *thread, const struct timespec *until)
 {
@@ -88,7 +94,7 @@ void thread_ask_to_stop(struct thread *thread)
     thread_unlock(thread);
 }
 
-/* ---- The owner ---- */
+/* ---- Functions for the owner, which starts and stops the thread ---- */
 
 int thread_start(struct thread *thread, const char *name, void (*run)(void *context), void *context)
 {
@@ -103,7 +109,8 @@ int thread_start(struct thread *thread, const char *name, void (*run)(void *cont
         (void)pthread_attr_setstacksize(&attributes,
                                         thread->stack_bytes + THREAD_SIGNAL_STACK_BYTES);
     }
-    /* The thread inherits the mask, so that no signal reaches it before it runs. */
+    /* If requested, block signals around pthread_create(). The new thread inherits the mask, so no
+     * signal can reach it even while it starts. */
     static const int faults[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE};
     sigset_t all, former;
     sigfillset(&all);
@@ -147,7 +154,7 @@ void thread_stop_or_leave(struct thread *thread, uint64_t ms)
     }
     const bool is_left = thread->left = !thread->ended;
     thread_unlock(thread);
-    if (is_left) { /* The struct may be gone already */
+    if (is_left) { /* The thread may already have freed the struct, so use the saved `id`. */
         pthread_detach(id);
         return;
     }

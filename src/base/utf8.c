@@ -1,11 +1,12 @@
-/* See utf8.h. */
+/* Validates and repairs UTF-8. Long texts are checked in blocks of 64 bytes, and the remainder
+ * character by character. See utf8.h. */
 #include "base/utf8.h"
 
 #include "base/text.h"
 #include "base/utf8_block.h"
 
 /* Returns the length of the well-formed sequence at `at`, or 0 if there is none (RFC 3629, table in
- * section 4). Reads nothing after a byte that does not fit. */
+ * section 4). Reads nothing after the first invalid byte. */
 static size_t sequence_length(const unsigned char *at, size_t left)
 {
     unsigned char low = 0x80, high = 0xbf;
@@ -45,7 +46,8 @@ static size_t sequence_length(const unsigned char *at, size_t left)
 
 size_t utf8_length(const unsigned char *text)
 {
-    return sequence_length(text, 4); /* A NUL fits only at the start */
+    /* This cannot read past the NUL, because a NUL is not a valid continuation byte. */
+    return sequence_length(text, 4);
 }
 
 void utf8_repair(char *bytes, size_t n)
@@ -60,7 +62,8 @@ bool utf8_is_control(const unsigned char *text)
     return text[0] < 0x20 || text[0] == 0x7f || (text[0] == 0xc2 && text[1] < 0xa0);
 }
 
-/* Returns the length of the well-formed blocks at the start, up to the end of a character. */
+/* Validates whole blocks of 64 bytes until one is invalid. Returns the length of a valid prefix
+ * that ends at a character boundary. */
 static size_t blocks_length(const unsigned char *bytes, size_t n)
 {
     struct utf8_block check = {0};
@@ -69,8 +72,8 @@ static size_t blocks_length(const unsigned char *bytes, size_t n)
     while (n - length >= BYTE_BLOCK && utf8_block_fits(&check, bytes + length)) {
         length += BYTE_BLOCK;
     }
-    /* The last character may continue after the blocks. It then begins within their last three
-     * bytes. */
+    /* The last character may continue beyond the checked blocks. So step back three bytes, and then
+     * advance to the start of a character. */
     begin = length > 3 ? length - 3 : 0;
     while (begin < length && (bytes[begin] & 0xc0) == 0x80) {
         begin++;

@@ -6,15 +6,16 @@
 
 #include <stdbool.h>
 
-/* What the bytes so far demand of the next block. All zeros at the start and after a complete
- * character. */
+/* The state that the check carries from one block to the next. All zeros is the right state at the
+ * start of a text, and after any complete character. */
 struct utf8_block {
-    uint64_t continuations; /* Bytes that must be continuation bytes */
-    unsigned char last;     /* Last byte of the block before */
+    uint64_t continuations; /* Mask of the next block's bytes that must be continuation bytes */
+    unsigned char last;     /* The last byte of the previous block */
 };
 
-/* Checks the second byte of sequences that begin with `first`. It must be at least `limit` if
- * `must_reach` is set, else below it (RFC 3629, table in section 4). Returns the violations. */
+/* Checks the second byte of each sequence that begins with `first`. That byte must be at least
+ * `limit` if `must_reach` is set, and otherwise below `limit` (RFC 3629, table in section 4).
+ * Returns a mask of the invalid bytes. */
 static inline uint64_t utf8_block_second(const struct utf8_block *check, const unsigned char *at,
                                          unsigned char first, unsigned char limit, bool must_reach)
 {
@@ -24,8 +25,9 @@ static inline uint64_t utf8_block_second(const struct utf8_block *check, const u
     return second & (must_reach ? ~reaching : reaching);
 }
 
-/* Whether the block continues the well-formed text. Its last character may be incomplete. After the
- * last block `continuations` must be 0. */
+/* Checks the next block, and returns whether the text is still valid UTF-8. The block's last
+ * character may be incomplete. After the last block, the caller must check that `continuations` is
+ * 0. */
 static inline bool utf8_block_fits(struct utf8_block *check, const unsigned char *at)
 {
     uint64_t high = byte_block_from(at, 0x80), lead, lead3, lead4 = 0, bad = 0, wanted;
@@ -37,7 +39,8 @@ static inline bool utf8_block_fits(struct utf8_block *check, const unsigned char
     lead = byte_block_from(at, 0xc0);
     lead3 = byte_block_from(at, 0xe0);
     if ((lead3 | (check->last >= 0xe0)) != 0) {
-        if (byte_block_from(at, 0xf5) != 0) { /* Most binary data ends here */
+        if (byte_block_from(at, 0xf5) != 0) {
+            /* Bytes from 0xf5 up never occur in UTF-8. This rejects most binary data early. */
             return false;
         }
         lead4 = byte_block_from(at, 0xf0);

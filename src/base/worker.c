@@ -1,4 +1,5 @@
-/* See worker.h. The thread's lock guards the queue and the results. */
+/* A thread that runs jobs from a FIFO queue. See worker.h. The thread's lock guards the queue and
+ * the results. */
 #include "base/worker.h"
 
 #include "base/thread.h"
@@ -15,7 +16,8 @@ struct worker {
     int event_fd;
 };
 
-/* Gives up the lock while the job runs. */
+/* Dequeues the first job, runs it, and reports its result if the owner wants one. The caller holds
+ * the lock, which is released while the job runs. */
 static void first_run(struct worker *worker)
 {
     struct worker_job *job = worker->first;
@@ -30,8 +32,11 @@ static void first_run(struct worker *worker)
         job->result = result;
         job->under_way = false;
         thread_notify(&worker->thread);
-        thread_unlock(&worker->thread);           /* The owner would wake, and wait for the lock */
-        (void)eventfd_write(worker->event_fd, 1); /* Fails only if it is readable anyway */
+        /* Unlock before signalling the eventfd, or the owner would wake up only to block on the
+         * lock. */
+        thread_unlock(&worker->thread);
+        /* The write fails only if the eventfd is readable already. */
+        (void)eventfd_write(worker->event_fd, 1);
         thread_lock(&worker->thread);
     }
 }

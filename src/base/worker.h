@@ -1,7 +1,11 @@
-/* A thread that carries out jobs, one after the other, for one owner.
+/* A thread that runs jobs, one after the other, for one owner.
  *
- * The queue takes no memory: it links the jobs. The owner keeps those whose result it wants, and so bounds their
- * number. Of the others at most `given_max` wait, and further ones are refused. */
+ * The queue is an intrusive list, so it allocates nothing. There are two kinds of job:
+ * - The owner keeps a job of worker_begin() until it takes the result. So the owner limits the
+ *   number of these jobs.
+ * - A job of worker_give() has no result. At most `given_max` of these jobs can be queued, and
+ *   further ones are refused.
+ */
 #ifndef TIERKV_BASE_WORKER_H
 #define TIERKV_BASE_WORKER_H
 
@@ -11,26 +15,30 @@
 struct worker;
 
 struct worker_job {
-    /* Runs on the worker. The result is 0 or a negative errno number. */
+    /* Called on the worker thread. Returns 0 or a negative errno. */
     int (*run)(struct worker_job *job);
 
-    /* Only for the worker */
+    /* These fields are private to worker.c. */
     struct worker_job *next;
-    bool under_way; /* The owner waits for the result */
+    bool under_way; /* The job was queued by worker_begin(), and has not finished */
     int result;
 };
 
-/* NULL: no memory or no thread. `name` and `event_fd` are borrowed. The descriptor becomes readable with each
- * result. */
+/* Starts a worker, which signals the eventfd `event_fd` whenever a result is ready. `name` and
+ * `event_fd` must outlive the worker. Returns NULL if out of memory, or if the thread cannot start.
+ */
 struct worker *worker_new(const char *name, int event_fd, size_t given_max);
-/* Carries out all jobs first. `worker` may be NULL. */
+/* Waits until all queued jobs have run, and then frees the worker. `worker` may be NULL. */
 void worker_free(struct worker *worker);
 
-/* The job stays in place until its result is taken. */
+/* Queues a job. The caller must not move or free the job until worker_result() has returned its
+ * result. */
 void worker_begin(struct worker *worker, struct worker_job *job);
-/* The job's result. -EINPROGRESS: it is not done, and with `wait` that is not returned. */
+/* Returns the job's result. If the job has not finished, blocks if `wait` is set, and otherwise
+ * returns -EINPROGRESS. */
 int worker_result(struct worker *worker, struct worker_job *job, bool wait);
-/* For a job without a result, whose `run` may free it. False: too many wait, and the caller keeps it. */
+/* Queues a job that has no result; its `run` may free it. Returns false if `given_max` such jobs
+ * are queued already. The caller then still owns the job. */
 bool worker_give(struct worker *worker, struct worker_job *job);
 
 #endif

@@ -12,8 +12,8 @@ static inline size_t zero_page_bytes(void)
     return (size_t)sysconf(_SC_PAGESIZE);
 }
 
-/* The whole pages within the range take no memory until they are written again, and read as zeros. In a
- * process that locks its memory they stay as they are. */
+/* Discards the whole pages within the range. They then read as zeros, and take no memory until they
+ * are written again. Has no effect in a process that locks its memory. */
 static inline void zero_pages_make(void *start, size_t bytes)
 {
     const size_t page = zero_page_bytes(), head = (page - (uintptr_t)start % page) % page;

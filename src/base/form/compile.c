@@ -1,5 +1,14 @@
-/* See schema.h. Three passes: compile each subschema and note its $id; resolve each $ref, which may compile more;
- * refuse references that go round in a circle without entering the value. */
+/* Compiles the parsed tree of a JSON Schema into the structures of schema.h.
+ *
+ * 1. Check that each keyword has a valid value.
+ * 2. Compile each subschema, and register its $id.
+ * 3. Resolve each $ref. This may compile further subschemas.
+ * 4. Reject cycles of references that never descend into the value, because validation would not
+ *    end.
+ *
+ * Compilation also fails on a remote or dangling $ref, an invalid pattern, or an unsupported
+ * keyword of a later draft. The first error is stored in the tree's `fault`.
+ */
 #include "base/form/schema.h"
 #include "base/form/uri.h"
 #include "base/text.h"
@@ -17,8 +26,8 @@ struct identity {
 struct compiler {
     struct form_schema *result;
     struct walk walk;
-    struct schema **last;   /* The end of the list of all schemas */
-    void *by_node, *by_uri; /* Trees of tsearch() */
+    struct schema **last;   /* Where to append to the list of all compiled schemas */
+    void *by_node, *by_uri; /* tsearch() trees that find a schema by its node, or by its URI */
 };
 
 static void *take_zeros(struct compiler *compiler, size_t bytes)
@@ -27,7 +36,8 @@ static void *take_zeros(struct compiler *compiler, size_t bytes)
     return memory != NULL ? memset(memory, 0, bytes) : NULL;
 }
 
-/* A spot that outlives the call, for the faults of later passes. */
+/* Copies a spot (a node and the link to its parent) into the tree's memory, so that later passes
+ * can report where an error is. Returns NULL if out of memory. */
 static const struct spot *spot_keep(struct compiler *compiler, struct spot spot)
 {
     struct spot *kept = tree_take(compiler->walk.tree, sizeof(*kept));
@@ -64,7 +74,8 @@ static struct schema *schema_named(const struct compiler *compiler, const char *
     return found != NULL ? (*found)->schema : NULL;
 }
 
-/* If a URI is given twice, the first schema keeps it. Returns a copy of it, or NULL. */
+/* Registers `schema` under a URI. If two schemas have the same URI, the first keeps it. Returns a
+ * copy of the URI, or NULL if out of memory. */
 static const char *identity_add(struct compiler *compiler, struct schema *schema, const char *uri,
                                 size_t n)
 {
@@ -90,7 +101,8 @@ static bool uri_of(struct compiler *compiler, const struct schema *schema,
                      "the URI has a NUL, or more than %d bytes", URI_BYTES - 1);
 }
 
-/* Generators put an $id beside the $ref of the root, and mean it. */
+/* Registers the schema under its $id, if it has one, and makes that its base URI. Draft-07 ignores
+ * an $id beside a $ref. We honour it at the root anyway, because schema generators rely on that. */
 static bool id_read(struct compiler *compiler, struct schema *schema)
 {
     const struct tree_node *id = keyword_find(schema->spot.node, KEYWORD_ID);
@@ -216,7 +228,9 @@ static bool clause_compile(struct compiler *compiler, const struct schema *schem
     }
 }
 
-/* The node has passed keywords_check(). The parents of its spot stay. */
+/* Compiles the schema at `spot` with its subschemas, or returns the existing result for that node.
+ * The node must have passed keywords_check(), and the parents of `spot` must stay valid. Returns
+ * NULL on failure. */
 static struct schema *schema_new(struct compiler *compiler, struct spot spot, const char *base)
 {
     struct schema *schema = schema_at(compiler, spot.node);
@@ -257,7 +271,8 @@ static struct schema *schema_new(struct compiler *compiler, struct spot spot, co
     return schema;
 }
 
-/* Follows the next token of a JSON pointer, and moves *at behind it. NULL: there is no such member. */
+/* Consumes the next token of a JSON pointer at *at. Returns the member of `node` that the token
+ * names, or NULL if there is none. */
 static const struct tree_node *token_follow(const struct tree_node *node, const char **at,
                                             const char *end)
 {
@@ -285,7 +300,9 @@ static bool ref_fail(struct compiler *compiler, const struct spot *ref, const ch
                      (int)(ref->node->n < 120 ? ref->node->n : 120), ref->node->text, cause);
 }
 
-/* The target may lie within an unknown keyword, where nothing has been compiled yet. */
+/* Follows a JSON pointer from the schema *target, and replaces *target by the schema that it leads
+ * to. Compiles that schema if necessary: it may lie within an unknown keyword, where nothing has
+ * been compiled yet. */
 static bool pointer_follow(struct compiler *compiler, const struct spot *ref, char *pointer,
                            struct schema **target)
 {
@@ -308,6 +325,9 @@ static bool pointer_follow(struct compiler *compiler, const struct spot *ref, ch
                                (*target = schema_new(compiler, *spot, base)) != NULL);
 }
 
+/* Stores the target of a $ref in clause->schemas[0]. Looks up the whole URI first. Otherwise looks
+ * it up without its fragment, and follows the fragment as a JSON pointer. The target stays NULL for
+ * the meta-schema of draft-07. */
 static bool ref_resolve(struct compiler *compiler, const struct schema *schema,
                         struct clause *clause)
 {
@@ -337,7 +357,8 @@ static bool ref_resolve(struct compiler *compiler, const struct schema *schema,
                             : ref_fail(compiler, &ref, "names nothing in this schema");
 }
 
-/* Searches the schemas that apply to the same value as this one. */
+/* Searches depth-first through the schemas that apply to the same value as `schema`, such as by
+ * $ref or allOf. Fails if they form a cycle or too long a chain. */
 static bool circles_check(struct compiler *compiler, struct schema *schema, size_t depth)
 {
     if (schema == NULL || schema->search == SCHEMA_ENDS) {

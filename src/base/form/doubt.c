@@ -1,4 +1,6 @@
-/* See form_schema_doubt() in form.h. JSON Schema ignores unknown keywords, so a typo turns a check off. */
+/* Finds probable mistakes in a valid JSON Schema, and reports them as warnings ("doubts"). For
+ * example, JSON Schema ignores unknown keywords, so a typo silently turns a check off. See
+ * form_schema_doubt() in form.h. */
 #include "base/form/schema.h"
 #include "base/nearest.h"
 #include "base/text.h"
@@ -8,7 +10,8 @@
 
 #define KIND_FLAT (KIND(STRING) | KIND(NUMBER) | KIND_INTEGER | KIND(BOOLEAN))
 
-/* The keyword that the member probably misspells, or NULL. A misspelt annotation does no harm. */
+/* Returns the keyword that the member's name probably misspells, or NULL. Annotations are not
+ * suggested, because misspelling one does no harm. */
 static const char *keyword_meant(const struct tree_node *member)
 {
     const char *names[KEYWORD_UNKNOWN];
@@ -21,7 +24,8 @@ static const char *keyword_meant(const struct tree_node *member)
             names[n++] = row->name;
         }
     }
-    /* Two swapped letters count as two mistakes, which is too many for a short name. */
+    /* nearest_name() counts two swapped letters as two edits, which is too many for a short name.
+     * So if it finds nothing, try each swap of adjacent letters. */
     const char *meant = nearest_name(name, names, n);
     for (size_t i = 0; meant == NULL && i + 1 < strlen(name); i++) {
         char swapped[sizeof(name)];
@@ -35,6 +39,8 @@ static const char *keyword_meant(const struct tree_node *member)
     return meant;
 }
 
+/* Returns whether the schema describes a top-level property with a type that no value in a
+ * .properties or .env file has. */
 static bool is_never_flat(const struct schema *schema, enum form_syntax syntax)
 {
     const struct tree_node *type = keyword_find(schema->spot.node, KEYWORD_TYPE);
@@ -47,7 +53,8 @@ static bool is_never_flat(const struct schema *schema, enum form_syntax syntax)
            (syntax == FORM_ENV || clause_find(schema, KEYWORD_PROPERTIES) == NULL);
 }
 
-/* Nobody expects a check of these. */
+/* Returns whether an unknown keyword looks like a common annotation or extension, which nobody
+ * expects to check anything. */
 static bool is_remark(const struct tree_node *member)
 {
     static const char *const starts[] = {"x-",        "$",        "default",
@@ -62,7 +69,8 @@ static bool is_remark(const struct tree_node *member)
     return false;
 }
 
-/* Why a known keyword of this schema checks nothing, or NULL. */
+/* Returns a message that explains why a known keyword has no effect in this schema, or NULL if it
+ * has an effect. */
 static const char *idleness(const struct form_schema *whole, const struct tree_node *schema,
                             enum keyword keyword, bool is_flat)
 {
@@ -94,7 +102,9 @@ static const char *idleness(const struct form_schema *whole, const struct tree_n
     return kinds != KIND_NONE && (kinds & types) == 0 ? "it is for values of another type" : NULL;
 }
 
-/* True: the walk has the doubt as its fault. It looks either for mistakes, or for what may be meant as an annotation. */
+/* Checks one keyword of a schema. Returns true if it deserves a warning, which is then stored in
+ * the fault of the walk's tree. With `wants_mistake`, reports only probable mistakes. Without it,
+ * reports only keywords that may be intended as annotations. */
 static bool member_doubt(struct walk *walk, const struct form_schema *whole,
                          const struct spot *member, bool wants_mistake)
 {
@@ -121,6 +131,8 @@ static bool member_doubt(struct walk *walk, const struct form_schema *whole,
            !walk_fail(walk, member, "this unknown keyword checks nothing");
 }
 
+/* Calls `tell` for the warnings of one class in all subschemas. See member_doubt() for
+ * `wants_mistake`. */
 static void doubts_tell(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell,
                         bool wants_mistake)
 {
@@ -144,7 +156,8 @@ static void doubts_tell(const struct form_schema *schema, enum form_syntax synta
     }
 }
 
-/* Mistakes come first, because the caller may show only a few. */
+/* Reports probable mistakes before the other warnings, because the caller may show only the first
+ * few. */
 void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell)
 {
     doubts_tell(schema, syntax, tell, true);

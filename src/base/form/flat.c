@@ -1,4 +1,5 @@
-/* Reads .properties and .env into an object of strings for each document, by the parsers of `tierkv import`. */
+/* Parses .properties and .env files into a tree, with the same parsers as `tierkv import`. Each
+ * document becomes one object whose members are strings. */
 #include "base/form/tree.h"
 #include "base/json/body_fault.h"
 #include "base/syntax/syntax.h"
@@ -35,7 +36,8 @@ uint8_t tree_other_kind(const char *text, size_t n)
                : 0;
 }
 
-/* Pushes the document that begins with the setting *i, and moves *i behind it. */
+/* Adds the document that begins at setting number *i to the tree, and advances *i past its
+ * settings. */
 static bool document_push(struct tree *tree, const struct settings *settings, size_t *i)
 {
     const bool is_empty = *i == settings->n;
@@ -84,7 +86,8 @@ static bool flat_read(struct tree *tree, syntax_reader *read, bool may_be_latin1
     struct format_error error = {0};
     struct text text = {0};
 
-    /* An import converts such a file. A stored one reaches its readers as it is, and they fail. */
+    /* Reject UTF-16 and UTF-32. `tierkv import` converts these encodings, but a stored file reaches
+     * applications unchanged, and they could not parse it. */
     if (encoding != NULL) {
         return tree_fail(tree, 0, 0, TREE_WIDE, encoding);
     }

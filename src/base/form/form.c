@@ -1,4 +1,5 @@
-/* See form.h. Each syntax has a reader that builds the same kind of tree. */
+/* The entry points for checking a value against a format and a JSON Schema. See form.h. Each format
+ * has its own parser, and all parsers build the same kind of tree. */
 #include "base/form/form.h"
 
 #include "base/form/schema.h"
@@ -7,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BYTES_MAX (1U << 30) /* Lengths in a tree have 32 bits, and decoding may triple them */
+/* The largest input. Lengths in a tree have 32 bits, and conversion to UTF-8 may triple the size.
+ */
+#define BYTES_MAX (1U << 30)
 
 static const struct {
     const char *name;

@@ -1,5 +1,5 @@
-/* Whether a value is a well-formed document, and fits a JSON Schema (draft-07). No I/O; any thread. The work is
- * bounded for every input. */
+/* Checks whether a value is a well-formed document, and is valid against a JSON Schema (draft-07).
+ * No I/O; any thread may call. The work is bounded for every input. */
 #ifndef TIERKV_BASE_FORM_FORM_H
 #define TIERKV_BASE_FORM_FORM_H
 
@@ -8,39 +8,44 @@
 
 #define FORM_NAMES "json, yaml, properties or env"
 
-/* The numbers are stored. */
+/* The formats of documents. The numeric values are stored on disk, so they must not change. */
 enum form_syntax { FORM_NONE, FORM_JSON, FORM_YAML, FORM_PROPERTIES, FORM_ENV };
 
-/* By one of FORM_NAMES. FORM_NONE: there is none. */
+/* Returns the format with this name, which is one of FORM_NAMES. Returns FORM_NONE for any other
+ * name. */
 enum form_syntax form_syntax_named(const char *name);
 const char *form_syntax_name(enum form_syntax syntax);
 
-/* Both texts are UTF-8. */
+/* The location and message of an error or a warning. Both strings are UTF-8. */
 struct form_fault {
-    size_t line, column; /* From 1 on; 0: not known */
-    bool has_pointer;    /* The empty pointer names the whole document */
-    char pointer[256];   /* A JSON pointer; a longer one is cut to that of a parent */
-    char message[256];   /* It never quotes the value */
+    size_t line, column; /* Counted from 1; 0 if unknown */
+    bool has_pointer;    /* `pointer` is valid. An empty pointer means the whole document */
+    char pointer[256];   /* A JSON pointer to the error, or to an ancestor if that is too long */
+    char message[256];   /* The description, which never quotes the checked value */
 };
 
 enum form_result { FORM_FITS, FORM_BROKEN, FORM_NO_MEMORY };
 
-/* It never changes, so several threads may use one. */
+/* A compiled schema. It is immutable, so several threads may share it. */
 struct form_schema;
 
-/* From JSON text. FORM_BROKEN: it is no schema, or has a keyword that cannot be checked. */
+/* Compiles a schema from JSON text. Returns FORM_BROKEN if the text is not a valid schema, or uses
+ * an unsupported keyword. */
 enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
                                  struct form_fault *ret_fault);
-/* `schema` may be NULL. */
+/* Frees a schema. `schema` may be NULL. */
 void form_schema_free(struct form_schema *schema);
 
 typedef void form_tell(const struct form_fault *doubt);
-/* Tells each place of the schema that is valid, but checks nothing, or is probably a mistake for that syntax. */
+/* Calls `tell` with a warning for each part of the schema that is valid, but checks nothing or is
+ * probably a mistake for the format `syntax`. */
 void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell);
-/* Tells each place of a value that is well-formed, but that common parsers refuse or misread. */
+/* Calls `tell` with a warning for each part of a value that is well-formed, but that common parsers
+ * reject or misread. */
 void form_doubt(enum form_syntax syntax, const void *value, size_t n, form_tell *tell);
 
-/* `schema` may be NULL. A value that is too deep or takes too much work is FORM_BROKEN, too. */
+/* Checks that the value is well-formed and, unless `schema` is NULL, valid against the schema. Also
+ * returns FORM_BROKEN for a value that is nested too deeply or takes too much work. */
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
                             const void *value, size_t n, struct form_fault *ret_fault);
 

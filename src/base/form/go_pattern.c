@@ -1,4 +1,8 @@
-/* See go_pattern.h. Goes through the pattern item by item, and copies most. PCRE2 finds the faults of syntax. */
+/* Translates a regular expression from Go's syntax to PCRE2's. See go_pattern.h.
+ *
+ * The pattern is read item by item, where an item is a character, an escape or a named class. Most
+ * items are copied unchanged. Most syntax errors are left for PCRE2 to find.
+ */
 #include "base/form/go_pattern.h"
 
 #include <ctype.h>
@@ -8,12 +12,12 @@
 struct translation {
     struct text *out;
     bool is_in_class;
-    bool follows_set;  /* The last item was one like \w or [:alpha:] */
-    bool ignores_case; /* Somewhere in the pattern */
-    bool names_case;   /* It has one like \p{Lu} */
+    bool follows_set;  /* The previous item was a predefined class, such as \w or [:alpha:] */
+    bool ignores_case; /* The flag (?i) occurs somewhere in the pattern */
+    bool names_case;   /* The pattern has \p{Lu}, \p{Ll} or \p{Lt} */
 };
 
-/* The bytes of the [:name:] that begins here, or 0. */
+/* Returns the length of the POSIX class [:name:] at `at`, or 0 if there is none. */
 static size_t named_set_bytes(const char *at)
 {
     const size_t n = strncmp(at, "[:", 2) == 0 ? 2 + strspn(at + 2, "^abcdefghilmnoprstuwx") : 0;
@@ -26,7 +30,8 @@ static bool is_set(const char *at)
            named_set_bytes(at) > 0;
 }
 
-/* Go takes other braces literally, such as {,2}, {1, 2} and {01}. */
+/* Returns whether the '{' at `at` starts a repetition in Go: {n}, {n,} or {n,m}. Go takes other
+ * braces literally, such as {,2}, {1, 2} and {01}. */
 static bool is_repeat(const char *at)
 {
     for (int number = 0; number < 2; number++) {
@@ -42,7 +47,7 @@ static bool is_repeat(const char *at)
     return *at == '}';
 }
 
-/* Each of these functions writes the item at `at`, and returns its bytes. */
+/* Translates the backslash escape at `at`. Returns the number of input bytes consumed. */
 static size_t escape_write(struct translation *translation, const char *at)
 {
     struct text *out = translation->out;
@@ -59,13 +64,15 @@ static size_t escape_write(struct translation *translation, const char *at)
         translation->names_case |= name[0] == 'L' && islower((unsigned char)name[1]) &&
                                    strchr("ult", name[1]) != NULL && name[2] == '}';
     }
-    if (letter == 'v') { /* In PCRE2 it is any vertical space, and \s includes it */
+    if (letter == 'v') {
+        /* In Go, \v is only the vertical tab, and \s excludes it. In PCRE2, \v is any vertical
+         * space, and \s includes the vertical tab. */
         text_add_string(out, "\\x0B");
     } else if (letter == 's') {
         text_add_string(out, translation->is_in_class ? "\\t\\n\\f\\r\\x20" : "[\\t\\n\\f\\r ]");
     } else if (letter == 'S') {
         text_add_string(out, translation->is_in_class ? "\\S\\x0B" : "[\\S\\x0B]");
-    } else if (letter == 'u' && has_braces) { /* JavaScript's two forms are taken, too */
+    } else if (letter == 'u' && has_braces) { /* Also accept JavaScript's \u{X...} and \uXXXX. */
         text_add_string(out, "\\x");
         text_add(out, at + 2, n - 2);
     } else if (letter == 'u' && strspn(at + 2, DIGITS "abcdefABCDEF") >= 4) {
@@ -79,11 +86,13 @@ static size_t escape_write(struct translation *translation, const char *at)
     return n;
 }
 
+/* Translates one item inside a character class. Returns the number of input bytes consumed. */
 static size_t class_item_write(struct translation *translation, const char *at)
 {
     const size_t named = named_set_bytes(at), n = named > 0 ? named : 1;
 
-    /* PCRE2 refuses a hyphen beside a set, and reads [. and [= as forms of POSIX. */
+    /* Escape a hyphen beside a predefined class, which PCRE2 would reject. Escape '[' too, because
+     * PCRE2 reads "[." and "[=" as POSIX syntax. */
     if ((*at == '-' && (translation->follows_set || is_set(at + 1))) || (*at == '[' && n == 1)) {
         text_add_string(translation->out, "\\");
     }
@@ -92,6 +101,7 @@ static size_t class_item_write(struct translation *translation, const char *at)
     return n;
 }
 
+/* Translates one item outside a character class. Returns the number of input bytes consumed. */
 static size_t item_write(struct translation *translation, const char *at)
 {
     size_t n = 1;
@@ -99,7 +109,8 @@ static size_t item_write(struct translation *translation, const char *at)
     if (*at == '[') {
         n += at[1] == '^';
         translation->is_in_class = true;
-        if (at[n] != '\0' && strchr("]:.=", at[n]) != NULL) { /* Literal in the first place */
+        if (at[n] != '\0' && strchr("]:.=", at[n]) != NULL) {
+            /* Go takes these characters literally at the start of a class, so escape them. */
             text_add(translation->out, at, n);
             text_add(translation->out, (const char[]){'\\', at[n]}, 2);
             return n + 1;
@@ -126,13 +137,15 @@ const char *go_pattern_translate(const char *pattern, struct text *out)
         size_t n = *at == '\\'               ? escape_write(&translation, at)
                    : translation.is_in_class ? class_item_write(&translation, at)
                                              : item_write(&translation, at);
-        if (at_set && tolower(at[1]) == 'p' && n == 2 && at[2] != '\0') { /* As in \pL */
+        if (at_set && tolower(at[1]) == 'p' && n == 2 && at[2] != '\0') {
+            /* Copy the one-letter property name, as in \pL. */
             text_add(out, at + n++, 1);
         }
         translation.follows_set = at_set;
         at += n;
     }
-    /* Go would match both cases, and PCRE2 only one. */
+    /* Reject (?i) together with \p{Lu} and the like: Go would match both letter cases, and PCRE2
+     * only one. */
     return translation.ignores_case && translation.names_case
                ? "the flag i does not work with \\p{Lu}, \\p{Ll} and \\p{Lt}: write \\pL"
                : NULL;

@@ -1,11 +1,13 @@
-/* Writes a pattern of Go's regexp so that PCRE2 gives it the same meaning. Private to this folder. */
+/* Translates a pattern of Go's regexp package into a PCRE2 pattern with the same meaning. Private
+ * to this folder. */
 #ifndef TIERKV_BASE_FORM_GO_PATTERN_H
 #define TIERKV_BASE_FORM_GO_PATTERN_H
 
 #include "base/text.h"
 
-/* Adds it to `out`, without a NUL. What only PCRE2 knows, such as a lookahead, passes as it is.
- * Returns NULL, or a constant text that says why the pattern has no equal. */
+/* Appends the translated pattern to `out`, without a NUL. Syntax that only PCRE2 has, such as a
+ * lookahead, is copied unchanged. Returns NULL on success, or a static message that says why the
+ * pattern cannot be translated. */
 const char *go_pattern_translate(const char *pattern, struct text *out);
 
 #endif

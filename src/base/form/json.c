@@ -1,7 +1,10 @@
-/* Reads strict JSON into a tree. base/json checks the grammar and explains its faults; a second pass then walks the
- * checked text. Strings without escapes are not copied.
+/* Parses strict JSON into a tree, in two passes. First base/json checks the grammar and explains
+ * any error. Then this file builds the tree from the checked text. Strings without escapes are not
+ * copied.
  *
- * Why not jansson: it is several times slower, rounds long numbers, and its messages quote the text. */
+ * We do not use jansson here: it is several times slower, rounds long numbers, and its error
+ * messages quote the text.
+ */
 #include "base/form/tree.h"
 #include "base/json/body_value.h"
 #include "base/utf8.h"
@@ -11,7 +14,7 @@
 struct reader {
     struct tree *tree;
     const char *begin, *at, *end;
-    char *room; /* For strings with escapes */
+    char *room; /* The buffer for decoding strings that have escapes */
 };
 
 static bool fail_at(const struct reader *reader, size_t offset, const char *message)
@@ -43,7 +46,8 @@ static bool grammar_fail(const struct reader *reader, size_t offset, enum body_f
     return fail_at(reader, offset, body_fault_cause(reader->begin, n, offset, fault));
 }
 
-/* In a checked text, commas and colons say nothing new. */
+/* Skips white space, commas and colons. The grammar was checked already, so the separators carry no
+ * information. */
 static void gap_skip(struct reader *reader)
 {
     const char *at = reader->at;

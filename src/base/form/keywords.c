@@ -1,4 +1,5 @@
-/* See keywords.h. */
+/* The table of JSON Schema keywords, and the check that each keyword of a schema has a valid value.
+ * See keywords.h. */
 #include "base/form/keywords.h"
 
 #include "base/form/numeral.h"
@@ -69,7 +70,8 @@ static bool number_fits(enum takes takes, const struct tree_node *value)
     return takes == TAKES_COUNT ? number.sign >= 0 && numeral_is_integer(&number) : number.sign > 0;
 }
 
-/* Without a look at the schemas and names within it. */
+/* Returns whether a keyword's value has the type and range that `takes` demands. Does not check
+ * nested schemas or property names. */
 static bool outside_fits(enum takes takes, const struct tree_node *value)
 {
     switch (takes) {

@@ -1,5 +1,5 @@
-/* The keywords of JSON Schema draft-07, and what each takes. The table does the job of the meta-schema. Private to
- * this folder. */
+/* The keywords of JSON Schema draft-07, and the kind of value that each keyword takes. This table
+ * replaces the meta-schema. Private to this folder. */
 #ifndef TIERKV_BASE_FORM_KEYWORDS_H
 #define TIERKV_BASE_FORM_KEYWORDS_H
 
@@ -17,18 +17,21 @@ enum takes {
     TAKES_TYPES,
     TAKES_SCHEMA,
     TAKES_SCHEMAS,
-    TAKES_ITEMS,        /* One schema, or several */
-    TAKES_SCHEMA_MAP,   /* An object of schemas */
-    TAKES_DEPENDENCIES, /* An object of schemas and of arrays of names */
-    TAKES_LATER,        /* An assertion of a later draft, which cannot be checked */
+    TAKES_ITEMS,        /* A schema, or an array of schemas */
+    TAKES_SCHEMA_MAP,   /* An object whose members are schemas */
+    TAKES_DEPENDENCIES, /* An object whose members are schemas or arrays of property names */
+    TAKES_LATER,        /* The keyword belongs to a later draft, and is not supported */
 };
 
-#define KIND(kind)   (1U << TREE_##kind)
-#define KIND_ANY     0x3fU
-#define KIND_NONE    0U
-#define KIND_INTEGER 0x40U /* Only in a set of types */
+#define KIND(kind) (1U << TREE_##kind)
+#define KIND_ANY   0x3fU
+#define KIND_NONE  0U
+/* The type "integer" in a set from keyword_types(). No node has this kind. */
+#define KIND_INTEGER 0x40U
 
-/* In the order of checking. Columns: constant; name; what it takes; the kinds of values that it checks itself. */
+/* All keywords, in the order in which they are checked. The columns are: the enum constant, the
+ * name, the value that the keyword takes (enum takes), and the kinds of document values that it
+ * checks. KIND_NONE means that the keyword checks nothing by itself. */
 #define KEYWORDS(X)                                                                                \
     X(REF, "$ref", STRING, KIND_ANY)                                                               \
     X(TYPE, "type", TYPES, KIND_ANY)                                                               \
@@ -96,14 +99,15 @@ struct keyword_row {
 };
 
 extern const struct keyword_row keywords[KEYWORD_UNKNOWN];
-/* By the bit in a set of types. */
+/* The names of JSON Schema's types, indexed by their bit number in a set from keyword_types(). */
 extern const char *const keyword_type_names[7];
 
 /* The keyword's value in a schema, or NULL. */
 const struct tree_node *keyword_find(const struct tree_node *schema, enum keyword keyword);
-/* The set that a value of `type` names; 0: it is not valid. */
+/* Converts the value of the keyword `type` to a set of KIND bits. Returns 0 if the value is
+ * invalid. */
 unsigned keyword_types(const struct tree_node *value);
-/* Whether the value is a schema by the meta-schema of draft-07. */
+/* Checks that the node is a valid schema according to the meta-schema of draft-07. */
 bool keywords_check(struct walk *walk, const struct spot *schema);
 
 #endif

@@ -1,4 +1,5 @@
-/* Which keys are no documents. The server's check of a write and the check of stored values both ask here. */
+/* Recognizes keys that only mark a lock or a folder, and so need not hold a valid document. The
+ * server's check of a write and the check of stored values share these functions. */
 #ifndef TIERKV_BASE_FORM_MARKER_H
 #define TIERKV_BASE_FORM_MARKER_H
 
@@ -7,21 +8,23 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A rollout keeps the candidate for KEY in this folder, under the same name. */
+/* A staged rollout stores the candidate value for KEY under this prefix, as .rollout/KEY. */
 #define FORM_STAGE       ".rollout/"
 #define FORM_STAGE_BYTES (sizeof(FORM_STAGE) - 1)
 
 struct form_key {
-    const char *key; /* Not empty */
+    const char *key; /* The key, which is never empty */
     size_t key_len, value_len;
-    uint64_t lease;  /* It ends with this one; 0: with none */
-    uint64_t holder; /* The lease that holds it as a lock; 0: none */
+    uint64_t lease;  /* The lease that the key is attached to, or 0 */
+    uint64_t holder; /* The lease that holds the key as a lock, or 0 */
     const char *value;
     uint64_t flags;
 };
 
-/* An import of a file leaves format flags on each field. Their two layouts begin with these marks, and
- * end with the bits of SHAPE_QUOTED and SHAPE_BARE. Only the wide one has SHAPE_REFERENCES. */
+/* `tierkv import` splits a file into one key for each field, and records the field's position and
+ * type in the key's flags. These format flags ("hints") have a wide and a former layout, which the
+ * following high bits identify. Both layouts have SHAPE_QUOTED and SHAPE_BARE in their lowest bits.
+ * Only the wide layout has SHAPE_REFERENCES. See base/syntax/hint.h. */
 #define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
 #define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)
 
@@ -30,7 +33,8 @@ static inline bool form_key_has_hint(const struct form_key *key)
     return key->flags >> 46 == FORM_HINT_WIDE >> 46 || key->flags >> 32 == FORM_HINT_FORMER >> 32;
 }
 
-/* As the keys of etcd's locks and elections are. Their ids have a sign. */
+/* Returns whether the key ends with a slash and its lease ID in hexadecimal, like the keys of
+ * etcd's locks and elections. etcd prints lease IDs as signed numbers. */
 static inline bool form_key_is_named_after_lease(const struct form_key *key)
 {
     const bool is_negative = key->lease > INT64_MAX;

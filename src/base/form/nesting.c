@@ -1,4 +1,15 @@
-/* See nesting.h. */
+/* Builds objects and lists from the flat names and string values of a configuration file. See
+ * nesting.h.
+ *
+ * nesting_group() converts one level of an object:
+ * 1. Split each name into a head and a rest, as the schema suggests: "db.port" into "db" and
+ *    ".port".
+ * 2. Sort the members by their heads.
+ * 3. Join the members that share a head into one object, or into an array if each rest begins with
+ *    an index such as [0].
+ *
+ * It fails if memory runs out, or at the limits for steps and depth.
+ */
 #include "base/form/nesting.h"
 
 #include "base/form/spelling.h"
@@ -9,7 +20,8 @@
 
 #define HEAD_BYTES_MAX 256
 
-/* A member, whose name is parted into the head that it shares with others, and the rest. */
+/* A member whose name is split in two. For "db.port", `head` has the name "db", and `rest` has the
+ * name ".port" and the value. */
 struct piece {
     struct tree_node head, rest;
 };
@@ -21,7 +33,8 @@ static void head_take(struct piece *piece, size_t n)
     piece->rest.name_len -= (uint32_t)n;
 }
 
-/* The length of [0] at the start of the name, or 0. */
+/* Returns the length of an index such as "[0]" at the start of the node's name, or 0 if there is
+ * none. */
 static size_t index_length(const struct tree_node *node)
 {
     size_t n = 1;
@@ -32,7 +45,9 @@ static size_t index_length(const struct tree_node *node)
     return n > 1 && n < node->name_len && *node->name == '[' && node->name[n] == ']' ? n + 1 : 0;
 }
 
-/* A value, a list and an object of one name stay apart, and each must fit. */
+/* Returns the kind of node that the head stands for: a string for "a", an array for "a[0]", an
+ * object for "a.b". If one head occurs with several kinds, they become separate members, and each
+ * is validated. */
 static int kind_of(const struct piece *piece)
 {
     return piece->rest.name_len == 0        ? TREE_STRING
@@ -40,7 +55,8 @@ static int kind_of(const struct piece *piece)
                                             : TREE_OBJECT;
 }
 
-/* Shorter names come first, so indexes are in their order. */
+/* Orders pieces by head, and then by kind. Shorter names come first, so indexes sort numerically:
+ * [2] before [10]. */
 static int by_head(const void *left, const void *right)
 {
     const struct piece *a = left, *b = right;
@@ -83,7 +99,8 @@ static bool object_fill(struct walk *walk, struct tree *room, const struct piece
     return true;
 }
 
-/* Gives `parent`, which counts the pieces so far, one member for each head. */
+/* Groups the pieces by head and kind, and makes each group one member of `parent`. On entry
+ * parent->n is the number of pieces; afterwards it is the number of members. */
 static bool heads_join(struct walk *walk, struct tree *room, struct piece *pieces,
                        struct tree_node *parent, size_t depth)
 {
@@ -127,7 +144,9 @@ static bool wants_members(struct walk *walk, const struct clause *clause,
            (clause->keyword == KEYWORD_TYPE && (clause->types & (KIND(ARRAY) | KIND(OBJECT))) != 0);
 }
 
-/* How much of the name the schema takes for the name of one member. */
+/* Returns the length of the head of the member's name: the prefix that the schema describes as an
+ * object or array. Tries properties, patternProperties and additionalProperties, in this order.
+ * Returns the whole length if the name is not to be split. */
 static size_t head_length(struct walk *walk, const struct schema *schema,
                           const struct tree_node *member)
 {
@@ -178,6 +197,8 @@ bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *
     return pieces != NULL && heads_join(walk, room, pieces, object, 0);
 }
 
+/* Splits a text at its commas into the string elements of `list`, and trims spaces around each
+ * element. */
 static bool list_split(struct walk *walk, struct tree *room, const char *at, const char *end,
                        struct tree_node *list)
 {
@@ -221,7 +242,7 @@ bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *
     }
     string->also = 0;
     string->kind = n == 0 && (type->types & KIND(NULL)) != 0 ? TREE_NULL : TREE_ARRAY;
-    /* An import keeps a list as JSON. */
+    /* Try JSON first, because `tierkv import` stores a list as a JSON array. */
     if (n > 0 && *text == '[' && tree_read_json(room, text, n)) {
         string->members = room->open[0].members;
         string->n = room->open[0].n;

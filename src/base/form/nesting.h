@@ -1,16 +1,22 @@
-/* The objects and lists that flat names and texts stand for, as Spring binds them. Only a schema tells whether
- * a.b is one name or two. Private to this folder. */
+/* Builds the objects and lists that flat names and strings stand for, as Spring Boot does when it
+ * binds properties. This needs a schema: only the schema tells whether "a.b" is one name, or the
+ * member b of an object a. Private to this folder. */
 #ifndef TIERKV_BASE_FORM_NESTING_H
 #define TIERKV_BASE_FORM_NESTING_H
 
 #include "base/form/schema.h"
 
-/* Both build in `room`, an empty tree that the caller frees. False: the node stays as it is, or the walk has stopped. */
+/* Both functions below change the node in place. They allocate from `room`, an empty tree that the
+ * caller frees. They return false if no conversion applies, or if the walk has stopped at a limit.
+ */
 
-/* Joins the members such as a.b and a[0] into one member a, where the schema expects that. They are not sorted. */
+/* Groups members such as db.host and db.port into an object db, and urls[0] and urls[1] into an
+ * array urls, where the schema expects that. The caller must not rely on the order of the resulting
+ * members. */
 bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *room,
                    struct tree_node *object);
-/* Reads a string as null or a list, if the schema's type wants that instead. */
+/* Converts a string to a list, or an empty string to null, if the schema's `type` allows that but
+ * not the string itself. */
 bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *room,
                    struct tree_node *string);
 

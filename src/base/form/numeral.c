@@ -1,10 +1,13 @@
-/* See numeral.h. */
+/* Compares and divides decimal numbers digit by digit, without converting them to floating point.
+ * See numeral.h. */
 #include "base/form/numeral.h"
 
 #include <assert.h>
 
 #define EXPONENT_MAX INT64_C(100000000000000000)
-#define SHIFTS_MAX   64 /* A divisor has fewer factors 2 and 5, so further zeros change nothing */
+/* numeral_is_multiple() considers at most this many trailing zeros. A divisor has fewer than 64
+ * prime factors 2 or 5, so further zeros cannot change the result. */
+#define SHIFTS_MAX 64
 
 static int64_t exponent_read(const char *at, const char *end)
 {

@@ -1,5 +1,11 @@
-/* See pattern.h. PCRE2's match limit starts anew at each position of the text, and ignores the bytes that a repeat
- * reads. So PCRE2 also calls back before each item of the pattern, and the walk pays for the item. */
+/* Compiles and matches regular expressions with PCRE2, and bounds the work of matching. See
+ * pattern.h.
+ *
+ * PCRE2's own match limit is not enough: it restarts at each position of the text, and ignores the
+ * bytes that a repetition reads. So PCRE2 also calls back before each item of the pattern. The
+ * callback charges the item's cost to the step budget in struct walk, and aborts the match when the
+ * budget is used up.
+ */
 #include "base/form/pattern.h"
 
 #include "base/number.h"
@@ -9,8 +15,8 @@
 #include <pcre2.h>
 #include <stdlib.h>
 
-#define PATTERNS_BYTES_MAX (1 << 20) /* Compiled, for one schema */
-#define HEAP_KIB_MAX       16384     /* For backtracking, in one walk */
+#define PATTERNS_BYTES_MAX (1 << 20) /* The limit for all compiled patterns of one schema */
+#define HEAP_KIB_MAX       16384 /* The limit for PCRE2's backtracking memory in one validation */
 
 #define OPTIONS       (PCRE2_UTF | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
 #define OPTIONS_ECMA  (PCRE2_ALT_BSUX | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF)
@@ -19,16 +25,17 @@
 struct pattern {
     struct pattern *older;
     pcre2_code *code;
-    size_t
-        overhead; /* Bytes that any item may cost: it copies all groups, or goes back to look behind */
-    struct text text; /* A NUL follows */
+    /* An extra cost in bytes, charged for each item: PCRE2 may copy all capture groups, or step
+     * back for a lookbehind. */
+    size_t overhead;
+    struct text text; /* The source of the pattern, terminated by a NUL */
 };
 
 struct matcher {
     pcre2_match_context *context;
     pcre2_match_data *data;
     const struct pattern *pattern;
-    size_t position, weight; /* Of the last item */
+    size_t position, weight; /* The text position of the previous item, and its cost per byte */
 };
 
 static bool is_class_escape(const char *at, const char *end)
@@ -36,7 +43,8 @@ static bool is_class_escape(const char *at, const char *end)
     return end - at >= 2 && at[0] == '\\' && at[1] != '\0' && strchr("dDsSwW", at[1]) != NULL;
 }
 
-/* In [\w-.] JavaScript takes the hyphen literally, while PCRE2 refuses it. */
+/* Copies a pattern to `out`, and escapes each hyphen that stands beside an escape such as \w in a
+ * character class. In [\w-.] JavaScript takes the hyphen literally, while PCRE2 rejects it. */
 static void hyphens_escape(const char *at, const char *end, struct text *out)
 {
     bool is_in_class = false, follows_escape = false;
@@ -53,7 +61,7 @@ static void hyphens_escape(const char *at, const char *end, struct text *out)
     }
 }
 
-/* Returns 0, or an error of PCRE2. */
+/* Compiles pattern->text into pattern->code. Returns 0, or a PCRE2 error code. */
 static int compile(struct pattern *pattern, bool is_plain)
 {
     pcre2_compile_context *context = pcre2_compile_context_create(NULL);
@@ -124,7 +132,9 @@ void patterns_free(struct patterns *patterns)
     }
 }
 
-/* The bytes that an item may read and then fail, unseen: those of a{1000}, or of a back reference. */
+/* Returns how many bytes a pattern item, such as a{1000} or a back reference, may read before it
+ * fails. A failed item does not advance the position, so the callback could not see that work
+ * afterwards. */
 static size_t item_reach(const char *item, size_t n, size_t left)
 {
     if (n >= 2 && item[0] == '\\' && item[1] != '\0' && strchr("123456789gk", item[1]) != NULL) {
@@ -134,6 +144,8 @@ static size_t item_reach(const char *item, size_t n, size_t left)
     return brace != NULL ? number_least(strtoul(brace + 1, NULL, 10), left) : 0;
 }
 
+/* PCRE2's callout before each item of the pattern. Charges the walk for the bytes that the previous
+ * item has read, and for the next item. Aborts the match if the step budget is used up. */
 static int item_pay(pcre2_callout_block *block, void *context)
 {
     struct walk *walk = context;
@@ -144,11 +156,13 @@ static int item_pay(pcre2_callout_block *block, void *context)
     const size_t left = block->subject_length - position;
     const size_t reach = item_reach(matcher->pattern->text.bytes + block->pattern_position,
                                     block->next_item_length, left);
-    /* A long class is searched for each character. */
+    /* A long character class costs more, because PCRE2 searches it for each character of the text.
+     */
     const size_t weight = 1 + block->next_item_length / WALK_STEP_BYTES;
     const size_t bytes = moved * matcher->weight + reach * weight + matcher->pattern->overhead;
 
-    /* A repeat pays afterwards, so it must not begin if it alone could take all steps. */
+    /* A repetition is charged only after it has run. So abort now if this item alone could exceed
+     * the whole budget. */
     if (left * weight / WALK_STEP_BYTES > WALK_STEPS_MAX) {
         return PCRE2_ERROR_CALLOUT;
     }

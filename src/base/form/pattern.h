@@ -1,4 +1,5 @@
-/* Regular expressions by PCRE2. For schemas it is set to behave like ECMA-262. Private to this folder. */
+/* Regular expressions, implemented with PCRE2. For JSON Schema, PCRE2 is configured to behave like
+ * JavaScript (ECMA-262). Private to this folder. */
 #ifndef TIERKV_BASE_FORM_PATTERN_H
 #define TIERKV_BASE_FORM_PATTERN_H
 
@@ -6,21 +7,23 @@
 
 struct pattern;
 
-/* Begins as zeros, and owns the patterns of one schema. */
+/* Owns the compiled patterns of one schema. Initialize it to zeros. */
 struct patterns {
     struct pattern *newest;
     size_t bytes;
-    bool is_plain; /* The syntax is that of PCRE2, and only \n ends a line */
+    bool is_plain; /* Use PCRE2's own syntax instead of JavaScript's; only \n ends a line */
 };
 
-/* NULL: it has failed at the spot. */
+/* Compiles a pattern, which `patterns` then owns. On failure, reports the error to `walk` with the
+ * location `spot`, and returns NULL. */
 const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
                                   const struct spot *spot, const char *text, size_t n);
 void patterns_free(struct patterns *patterns);
 
-/* Whether it matches anywhere in the text. The work counts as steps of the walk, and may stop it. */
+/* Returns whether the pattern matches anywhere in the text. The work counts against the walk's step
+ * limit, and may stop the walk. */
 bool pattern_matches(const struct pattern *pattern, struct walk *walk, const char *text, size_t n);
-/* Frees what matching has left in a walk. It may be NULL. */
+/* Frees walk->matcher, which pattern_matches() allocates on first use. `matcher` may be NULL. */
 void pattern_matcher_free(struct matcher *matcher);
 
 #endif

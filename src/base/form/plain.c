@@ -1,4 +1,5 @@
-/* See plain.h. */
+/* Guesses from a key's name and text whether it holds a single value or a whole configuration file.
+ * See plain.h. */
 #include "base/form/plain.h"
 
 #include "base/syntax/syntax.h"
@@ -20,7 +21,9 @@ static const char *skip(const char *at, const char *end, const char *characters)
     return at;
 }
 
-/* Neither -Dx=1, a URL, the padding of base64 nor {time} is a member. */
+/* Returns whether the line looks like part of a document, such as "name: value", "name=value" or
+ * the start of a JSON object. Similar single values do not count: "-Dx=1", a URL, Base64 with '='
+ * padding, or "{time}". */
 static bool line_is_member(enum form_syntax syntax, const char *at, const char *end)
 {
     const bool is_flat = syntax == FORM_PROPERTIES || syntax == FORM_ENV;

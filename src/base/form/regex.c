@@ -1,4 +1,8 @@
-/* See regex.h. Each call is a walk of its own, through a tree that only takes the fault. */
+/* Matches regular expressions in Go's syntax, by translating them for pattern.c. See regex.h.
+ *
+ * pattern.c needs a struct walk, which counts its steps, and a struct tree, which receives its
+ * error message. The tree here stays empty, and the step count is set anew for each match.
+ */
 #include "base/form/regex.h"
 
 #include "base/form/go_pattern.h"

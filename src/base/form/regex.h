@@ -5,23 +5,25 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define REGEXES_BYTES_MAX (64 << 10) /* Compiled */
+#define REGEXES_BYTES_MAX (64 << 10) /* The limit for all compiled patterns of one set */
 
 struct pattern;
-/* Owns patterns, and the memory for matching them. */
+/* A set of compiled patterns. It owns the patterns, and the memory for matching them. */
 struct regexes;
 
-/* NULL: out of memory. */
+/* Creates an empty set. Returns NULL if out of memory. */
 struct regexes *regexes_new(void);
-void regexes_free(struct regexes *regexes); /* May be NULL */
+void regexes_free(struct regexes *regexes); /* `regexes` may be NULL */
 
-/* NULL: *ret_why tells the cause, until the next call. */
+/* Compiles a pattern, and adds it to the set. On failure returns NULL, and sets *ret_why to a
+ * message that is valid until the next call. */
 const struct pattern *regexes_add(struct regexes *regexes, const char *text, const char **ret_why);
-/* Whether it matches anywhere in the UTF-8 text. Takes its work from *steps_left, which becomes 0 if the answer is not
- * known: one call has at most a million steps. */
+/* Returns whether the pattern matches anywhere in the UTF-8 text. Subtracts the steps used from the
+ * budget *steps_left; one call uses at most a million. If the match is aborted, sets *steps_left to
+ * 0, and the result means nothing. */
 bool regexes_match(struct regexes *regexes, const struct pattern *pattern, const char *text,
                    size_t *steps_left);
-/* Frees the memory for matching, until it is needed again. */
+/* Frees the scratch memory for matching. The next match allocates it again. */
 void regexes_rest(struct regexes *regexes);
 
 #endif

@@ -1,6 +1,21 @@
-/* See rule.h. A field is checked as a document that has nothing but the objects on its path. A key does not say
- * which type its text has. Without format flags it does not say which of its slashes open a level. So the schema's misfits
- * choose among the readings. */
+/* Checks a key against a rule that demands a format and perhaps a JSON Schema. See rule.h.
+ *
+ * A key holds either a whole document (a "file"), or one field of a document that was split into
+ * keys (a "setting"). A field's *path* is the part of the key after the rule's prefix: under app/,
+ * the key app/db/port has the path db/port. A *section* is an object within the document, such as
+ * db. *Format flags* ("hints") are the key flags in which `tierkv import` records a field's type
+ * and nesting.
+ *
+ * form_rule_check() takes these steps:
+ * 1. Look at the format flags and the schema, to see whether the key can be a field.
+ * 2. If it can, validate it as a document that has nothing but the objects on its path, such as
+ *    {"db": {"port": VALUE}}. A key does not say which type its text has. Without format flags, it
+ *    does not say which slashes separate levels either. So a validation error leads to a retry with
+ *    another interpretation.
+ * 3. If the key could also be a file, decide between the two: by the value, by the stored version
+ *    of the key, by neighbouring keys, and last by the heuristics of plain.c.
+ * 4. If the key is a file, parse it, and validate it against the whole schema.
+ */
 #include "base/form/rule.h"
 
 #include "base/form/plain.h"
@@ -11,10 +26,13 @@
 
 #include <stdio.h>
 
-#define BARE_BYTES_MAX 1000 /* A file has a longer word in quotes */
-#define HEAD_BYTES_MAX 4096 /* So much of a value is searched for the names of the schema */
+/* The longest value that can count as an unquoted YAML scalar. A longer value is quoted when it is
+ * written to a file. */
+#define BARE_BYTES_MAX 1000
+/* Only this many bytes of a value are searched for the schema's property names. */
+#define HEAD_BYTES_MAX 4096
 
-/* ---- Documents ---- */
+/* ---- Checking a whole document ---- */
 
 static bool start_check(struct tree *tree, const struct form_key *key)
 {
@@ -36,13 +54,15 @@ static bool document_fits(const struct form_rule *rule, const struct form_key *k
            (rule->schema == NULL || schema_validate(rule->schema, tree));
 }
 
-/* ---- What the writer and the schema declare ---- */
+/* ---- Telling fields from files, by format flags, schema and value ---- */
 
 size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len)
 {
     const size_t n = strlen(rule->prefix);
 
-    if (n == 0) { /* A rule for all files of a kind does not say where one is imported */
+    if (n == 0) {
+        /* A rule with only a suffix, such as .yaml, names no folder into which a file could be
+         * split. So it has no fields. */
         return *rule->suffix == '\0' ? 0 : SIZE_MAX;
     }
     return !text_begins(key, key_len, rule->prefix) ? SIZE_MAX
@@ -69,7 +89,8 @@ static bool has_suffix(const struct form_rule *rule, const struct form_key *key)
     return n <= key->key_len && memcmp(key->key + key->key_len - n, rule->suffix, n) == 0;
 }
 
-/* Gives the path as the name of a node, without the folder of a later document. False: the key has none. */
+/* Stores the key's path as the name of *ret_path. Skips the extra folder that holds the second or a
+ * later document of a file. Returns false if the key has no path, or the path is not UTF-8. */
 static bool path_find(const struct form_rule *rule, const struct form_key *key,
                       struct tree_node *ret_path)
 {
@@ -87,7 +108,8 @@ static bool path_find(const struct form_rule *rule, const struct form_key *key,
     return true;
 }
 
-/* A pattern that takes any ordinary word would take the names of documents, too. */
+/* Returns whether a pattern of patternProperties matches the name specifically. A pattern that also
+ * matches an arbitrary word does not count, because it would match the names of files too. */
 static bool pattern_names(struct walk *walk, const struct pattern *pattern, const char *name,
                           size_t n)
 {
@@ -95,6 +117,8 @@ static bool pattern_names(struct walk *walk, const struct pattern *pattern, cons
            !pattern_matches(pattern, walk, "word", strlen("word"));
 }
 
+/* A test for spelling_describes(): returns whether the clause names the start of the path, by
+ * properties or patternProperties. */
 static bool names_path(struct walk *walk, const struct clause *clause, const struct tree_node *path)
 {
     const char *slash = memchr(path->name, '/', path->name_len);
@@ -121,7 +145,8 @@ static bool names_path(struct walk *walk, const struct clause *clause, const str
 static bool declares_path(struct walk *walk, const struct clause *clause,
                           const struct tree_node *path);
 
-/* `schema` is that of the path's first `n` bytes. */
+/* Continues declares_path() one level deeper. `schema` describes the member that the first `n`
+ * bytes of the path name. */
 static bool declares_rest(struct walk *walk, const struct schema *schema, struct tree_node path,
                           uint32_t n)
 {
@@ -143,7 +168,8 @@ static bool limits_value(struct walk *walk, const struct clause *clause,
            clause->keyword == KEYWORD_PATTERN;
 }
 
-/* Whether schema `i` of additionalProperties or patternProperties is about the path's first `n` bytes. */
+/* Returns whether subschema `i` of an additionalProperties or patternProperties clause describes
+ * the member that the first `n` bytes of the path name. */
 static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
                        const struct tree_node *path, uint32_t n)
 {
@@ -158,8 +184,11 @@ static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
                      : pattern_names(walk, clause->patterns[i], path->name, n);
 }
 
-/* Whether the path leads to a single value that the schema has by name. With the kind TREE_OBJECT a section counts, too.
- * With `is_part` any entry of a map of single values does. */
+/* A test for spelling_describes(): returns whether the whole path leads to a single value that the
+ * schema declares by name. Two fields of `path` widen the test:
+ * - If `kind` is TREE_OBJECT, the path may also lead to a section.
+ * - If `is_part` is set, it may also lead to any entry of a map of single values, as
+ *   additionalProperties declares one. */
 static bool declares_path(struct walk *walk, const struct clause *clause,
                           const struct tree_node *path)
 {
@@ -203,7 +232,8 @@ static bool is_map_entry(const struct form_rule *rule, const struct form_key *ke
     return is_entry;
 }
 
-/* Whether a line of the value sets a property of the schema's top level, as a broken document still does. */
+/* Returns whether a line of the value sets a top-level property of the schema. This also recognizes
+ * a document that has a syntax error. */
 static bool resembles_document(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -224,20 +254,23 @@ static bool resembles_document(const struct form_rule *rule, const struct form_k
     return does;
 }
 
-/* The last resort. A map of single values also takes an empty text, or one of several lines. */
+/* Guesses from the text whether the key is a field; used when nothing else decides. An entry of a
+ * map of single values may also be empty, or have several lines. */
 static bool resembles_field(const struct form_rule *rule, const struct form_key *key)
 {
     return plain_is_value(rule, key) ||
            (is_map_entry(rule, key) && !plain_is_file(rule, key) && !resembles_document(rule, key));
 }
 
-/* Spares most fields the parser. The value is not empty. */
+/* Returns whether the value has the punctuation of an object. This quick test avoids parsing most
+ * fields. The value must not be empty. */
 static bool may_be_object(const struct tree *tree, const char *value, size_t n)
 {
     if (tree_is_flat(tree)) {
         return memchr(value, '=', n) != NULL || memmem(value, n, ": ", 2) != NULL;
     }
-    /* Outside braces, YAML needs white space behind the sign of a key. A URL has none. */
+    /* Outside braces, YAML needs white space after the ':' or '?' that marks a key. So the colon of
+     * a URL does not count. */
     for (size_t i = 0; i < n; i++) {
         const unsigned char next = i + 1 < n ? (unsigned char)value[i + 1] : ' ';
         if (value[i] == '{' ||
@@ -248,9 +281,14 @@ static bool may_be_object(const struct tree *tree, const char *value, size_t n)
     return false;
 }
 
-/* WHOLE_NAMED: the schema names one of its members. Without `required`, a text such as "Note: hi" fits, too. */
+/* The result of checking a value as a whole document:
+ * - WHOLE_NOT: the value is not a valid object, or the rule has a suffix.
+ * - WHOLE_FITS: the value is a valid object. This is weak evidence: if the schema has no
+ *   `required`, even the text "Note: hi" is valid.
+ * - WHOLE_NAMED: in addition, the schema names one of the object's members. */
 enum whole { WHOLE_NOT, WHOLE_FITS, WHOLE_NAMED };
 
+/* Parses and validates the value as a whole document, ignoring a byte-order mark. */
 static enum whole whole_find(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -287,7 +325,9 @@ static bool may_name_member(struct walk *walk, const struct clause *clause,
     return clause->keyword == KEYWORD_PATTERN_PROPERTIES;
 }
 
-/* A short value is parsed only if it may have the name of a property. An escape can hide one. */
+/* Returns whether the value is a valid document with a member that the schema names. To save time,
+ * a short value is parsed only if it may contain a property name. A backslash counts as such a
+ * sign, because an escape can hide a name. */
 static bool is_named_whole(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -299,7 +339,8 @@ static bool is_named_whole(const struct form_rule *rule, const struct form_key *
     return may_be && whole_find(rule, key) == WHOLE_NAMED;
 }
 
-/* Whether the value is one line that nobody has meant as an object, and the schema is about objects. */
+/* Returns whether the schema expects an object, but the value is a single line that was clearly not
+ * meant as an object. */
 static bool is_plain_value(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -318,13 +359,18 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
     return is_plain;
 }
 
+/* What the format flags and the schema say about a key. */
 enum claim {
-    CLAIM_FILE, /* Or anything else that is no field */
+    CLAIM_FILE, /* The key is a file, or at least not a field */
     CLAIM_HINT,
-    CLAIM_VALUE,  /* The schema declares a single value at the path */
-    CLAIM_SECTION /* It names only the path's start, and a folder of files may have that name, too */
+    CLAIM_VALUE, /* The schema declares a single value at the key's path */
+    /* The schema names only the start of the path. That could also be the name of a folder of
+     * files. */
+    CLAIM_SECTION
 };
 
+/* Classifies a key by the rule, the schema and its format flags, without parsing its value. Returns
+ * CLAIM_HINT if the format flags show that the key is a field. */
 static enum claim claim_find(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -359,15 +405,17 @@ bool form_rule_names(const struct form_rule *rule, const struct form_key *key)
            CLAIM_FILE;
 }
 
-/* ---- Fields ---- */
+/* ---- Checking a single field ---- */
 
-/* nodes[0] is the document. Each is the only member of the one before, and nodes[n] is the value. */
+/* A path as a chain of nested objects. nodes[0] is the document, each further node is the only
+ * member of the previous node, and nodes[n] is the field's value. */
 struct path {
     struct tree_node nodes[TREE_DEPTH_MAX + 1];
     size_t n;
 };
 
-/* `inner_slashes` is as in struct form_reading. */
+/* Splits the name of `whole` at its slashes into the nodes of `path`. A flat format is not split.
+ * `inner_slashes` marks the slashes that are part of a name, as in struct form_reading. */
 static void path_split(struct path *path, struct tree_node whole, bool is_flat,
                        uint32_t inner_slashes)
 {
@@ -403,7 +451,10 @@ static uint32_t inner_slashes_find(const struct path *path)
     return bits;
 }
 
-/* A schema that wants no object after some name may want a longer name, such as kubernetes.io/name. */
+/* Validates `value` at `path`. If the schema rejects an object on the way, the slash after its name
+ * may be part of a longer name, such as kubernetes.io/name. So the function joins the two names and
+ * retries. Only the first attempt reports its error. On success, *ret_inner_slashes marks the
+ * slashes within names. */
 static bool path_fits(struct walk *walk, const struct schema *schema, struct path path,
                       struct tree_node value, uint32_t *ret_inner_slashes)
 {
@@ -440,8 +491,13 @@ static bool has_shape(const struct form_key *key, uint32_t shape)
     return form_key_has_hint(key) && (key->flags & shape) != 0;
 }
 
-/* Reads the text as what a file can have without quotes: JSON other than a string or an object with members. Forms
- * of YAML such as TRUE or 0x10 need the format flags of an import, and JSON lacks such numbers. False: it is only a string. */
+/* Tries to parse a field's text as a number, a boolean, null, an array or {}. Returns false if the
+ * text can only be a string.
+ *
+ * The syntax is JSON. YAML spellings such as TRUE or 0x10 count only if the format flags say that
+ * the value was unquoted. YAML's spellings of numbers also need a rule for YAML, because JSON lacks
+ * them.
+ */
 static bool typed_read(struct tree *tree, const struct form_key *key,
                        const struct tree_node *string, struct tree_node *ret_node)
 {
@@ -465,7 +521,9 @@ static bool typed_read(struct tree *tree, const struct form_key *key,
     return is_nested || ret_node->kind < TREE_STRING;
 }
 
-/* The one judgement of a field's type. `ret_reading` NULL: only the verdict is needed. */
+/* Validates the key as a field; this is the only place that decides a field's type. Tries the text
+ * as a typed value first, and then as a string. On success stores the accepted interpretation in
+ * *ret_reading, unless that is NULL. */
 static bool setting_fits(const struct form_rule *rule, const struct form_key *key,
                          struct walk *walk, struct form_reading *ret_reading)
 {
@@ -492,7 +550,8 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
     path_split(&path, whole, tree_is_flat(tree),
                shape_slashes_of_key(key->flags, key->key, key->key_len));
     if (!typed_read(tree, key, &string, &typed)) {
-        /* A bare word such as no stays bare. */
+        /* Force quotes only for a text that looks like a list. An unquoted word such as `no` stays
+         * unquoted. */
         reading.type = text_begins(text, n, "[") ? FORM_AS_STRING : FORM_AS_USUAL;
         fits =
             !tree->is_out_of_memory && path_fits(walk, root, path, string, &reading.inner_slashes);
@@ -504,7 +563,8 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
                            ? FORM_AS_USUAL
                            : FORM_AS_TYPED;
     } else {
-        /* 0 must not pass as a string where it is too small a number. */
+        /* Retry as a string only if the value was quoted, or has failed on type, const or enum. For
+         * example, 0 must not pass as a string after it has failed `minimum`. */
         const bool may_be_string = has_shape(key, SHAPE_QUOTED) ||
                                    (walk->miss.kind != MISS_OTHER && walk->miss.depth <= path.n);
         walk->n_trials++;
@@ -516,7 +576,7 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
     return fits;
 }
 
-/* ---- What the store holds ---- */
+/* ---- Telling fields from files, by the stored keys ---- */
 
 static bool fits_as_setting(const struct form_rule *rule, const struct form_key *key)
 {
@@ -548,7 +608,8 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
                                                                     : FORM_UNKNOWN;
 }
 
-/* Most APIs drop the format flags. But a value that passes in only one way was stored in that way. */
+/* Classifies a stored key. Its format flags may be missing, because most APIs drop them. But if the
+ * value is valid only as a field, or only as a file, then it was stored as that kind. */
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key)
 {
     const enum form_kind shown = form_rule_shown_kind(rule, key);
@@ -560,7 +621,8 @@ enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct for
     if (!fits_as_setting(rule, key)) {
         return may_be_file ? FORM_FILE : FORM_UNKNOWN;
     }
-    /* A broken file may be older than the rule. */
+    /* The value must also look like a field: it could be a broken file that was stored before the
+     * rule existed. */
     return !may_be_file && resembles_field(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
 }
 
@@ -587,8 +649,10 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return rule->store_ask != NULL ? rule->store_ask(rule, key, of_neighbours) : FORM_UNKNOWN;
 }
 
-/* For a value that fits only as the field that the schema declares. A file may have the name of that field. And the
- * stored text of a field may happen to be a valid document, so the neighbours settle a contradiction. */
+/* Decides between field and file for a value that is valid only as the field that the schema
+ * declares. The value could still be a broken file with the name of that field, so look at the
+ * stored version of the key. A stored field may happen to be a valid document, so the neighbouring
+ * keys decide if the stored and the new value disagree. */
 static enum form_kind declared_kind_decide(const struct form_rule *rule, const struct form_key *key)
 {
     const enum form_kind own = store_ask(rule, key, false);
@@ -604,7 +668,9 @@ static enum form_kind declared_kind_decide(const struct form_rule *rule, const s
                                                                           : FORM_SETTING;
 }
 
-/* For CLAIM_VALUE and CLAIM_SECTION. `fits`: as a field. FORM_UNKNOWN: the value passes in both ways. */
+/* Decides whether a key with CLAIM_VALUE or CLAIM_SECTION is a field or a file. `fits` tells
+ * whether the value is valid as a field. Returns FORM_UNKNOWN if the key passes the rule either
+ * way. */
 static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
                                   enum claim claim, bool fits)
 {
@@ -624,7 +690,8 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
         kind =
             claim == CLAIM_SECTION && whole == WHOLE_NAMED ? FORM_FILE : store_ask(rule, key, true);
     }
-    /* What is neither a document nor a fitting field must not pass because the schema lacks a `type`. */
+    /* A value that is valid neither as an object nor as a field counts as a field, so that it is
+     * rejected. As a file it could pass, if the schema has no `type`. */
     return kind != FORM_UNKNOWN ? kind
            : claim == CLAIM_VALUE || (whole == WHOLE_NOT && (resembles_field(rule, key) ||
                                                              (!fits && *rule->suffix == '\0')))
@@ -652,7 +719,7 @@ bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *
            store_ask(rule, key, true) == FORM_SETTING;
 }
 
-/* ---- Verdicts ---- */
+/* ---- The final checks ---- */
 
 struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key)
 {
@@ -684,7 +751,8 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
         tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
     }
     fits = is_file ? !is_covered(rule, key) || document_fits(rule, key, &tree) : fits;
-    /* One plain value in place of a document was probably meant as a field. */
+    /* A single value that has failed as a document was probably meant as a field. Say so in the
+     * message. */
     if (!fits && is_file && *rule->suffix == '\0' && !rule->is_former && !rule->takes_files &&
         rule->schema != NULL && is_plain_value(rule, key)) {
         const struct form_fault cause = *ret_fault;

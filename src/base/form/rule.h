@@ -1,58 +1,82 @@
-/* What a rule of form demands of one key. The key is a document, which must fit the whole schema. Or it is a field of
- * a file that was split, and must fit the schema at its path. The server and the command line both ask here. No I/O;
- * any thread. */
+/* Checks one key against a rule that demands a format and perhaps a JSON Schema. The server and the
+ * command line share this code. No I/O; any thread may call.
+ *
+ * A key is one of two kinds:
+ * - A *file* holds a whole document, which must be valid against the whole schema.
+ * - A *field* ("setting") holds one value of a document that was split into keys. It must be valid
+ *   against the part of the schema at its path. Under the prefix app/, the key app/db/port has the
+ *   path db/port.
+ *
+ * `tierkv import` marks fields with *format flags* in the key's flags. Without these, the kind is
+ * inferred from the schema, the value and the stored keys.
+ */
 #ifndef TIERKV_BASE_FORM_RULE_H
 #define TIERKV_BASE_FORM_RULE_H
 
 #include "base/form/form.h"
 #include "base/form/marker.h"
 
-/* Among several keys, the later kind wins. */
+/* Whether a key is a file or a field. When the kinds of several keys are combined, the highest
+ * value wins. */
 enum form_kind { FORM_UNKNOWN, FORM_FILE, FORM_SETTING };
 
 struct form_rule {
     enum form_syntax syntax;
-    struct form_schema *schema;  /* May be NULL */
-    const char *prefix, *suffix; /* Each may be empty */
-    bool is_former;   /* Judge as release 0.4 does, because a member of the cluster may run that */
-    bool takes_files; /* The writer says that each value without format flags is a file */
-    /* Asked only if the verdict depends on the key's kind: form_rule_own_kind() of the stored key, or
-     * form_rule_shown_kind() of its neighbours. NULL: the store is empty */
+    struct form_schema *schema;  /* NULL if the rule demands only the format */
+    const char *prefix, *suffix; /* Select the keys of the rule; either may be empty */
+    /* Check as release 0.4 does, because a member of the cluster may still run that release. */
+    bool is_former;
+    bool takes_files; /* The client has declared that each value without format flags is a file */
+    /* A callback that looks at stored keys. It is called only if the result of the check depends on
+     * the key's kind. It returns form_rule_own_kind() of the stored version of `key`, or with
+     * `of_neighbours` the highest form_rule_shown_kind() of nearby keys. If the callback is NULL,
+     * the store counts as empty. */
     enum form_kind (*store_ask)(const struct form_rule *rule, const struct form_key *key,
                                 bool of_neighbours);
     void *store;
 };
 
-/* How many bytes of the key stand before its path in the file. SIZE_MAX: the rule has no fields there. */
+/* Returns the offset in the key at which a field's path begins, or SIZE_MAX if the key cannot be a
+ * field of this rule. */
 size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len);
-/* A quick look at the text of a schema. False: it names no field with this path. */
+/* A quick filter on the text of a schema, which needs no compilation. Returns false if the schema
+ * names no field with this path. */
 bool form_rule_may_name(const char *schema, const char *path, size_t n);
-/* Whether the schema has a place for the key, whatever its value and flags. */
+/* Returns whether the schema names the start of the key's path, so that the key may be a field.
+ * Ignores the key's value and flags. */
 bool form_rule_names(const struct form_rule *rule, const struct form_key *key);
 
-/* What a stored key proves to its neighbours, and what it is itself. Its value may be NULL: it was not read. */
+/* Returns the kind of a stored key only if the evidence is strong enough to classify its neighbours
+ * too, and otherwise FORM_UNKNOWN. key->value may be NULL if the value was not read. */
 enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key);
+/* Like form_rule_shown_kind(), but also accepts weaker evidence, which counts only for the key
+ * itself. */
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key);
-/* Whether nothing in the key or its value suggests a file, be it valid or broken. */
+/* Returns true if neither the key's name nor its value suggests a file, whether valid or broken. */
 bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key);
-/* Whether a stored key is part of the file that the rule's fields make. */
+/* Returns whether a stored key is a field, and so belongs in the document that is assembled from
+ * the rule's keys. */
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key);
-/* Whether a file of an imported folder holds a fitting field, by the schema and the store. `is_into_section`: the
- * folder goes below the rule's prefix, not into the prefix itself. */
+/* For the import of a folder, where each local file becomes one key: returns whether this key is a
+ * valid field, judged by the schema and the stored keys. `is_into_section` means that the import
+ * goes into a subfolder of the rule's prefix, not into the prefix itself. */
 bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
                            bool is_into_section);
 
-/* How a file must write a field, so that it fits. */
+/* How to write a field into a JSON or YAML file, so that the file is valid against the schema. */
 struct form_reading {
     enum { FORM_AS_USUAL, FORM_AS_STRING, FORM_AS_TYPED } type;
-    uint32_t
-        inner_slashes; /* A bit for each slash from the key's end backwards: it opens no level */
+    /* One bit for each slash in the key, with bit 0 for the last slash. A set bit means that the
+     * slash is part of a name, and does not separate levels. */
+    uint32_t inner_slashes;
 };
 
-/* The reading by which form_rule_check() accepts the key. Zeros if it is no field of JSON or YAML, or is broken. */
+/* Returns the type and nesting with which form_rule_check() accepts the key. Returns zeros if the
+ * key is not a field of JSON or YAML, or is invalid. */
 struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key);
 
-/* The key begins with the rule's prefix. One that is neither a document nor a field fits. */
+/* Checks a key, which must begin with the rule's prefix. A key that is neither a file nor a field,
+ * such as a lock, gives FORM_FITS. */
 enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
                                  struct form_fault *ret_fault);
 

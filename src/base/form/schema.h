@@ -11,34 +11,37 @@ struct clause {
     enum keyword keyword;
     const struct tree_node *value;
     struct clause *next;
-    /* One, or one for each member of the value. NULL for names in `dependencies`, and for the meta-schema */
+    /* The subschemas: a single one, or one for each member of `value`. An entry is NULL for an
+     * array of names in `dependencies`, and for a $ref to the meta-schema. */
     struct schema **schemas;
     uint32_t n_schemas;
     union {
         uint32_t count;
         unsigned types;
         const struct numeral *number;
-        const struct tree_node **sorted; /* Of enum */
-        const struct pattern **patterns; /* One, or one for each member */
+        const struct tree_node **sorted; /* The values of `enum`, sorted by walk_order() */
+        /* One for `pattern`, or one for each member of `patternProperties`. */
+        const struct pattern **patterns;
     };
 };
 
 struct schema {
     struct spot spot;
-    struct clause *clauses; /* In the order of KEYWORDS */
+    struct clause *clauses; /* The list of the schema's keywords, in the order of KEYWORDS */
     bool has_format;
-    /* For compiling. */
+    /* The compiler's state: the base URI, the link in the list of all schemas, and the mark of the
+     * search for cycles. */
     const char *base;
     struct schema *next;
     enum { SCHEMA_NEW, SCHEMA_ENTERED, SCHEMA_ENDS } search;
 };
 
 struct form_schema {
-    struct tree tree; /* Also holds the text, the schemas and their clauses */
+    struct tree tree; /* The parsed JSON. Its memory also holds the text, schemas and clauses */
     struct patterns patterns;
     struct schema *root;
-    bool
-        ref_has_siblings; /* Draft-07 ignores the keywords beside a $ref; later drafts apply them */
+    /* Whether keywords beside a $ref apply. Draft-07 ignores them; later drafts apply them. */
+    bool ref_has_siblings;
 };
 
 static inline const struct clause *clause_find(const struct schema *schema, enum keyword keyword)
@@ -57,11 +60,11 @@ static inline bool clause_is_about_members(const struct clause *clause)
            clause->keyword <= KEYWORD_ADDITIONAL_PROPERTIES;
 }
 
-/* Fills in `schema`, whose tree has been read. */
+/* Compiles the parsed JSON in schema->tree, and fills in the other fields of `schema`. */
 bool schema_compile(struct form_schema *schema);
-/* Whether each document of the tree fits. */
+/* Returns whether all documents in the tree are valid. An error is stored in tree->fault. */
 bool schema_validate(const struct form_schema *schema, struct tree *tree);
-/* Whether one value fits. A fault goes to the walk. */
+/* Returns whether the value at `spot` is valid. An error is reported through walk_fail(). */
 bool schema_fits(struct walk *walk, const struct schema *schema, const struct spot *spot);
 
 #endif

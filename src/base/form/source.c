@@ -1,4 +1,4 @@
-/* See source.h. */
+/* Traverses and serializes a JSON Schema that is held as a jansson tree. See source.h. */
 #include "base/form/source.h"
 
 #include "base/form/keywords.h"
@@ -17,7 +17,8 @@ static enum keyword keyword_named(const char *name)
     return keyword;
 }
 
-/* A $ref may lead into an unknown keyword, such as the components of OpenAPI. */
+/* Returns whether a member is an unknown keyword that may contain schemas. A $ref may lead into
+ * such a keyword, for example into OpenAPI's `components`. */
 static bool may_hold_schemas(const char *name, const json_t *value)
 {
     return keyword_named(name) == KEYWORD_UNKNOWN && strcmp(name, "default") != 0 &&
@@ -61,7 +62,8 @@ bool form_source_visit(json_t *schema, bool (*visit)(void *context, json_t *sche
     return goes_on;
 }
 
-/* Notes each name that stands in the pointer of a $ref. */
+/* Adds each path segment of the schema's $ref to the set `steps`, which is a JSON object. Returns
+ * false if out of memory. */
 static bool steps_note(void *steps, json_t *schema)
 {
     const char *at = json_string_value(json_object_get(schema, "$ref"));
@@ -76,10 +78,11 @@ static bool steps_note(void *steps, json_t *schema)
 }
 
 struct dropping {
-    json_t *steps; /* Of steps_note() */
+    json_t *steps; /* The names that occur in the path of any $ref, from steps_note() */
     bool keeps_format;
 };
 
+/* Removes annotations and unknown keywords from one schema, unless a $ref may lead into them. */
 static bool annotations_drop(void *context, json_t *schema)
 {
     const struct dropping *dropping = context;
@@ -104,7 +107,8 @@ char *form_source_write(json_t *schema)
 {
     char *text = json_exact_dump(schema);
 
-    /* The keyword format goes last, because it matters within oneOf. */
+    /* If the text is too large, drop the annotations. Drop `format` only in a second round, because
+     * it affects the result of oneOf. */
     for (int round = 0; round < 2 && text != NULL && strlen(text) > FORM_SOURCE_BYTES_MAX;
          round++) {
         struct dropping dropping = {json_object(), .keeps_format = round == 0};

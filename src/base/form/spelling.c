@@ -1,4 +1,5 @@
-/* See spelling.h. */
+/* Recognizes dotted names, placeholders and Spring's profile documents in configuration files. See
+ * spelling.h. */
 #include "base/form/spelling.h"
 
 #include "base/text.h"
@@ -40,7 +41,8 @@ const struct tree_node *spelling_section(struct walk *walk, const struct clause 
 
     for (size_t n = member->name_len < SECTION_BYTES_MAX ? member->name_len : SECTION_BYTES_MAX;
          n > 0; n--) {
-        /* In YAML a slash is part of a name, as in kubernetes.io/name. */
+        /* A slash separates levels only in flat formats. In YAML it is part of a name, as in
+         * kubernetes.io/name. */
         const bool parts =
             spelling_parts_at(member, n) && (member->name[n] == '.' || tree_is_flat(walk->tree));
         const struct tree_node *section =
@@ -66,14 +68,15 @@ bool spelling_is_placeholder(const struct tree_node *node, struct tree_node *ret
     if (at == node->text + 2 || (at < end && *at != ':')) {
         return false;
     }
-    /* In ${NAME:?text} the text is a message. */
+    /* ${NAME:?text} has no default: the text is an error message. */
     *ret_default = *node;
     ret_default->text = at == end || at[1] == '?' ? end : at + 1;
     ret_default->n = (uint32_t)(end - ret_default->text);
     return true;
 }
 
-/* Whether the object has a value of this dotted name, however its parts are nested. */
+/* Returns whether the object has a value under this dotted name, in any nesting: "a.b" finds both
+ * {"a.b": 1} and {"a": {"b": 1}}. */
 static bool has_setting(const struct tree_node *object, const char *name)
 {
     for (const char *dot = strchr(name, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
@@ -86,7 +89,8 @@ static bool has_setting(const struct tree_node *object, const char *name)
     return value != NULL && value->kind != TREE_OBJECT && value->kind != TREE_NULL;
 }
 
-/* Whether the object has a value whose dotted name goes on after `prefix`, which ends with a dot. */
+/* Returns whether the object has a value whose full dotted name begins with `prefix`. The prefix
+ * must end with a dot. */
 static bool has_setting_below(const struct tree_node *object, const char *prefix)
 {
     const size_t n = strlen(prefix);

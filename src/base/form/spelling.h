@@ -1,27 +1,37 @@
-/* What configuration files write in place of what a schema describes: server.port for nested names, ${PORT:8080} for
- * a value, and an overlay for a whole document. Private to this folder. */
+/* Recognizes three shorthands of configuration files that JSON Schema does not know. Private to
+ * this folder.
+ *
+ * - A dotted name, such as server.port, stands for nested objects.
+ * - A placeholder, such as ${PORT:8080}, stands for a value.
+ * - An overlay is an incomplete document that Spring merges into another, such as for a profile.
+ */
 #ifndef TIERKV_BASE_FORM_SPELLING_H
 #define TIERKV_BASE_FORM_SPELLING_H
 
 #include "base/form/schema.h"
 
-/* Whether a dotted name may go on after these `n` bytes of it. An import makes slashes in place of dots. */
+/* Returns whether the member's name has a separator at offset `n`. A slash counts like a dot,
+ * because `tierkv import` joins nested names with slashes. */
 static inline bool spelling_parts_at(const struct tree_node *member, size_t n)
 {
     return n < member->name_len && (member->name[n] == '.' || member->name[n] == '/');
 }
 
-/* Whether the schema, or one that applies to the same value, has a keyword that `test` accepts. NULL accepts
- * those about members. */
+/* Returns whether `test` accepts any keyword of the schema. Also searches the subschemas that apply
+ * to the same value: those of $ref, allOf, anyOf, oneOf, then and else. `member` is passed to
+ * `test`. If `test` is NULL, looks for properties, patternProperties or additionalProperties. */
 bool spelling_describes(struct walk *walk, const struct schema *schema,
                         bool (*test)(struct walk *walk, const struct clause *clause,
                                      const struct tree_node *member),
                         const struct tree_node *member);
-/* The member of a clause `properties` that describes the object in which a dotted name goes on. Or NULL. */
+/* Finds the object to which a dotted name belongs: for the member server.port, returns the entry
+ * `server` of the clause `properties`. The longest prefix whose schema describes members wins.
+ * Returns NULL if there is none. */
 const struct tree_node *spelling_section(struct walk *walk, const struct clause *properties,
                                          const struct tree_node *member);
 
-/* Whether the whole string is ${NAME} or ${NAME:DEFAULT}. *ret_default is then a string, which may be empty. */
+/* Returns whether the whole string is ${NAME} or ${NAME:DEFAULT}. If so, *ret_default is a string
+ * node with the default, which may be empty. */
 bool spelling_is_placeholder(const struct tree_node *node, struct tree_node *ret_default);
 /* Whether Spring merges the document into another one. */
 bool spelling_is_overlay(const struct tree_node *document);

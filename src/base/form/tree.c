@@ -1,4 +1,5 @@
-/* See tree.h. */
+/* Builds and searches the tree of a parsed document, and manages its memory as an arena. See
+ * tree.h. */
 #include "base/form/tree.h"
 
 #include "base/array.h"
@@ -11,9 +12,10 @@
 #include <string.h>
 
 #define BLOCK_BYTES   8000
-#define INSERTION_MAX 48 /* Up to so many members, sorting by insertion beats qsort() */
+#define INSERTION_MAX 48 /* Up to this many members, insertion sort is faster than qsort() */
 
-/* Given out from its end. */
+/* A block of the tree's arena. tree_take() allocates from the end of the block towards its start.
+ */
 struct tree_block {
     struct tree_block *older;
     char bytes[];
@@ -67,7 +69,8 @@ bool tree_fail(struct tree *tree, size_t line, size_t column, const char *format
     va_start(arguments, format);
     vsnprintf(fault->message, sizeof(fault->message), format, arguments);
     va_end(arguments);
-    /* A name from a schema may be cut, or move a terminal's cursor. */
+    /* Sanitize the message. A name from a schema may contain control characters, which could move a
+     * terminal's cursor, or may be cut off within a UTF-8 character. */
     for (char *c = fault->message; *c != '\0'; c++) {
         if (utf8_is_control((const unsigned char *)c)) {
             *c = '?';
@@ -83,7 +86,9 @@ bool tree_fail_memory(struct tree *tree)
     return tree_fail(tree, 0, 0, "out of memory");
 }
 
-/* Only a lack of memory has no line. One message shows a byte of the file. */
+/* Copies a parser's error into the tree's fault. An error without a line number means out of
+ * memory. The message about invalid UTF-8 is replaced, because it would reveal a byte of the value.
+ */
 bool tree_fail_syntax(struct tree *tree, const struct format_error *error, size_t column)
 {
     if (error->line == 0) {
@@ -119,7 +124,8 @@ int tree_name_order(const struct tree_node *a, const struct tree_node *b)
     return memcmp(a->name, b->name, a->name_len);
 }
 
-/* Of equal names, the one that counts comes first. */
+/* Orders members by name. Among equal names, the member that takes effect comes first: own members
+ * before those inherited by a YAML merge key, and then earlier before later. */
 static int by_name_and_rank(const void *left, const void *right)
 {
     const struct tree_node *a = *(const struct tree_node *const *)left;
@@ -148,7 +154,8 @@ static void members_sort(const struct tree_node *members, size_t n, const struct
     }
 }
 
-/* Copies them in the order of their names, without those that are overridden. */
+/* Copies the members to `kept`, sorted by name, and updates *n. Drops inherited members that are
+ * overridden. Fails on any other duplicate name. */
 static bool members_keep(struct tree *tree, const struct tree_node *members, size_t *n,
                          struct tree_node *kept)
 {

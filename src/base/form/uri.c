@@ -1,4 +1,4 @@
-/* See uri.h. */
+/* Resolves a relative URI against a base URI, as in RFC 3986, section 5. See uri.h. */
 #include "base/form/uri.h"
 
 #include "base/number.h"
@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* With its colon; 0: there is none. */
+/* Returns the length of the URI's scheme including the colon, or 0 if it has no scheme. */
 static size_t scheme_length(const char *uri)
 {
     const size_t n = strcspn(uri, ":/?#");
@@ -19,7 +19,7 @@ static size_t path_offset(const char *uri)
     return strncmp(uri + n, "//", 2) == 0 ? n + 2 + strcspn(uri + n + 2, "/?#") : n;
 }
 
-/* How much of the base stands before the reference. */
+/* Returns how many leading bytes of `base` must be put before `reference` to resolve it. */
 static size_t base_kept(const char *base, const char *reference)
 {
     const size_t path = path_offset(base);
@@ -44,6 +44,7 @@ static size_t base_kept(const char *base, const char *reference)
     }
 }
 
+/* Resolves the segments "." and ".." of a path in place. A query or fragment stays unchanged. */
 static void dots_remove(char *path)
 {
     char *const first = path + (*path == '/');

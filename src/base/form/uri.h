@@ -7,7 +7,8 @@
 
 #define URI_BYTES 1024
 
-/* `base` has no fragment. An empty fragment is dropped. False: the result is too long, or has a NUL. */
+/* Resolves `reference` against `base`, which must have no fragment. An empty fragment is dropped.
+ * Returns false if the result is too long, or the reference contains a NUL. */
 bool uri_resolve(const char *base, const char *reference, size_t n, char ret_uri[URI_BYTES]);
 /* Decodes %XX in place, and returns the new length. */
 size_t uri_unescape(char *text);

@@ -1,5 +1,18 @@
-/* See schema.h. The first misfit ends the walk. Messages show what the schema asks for, and of the value only its
- * type. */
+/* Validates a parsed document against a compiled JSON Schema. See schema.h.
+ *
+ * fits() applies each keyword of a schema to a value, and recurses into subschemas. A value "fits"
+ * if it is valid. The first violation ends the validation, except in a *trial*, such as one branch
+ * of anyOf. Validation also fails at the limits for steps and depth in walk.h. Error messages show
+ * what the schema demands, but reveal only the type of the value.
+ *
+ * Configuration files in formats other than JSON get some freedom:
+ * - A string of .properties or .env may count as a number or a boolean, and in .properties as a
+ *   list. Each such reinterpretation is counted as a *guess*.
+ * - A placeholder such as ${PORT:8080} is judged by its default.
+ * - A dotted name such as server.port may stand for nested objects.
+ * - An *overlay*, which is a document that Spring merges into another, may lack required
+ *   properties.
+ */
 #include "base/form/nesting.h"
 #include "base/form/spelling.h"
 
@@ -8,15 +21,16 @@
 #include <string.h>
 
 #define SHOWN_BYTES_MAX 100
-/* The arguments of "%.*s". */
+/* Expands to the two arguments of "%.*s", and limits the text to SHOWN_BYTES_MAX bytes. */
 #define SHOWN(text, n) (int)((n) < SHOWN_BYTES_MAX ? (n) : SHOWN_BYTES_MAX), (text)
 
-/* A placeholder counts as more guesses than a document can have values. */
+/* The amount that a placeholder adds to walk->guesses. It exceeds the number of values in any
+ * document, so one placeholder outweighs all ordinary guesses. */
 #define GUESS_BLIND (UINT64_C(1) << 32)
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot);
 
-/* As fits(), but a misfit is no fault. */
+/* Like fits(), but as a trial: a violation is not reported as an error. */
 static bool tries(struct walk *walk, const struct schema *schema, const struct spot *spot)
 {
     walk->n_trials++;
@@ -25,7 +39,8 @@ static bool tries(struct walk *walk, const struct schema *schema, const struct s
     return result;
 }
 
-/* For a condition: it asks what the document itself has, even in an overlay. */
+/* Like tries(), but takes the value as it is written: placeholders are plain strings, and an
+ * overlay counts as complete. Conditions such as `if` and `not` need this. */
 static bool holds_strictly(struct walk *walk, const struct schema *schema, const struct spot *spot)
 {
     const bool is_overlay = walk->is_overlay, is_strict = walk->is_strict;
@@ -38,7 +53,9 @@ static bool holds_strictly(struct walk *walk, const struct schema *schema, const
     return result;
 }
 
-/* An overlay merges objects, but replaces an array with all that is in it. */
+/* Returns whether the value may have further members elsewhere. That holds for a node built from
+ * one level of a key's path or a dotted name, and for an object in an overlay. It does not hold
+ * within an overlay's array, because an overlay merges objects but replaces whole arrays. */
 static bool is_partial(const struct walk *walk, const struct spot *spot)
 {
     if (spot->node->is_part) {
@@ -50,7 +67,8 @@ static bool is_partial(const struct walk *walk, const struct spot *spot)
     return spot == NULL;
 }
 
-/* A cause that the user may not see in a string. */
+/* Returns a hint to append to the error message about a string, or "". The hint names a cause that
+ * is easy to overlook, such as a trailing newline. */
 static const char *remark_on(const struct walk *walk, const struct tree_node *node)
 {
     if (walk->n_trials > 0 || node->kind != TREE_STRING || node->n == 0) {
@@ -64,7 +82,8 @@ static const char *remark_on(const struct walk *walk, const struct tree_node *no
                            : "; the value has a reference ${...}, which the check cannot expand";
 }
 
-/* Not inlined, so that its buffer is no part of the recursion. */
+/* Reports that the value has none of the allowed `types`, and returns false. Not inlined, to keep
+ * its buffer out of the stack frames of the recursion. */
 __attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned types,
                                                 const struct spot *spot)
 {
@@ -83,14 +102,15 @@ __attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned type
     return false;
 }
 
-/* The values of const or enum. */
+/* Returns the values that a `const` or `enum` clause allows, and their number in *ret_n. */
 static const struct tree_node *constants_of(const struct clause *clause, size_t *ret_n)
 {
     *ret_n = clause->keyword == KEYWORD_ENUM ? clause->value->n : 1;
     return clause->keyword == KEYWORD_ENUM ? clause->value->members : clause->value;
 }
 
-/* Their set of types, if the node is an array or object and none of them is. Else 0. */
+/* If the node is an array or object, and no value of the `const` or `enum` clause has that type,
+ * returns the set of the types that these values have. Otherwise returns 0. */
 static unsigned other_types(struct walk *walk, const struct clause *clause,
                             const struct tree_node *node)
 {
@@ -107,7 +127,9 @@ static unsigned other_types(struct walk *walk, const struct clause *clause,
     return (types >> node->kind & 1) == 0 ? types : 0;
 }
 
-/* Lists as many of the values as are short. Not inlined, as above. */
+/* Reports a violation of `const` or `enum`, and returns false. The message lists as many allowed
+ * values as fit in SHOWN_BYTES_MAX. Not inlined, to keep its buffer out of the stack frames of the
+ * recursion. */
 __attribute__((noinline)) static bool constant_fail(struct walk *walk, const struct clause *clause,
                                                     const struct spot *spot, const char *message)
 {
@@ -220,6 +242,8 @@ static bool count_fits(struct walk *walk, const struct clause *clause, const str
                      keywords[clause->keyword].name, SHOWN(clause->value->text, clause->value->n));
 }
 
+/* Checks `items` or `additionalItems`. If `items` is an array of schemas (a tuple), it covers the
+ * first elements, and `additionalItems` covers the rest. */
 static bool items_fit(struct walk *walk, const struct schema *schema, const struct clause *clause,
                       const struct spot *array)
 {
@@ -266,7 +290,8 @@ static bool has_dotted_names(const struct walk *walk)
     return tree_may_be_of_spring(walk->tree) && (!walk->is_strict || walk->is_dotted);
 }
 
-/* Whether the object has a name such as server.port for the name `server`. */
+/* Returns whether a member's name continues `name`, as server.port or server[0] continues `server`.
+ */
 static bool has_section(struct walk *walk, const struct tree_node *object,
                         const struct tree_node *name)
 {
@@ -284,6 +309,8 @@ static bool has_section(struct walk *walk, const struct tree_node *object,
     return false;
 }
 
+/* Checks that the object has all properties in the array `names`, for `required` and
+ * `dependencies`. An incomplete object always passes. */
 static bool has_names(struct walk *walk, const struct tree_node *names, const struct spot *object)
 {
     if (is_partial(walk, object)) {
@@ -320,8 +347,8 @@ static bool names_fit(struct walk *walk, const struct schema *schema, const stru
     return true;
 }
 
-/* Checks server.port as the member port of an object server. Not inlined, so that its copies are no part of each
- * level of the recursion. */
+/* Checks a dotted name such as server.port as the member `port` of an object `server`. Not inlined,
+ * to keep its copies of nodes out of the stack frames of the recursion. */
 __attribute__((noinline)) static bool dotted_fits(struct walk *walk, const struct clause *clause,
                                                   const struct spot *member)
 {
@@ -363,7 +390,8 @@ static bool properties_fit(struct walk *walk, const struct clause *clause,
     return true;
 }
 
-/* The first pattern from `i` on that matches the member's name, or their number. */
+/* Returns the index of the first pattern from `i` on that matches the member's name, or
+ * clause->n_schemas if none matches. */
 static size_t pattern_next(struct walk *walk, const struct clause *clause, size_t i,
                            const struct tree_node *member)
 {
@@ -389,12 +417,16 @@ static bool pattern_properties_fit(struct walk *walk, const struct clause *claus
     return true;
 }
 
+/* Checks `additionalProperties` on the members that neither `properties` nor `patternProperties`
+ * covers. */
 static bool other_properties_fit(struct walk *walk, const struct schema *schema,
                                  const struct clause *clause, const struct spot *object)
 {
     const struct clause *named = clause_find(schema, KEYWORD_PROPERTIES);
     const struct clause *matched = clause_find(schema, KEYWORD_PATTERN_PROPERTIES);
-    /* Most readers of YAML know no dotted names, so there one does not stand for a known name. */
+    /* A name such as server.port counts as covered by the property `server` only if walk->is_dotted
+     * is set. That is normally not so in YAML, because most YAML parsers do not expand dotted
+     * names. */
     const bool has_sections = named != NULL && walk->is_dotted;
 
     for (size_t i = 0; i < object->node->n; i++) {
@@ -436,7 +468,9 @@ static bool all_fit(struct walk *walk, const struct clause *clause, const struct
     return true;
 }
 
-/* How far a schema of a choice has come. Another type means another schema, and so does a member such as "kind". */
+/* Ranks a failed branch of anyOf or oneOf by how close it came to matching; a deeper violation
+ * ranks higher. A wrong type ranks lowest, and next a wrong constant in a direct member such as
+ * "kind". Both suggest that the user meant another branch. */
 static size_t miss_rank(const struct miss *miss, size_t depth)
 {
     return miss->kind == MISS_TYPE && miss->depth == depth           ? 0
@@ -444,7 +478,8 @@ static size_t miss_rank(const struct miss *miss, size_t depth)
                                                                      : 2 + miss->depth;
 }
 
-/* Gives the fault of the schema that has come furthest. Without one, only the type was wrong. */
+/* Reports that no branch of anyOf or oneOf fits, with the error of the branch `closest`, and
+ * returns false. `closest` is NULL if all branches have failed on the value's type. */
 static bool choice_fail(struct walk *walk, const struct clause *clause, const struct spot *spot,
                         const struct schema *closest, struct miss miss)
 {
@@ -465,8 +500,12 @@ static bool choice_fail(struct walk *walk, const struct clause *clause, const st
     return false;
 }
 
-/* Of the schemas of oneOf, those count that need the fewest guesses: 80 is a string before it is a number.
- * Nothing checks `format`, so a string may fit further schemas that have one. */
+/* Checks anyOf or oneOf.
+ *
+ * For oneOf, only the matching branches with the fewest guesses count. So the untyped text 80
+ * matches a branch for strings rather than a branch for numbers. We do not check `format`, so a
+ * string may match additional branches that have this keyword.
+ */
 static bool choice_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
 {
     const bool wants_one = clause->keyword == KEYWORD_ONE_OF && !is_partial(walk, spot);
@@ -508,7 +547,8 @@ static bool branch_fits(struct walk *walk, const struct schema *schema, const st
     return branch == NULL || fits(walk, branch->schemas[0], spot);
 }
 
-/* After a stop the result means nothing. */
+/* Checks the value against one keyword of the schema. The result means nothing if the walk has
+ * stopped at a limit. */
 static bool clause_fits(struct walk *walk, const struct schema *schema, const struct clause *clause,
                         const struct spot *spot)
 {
@@ -566,8 +606,10 @@ static bool clause_fits(struct walk *walk, const struct schema *schema, const st
     }
 }
 
-/* For a string that is also a number or a boolean, and a keyword from type to multipleOf. Not inlined, so that its
- * copy is no part of the recursion. */
+/* Checks a string that can also be read as a number or a boolean, against a keyword from
+ * KEYWORD_TYPE to KEYWORD_MULTIPLE_OF. For type, const and enum, tries the string first, and then
+ * the typed value. Not inlined, to keep its copy of the node out of the stack frames of the
+ * recursion. */
 __attribute__((noinline)) static bool untyped_fits(struct walk *walk, const struct schema *schema,
                                                    const struct clause *clause,
                                                    const struct spot *spot)
@@ -587,14 +629,17 @@ __attribute__((noinline)) static bool untyped_fits(struct walk *walk, const stru
     return fits_as_text || clause_fits(walk, schema, clause, &typed);
 }
 
-/* Judges a placeholder that does not fit as it is written by its default. False: the value is no such one. Not
- * inlined, so that its copy is no part of the recursion. */
+/* Validates a placeholder such as ${PORT:8080} by its default, if the literal text is not valid. A
+ * placeholder without a default passes. Returns false if the caller must validate the literal text
+ * instead. Otherwise the result is in *ret_fits, which the caller presets to true. Not inlined, to
+ * keep its copy of the node out of the stack frames of the recursion. */
 __attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
                                                         const struct schema *schema,
                                                         const struct spot *spot, bool *ret_fits)
 {
     struct tree_node value;
-    /* A copy has no index, so in an array the fault is that of the text as it is written. */
+    /* An error about the copy could not name an array index. So if the default of an array element
+     * is invalid, the caller reports the error of the literal text. */
     const bool is_item = spot->parent != NULL && spot->parent->node->kind == TREE_ARRAY;
     const struct spot copy = {&value, is_item ? NULL : spot->parent};
 
@@ -606,7 +651,8 @@ __attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
     if (value.n == 0 || (walk->tree->syntax != FORM_ENV && tries(walk, schema, &copy))) {
         return true;
     }
-    if (*value.text == '-') { /* ${A:-1} is -1 to Spring, and 1 to a shell */
+    if (*value.text == '-') {
+        /* Skip the '-': the default of ${A:-1} is -1 for Spring, but 1 for a shell. */
         value.also = tree_other_kind(++value.text, value.n - 1);
         value.n--;
     }
@@ -617,8 +663,9 @@ __attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
     return true;
 }
 
-/* For a keyword about the members of an object in .properties. Not inlined, so that its copies are no part of each
- * level of the recursion. */
+/* Groups the dotted names of a .properties object into nested members. Then checks `clause` and the
+ * following clauses about members: properties, patternProperties and additionalProperties. Not
+ * inlined, to keep its local tree out of the stack frames of the recursion. */
 __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const struct schema *schema,
                                                    const struct clause *clause,
                                                    const struct spot *spot)
@@ -637,7 +684,9 @@ __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const stru
     return result;
 }
 
-/* Judges a string that stands for a list or null. False: it is no such one. Not inlined, as above. */
+/* If the schema expects a list or null instead of this string, converts the string, validates it
+ * into *ret_fits, and returns true. Otherwise returns false. Not inlined, to keep its local tree
+ * out of the stack frames of the recursion. */
 __attribute__((noinline)) static bool list_judge(struct walk *walk, const struct schema *schema,
                                                  const struct spot *spot, bool *ret_fits)
 {
@@ -653,7 +702,8 @@ __attribute__((noinline)) static bool list_judge(struct walk *walk, const struct
     return is_split;
 }
 
-/* What a part of an object or array cannot decide. */
+/* Returns whether the keyword can only be checked on the complete object or array, so that it must
+ * be skipped for `part`. */
 static bool needs_whole(struct walk *walk, const struct clause *clause,
                         const struct tree_node *part)
 {
@@ -666,6 +716,9 @@ static bool needs_whole(struct walk *walk, const struct clause *clause,
            keyword == KEYWORD_MIN_PROPERTIES || keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
 }
 
+/* Returns whether the value at `spot` is valid against the schema. First handles strings that stand
+ * for something else: placeholders and lists. Otherwise checks each keyword that applies to the
+ * value's kind. */
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
 {
     const struct tree_node *source = schema->spot.node;

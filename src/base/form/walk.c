@@ -1,4 +1,5 @@
-/* See walk.h. */
+/* Helpers for validation: reports errors with their JSON pointer, and compares and sorts values
+ * within the step limit. See walk.h. */
 #include "base/form/walk.h"
 
 #include "base/form/numeral.h"
@@ -11,7 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Appends the pointer of the spot. False: it ends at a parent, because a name is too long or not printable. */
+/* Appends the JSON pointer of `spot` to `out`. Returns false if the pointer ends at an ancestor
+ * instead, because a name is too long or not printable. */
 static bool pointer_write(const struct spot *spot, char *out, size_t size)
 {
     if (spot->parent == NULL) {
@@ -26,7 +28,8 @@ static bool pointer_write(const struct spot *spot, char *out, size_t size)
 
     out[begin] = '/';
     if (parent->kind == TREE_ARRAY) {
-        /* A copy of an element has no index. */
+        /* Derive the index from the node's address. A temporary copy of an element lies outside the
+         * array, so its pointer ends at the array. */
         const size_t i = ((uintptr_t)node - (uintptr_t)parent->members) / sizeof(*node);
         n = i < parent->n ? n + (size_t)snprintf(out + n, size - n, "%zu", i) : size;
     }

@@ -1,40 +1,43 @@
-/* One walk through a tree that compares it with a schema: its steps, its depth, and the place of its fault. A walk
- * that meets a limit stops. From then on nothing fits, and its fault stays. Private to this folder. */
+/* The state of a *walk*, which is one validation of a tree against a schema. A walk counts its
+ * steps and its depth, and reports where an error is. If it reaches a limit or runs out of memory,
+ * it *stops*: all later checks fail, and do not overwrite that error. Private to this folder. */
 #ifndef TIERKV_BASE_FORM_WALK_H
 #define TIERKV_BASE_FORM_WALK_H
 
 #include "base/form/tree.h"
 
 #define WALK_STEPS_MAX  1000000
-#define WALK_STEP_BYTES 32  /* Reading so many bytes of a string or number is one step */
-#define WALK_DEPTH_MAX  512 /* Schemas that are applied within each other */
+#define WALK_STEP_BYTES 32  /* Reading this many bytes of a string or number costs one step */
+#define WALK_DEPTH_MAX  512 /* The limit for the nesting of schemas during validation */
 
-/* A value, and the way to it. */
+/* A location in a tree: a node, and the chain of its ancestors. */
 struct spot {
     const struct tree_node *node;
     const struct spot *parent; /* NULL at the root */
 };
 
-/* The last misfit, also within a trial. */
+/* Describes the most recent schema violation, even if it was not reported because n_trials was
+ * above 0. */
 struct miss {
-    size_t depth; /* Of its spot; 0 at the root */
+    size_t depth; /* The depth of the invalid value; 0 at the root */
     enum { MISS_OTHER, MISS_TYPE, MISS_CONSTANT } kind;
-    unsigned types; /* That MISS_TYPE has asked for */
+    unsigned types; /* For MISS_TYPE: the set of types that the schema allows */
 };
 
-/* Begins as zeros, with `tree`. */
+/* Initialize a walk to zeros, and set `tree`. */
 struct walk {
-    struct tree *tree; /* Takes the fault */
+    struct tree *tree; /* Errors are stored in this tree's `fault` */
     size_t n_steps, depth;
-    size_t n_trials; /* Above 0, a misfit is no fault yet: as within anyOf */
+    size_t n_trials; /* While above 0, violations are not reported, as in a branch of anyOf */
     bool is_stopped;
-    bool is_overlay;  /* The document only changes another one, which may have what it lacks */
-    bool is_strict;   /* A value counts only as it is written: as within if and not */
-    bool is_dotted;   /* Below a name such as server.port */
-    uint64_t guesses; /* Grows with each text that fits only as something else */
-    size_t n_formats; /* Grows with each schema that has the keyword format */
+    bool is_overlay; /* The document is merged into another, so it may lack required properties */
+    bool is_strict;  /* Values are taken as written, as within the keywords `if` and `not` */
+    bool is_dotted;  /* The walk is within an object built from dotted names such as server.port */
+    /* Grows whenever a text is valid only if reinterpreted, such as "80" as a number. */
+    uint64_t guesses;
+    size_t n_formats; /* Counts the applied schemas that have the keyword `format` */
     struct miss miss;
-    struct matcher *matcher; /* See pattern.h */
+    struct matcher *matcher; /* Scratch memory for regular expressions; see pattern.h */
 };
 
 static inline struct spot spot_member(const struct spot *parent, size_t i)
@@ -52,13 +55,15 @@ static inline size_t spot_depth(const struct spot *spot)
     return depth;
 }
 
-/* These return false. */
+/* walk_fail() reports a violation at `spot`. The walk_stop functions stop the walk with an error.
+ * All three always return false. */
 bool walk_fail(struct walk *walk, const struct spot *spot, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 bool walk_stop(struct walk *walk, const char *message);
 bool walk_stop_memory(struct walk *walk);
 
-/* False: the walk has stopped. */
+/* Counts steps of work, and stops the walk if the total exceeds WALK_STEPS_MAX. Returns false if
+ * the walk has stopped. */
 static inline bool walk_spend(struct walk *walk, size_t n_steps)
 {
     walk->n_steps += n_steps;
@@ -67,11 +72,14 @@ static inline bool walk_spend(struct walk *walk, size_t n_steps)
                : walk_stop(walk, "checking against the schema takes more than 1000000 steps");
 }
 
-/* A total order in which equal values of JSON give 0. So does everything after a stop. */
+/* Compares two values in a total order, and returns 0 if they are equal as JSON. Always returns 0
+ * once the walk has stopped. */
 int walk_order(struct walk *walk, const struct tree_node *a, const struct tree_node *b);
-/* Sorts a copy of the array's members by that order. The caller frees it. NULL: the walk has stopped. */
+/* Returns pointers to the array's elements, sorted by walk_order(). The caller frees the result.
+ * Returns NULL if the walk has stopped. */
 const struct tree_node **walk_sort(struct walk *walk, const struct tree_node *array);
-/* Fails at an element of the array that repeats an earlier one. */
+/* Checks that the array's elements are unique. Reports an error at an element that repeats an
+ * earlier element. */
 bool walk_check_unique(struct walk *walk, const struct spot *array);
 
 #endif

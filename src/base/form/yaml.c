@@ -1,5 +1,6 @@
-/* Reads YAML from libyaml's events into a tree, with one root for each document. Scalars get their types by the core
- * schema of YAML 1.2. An application's tag, such as !Ref, is passed over, and makes its scalar a string. */
+/* Builds a tree from libyaml's events, with one root for each document. Scalars get their types by
+ * the core schema of YAML 1.2. An application-specific tag, such as !Ref, is accepted, and makes
+ * its scalar a string. */
 #include "base/form/tree.h"
 #include "base/number.h"
 #include "base/syntax/syntax.h"
@@ -9,21 +10,22 @@
 #include <stdlib.h>
 #include <yaml.h>
 
-/* libyaml's time grows with the square of the %TAG directives. */
+/* Limits the total size of %TAG directives, because libyaml needs quadratic time for them. */
 #define DIRECTIVES_BYTES_MAX 1024
-/* A name that is used again is compared again. So many bytes of it count as a node. */
+/* Each this many bytes of a name count as one node against TREE_NODES_MAX. Aliases and merge keys
+ * can repeat a long name cheaply, but each use must be compared again. */
 #define NAME_NODE_BYTES  256
-#define RADIX_DIGITS_MAX 256 /* Of a hexadecimal or octal number */
+#define RADIX_DIGITS_MAX 256 /* The most digits that a hexadecimal or octal number may have */
 
 struct value {
     struct tree_node node;
-    const char *written; /* Of a scalar, for its use as a name */
+    const char *written; /* A scalar's original text, for use as a mapping key; otherwise NULL */
     size_t written_len;
 };
 
 struct anchor {
     const char *name;
-    bool is_complete; /* No value contains itself */
+    bool is_complete; /* False while the value is being parsed, so that it cannot contain itself */
     struct value value;
 };
 
@@ -32,8 +34,8 @@ struct reader {
     const char *text;
     yaml_parser_t parser;
     yaml_event_t event;
-    void *anchors; /* A tree of tsearch() */
-    /* How far the search for tabs has come. */
+    void *anchors; /* The current document's anchors, in a tsearch() tree by name */
+    /* The position in the text up to which tabs_search() has scanned. */
     const char *seen;
     size_t seen_line, seen_column;
 };
@@ -49,6 +51,8 @@ static void doubt_tell(const struct reader *reader, size_t line, size_t column, 
     reader->tree->tell(reader->tree->fault);
 }
 
+/* Scans the text up to `until`, and warns about tabs outside comments, unless `are_harmless` is
+ * set. */
 static void tabs_search(struct reader *reader, const yaml_mark_t *until, bool are_harmless)
 {
     bool is_comment = false;
@@ -69,7 +73,8 @@ static void tabs_search(struct reader *reader, const yaml_mark_t *until, bool ar
     }
 }
 
-/* Tells what is valid YAML 1.2, but stops common parsers. */
+/* Warns about tabs and tags up to the current event that are valid YAML 1.2, but that common
+ * parsers reject. */
 static void event_doubt(struct reader *reader)
 {
     const yaml_event_t *event = &reader->event;
@@ -105,7 +110,8 @@ static bool event_next(struct reader *reader)
     return tree_fail_syntax(reader->tree, &error, has_column ? mark->column + 1 : 0);
 }
 
-/* `words` has a blank after each. */
+/* Returns whether the text is one of `words`. Each word in that list, including the last, is
+ * followed by a space. */
 static bool is_among(const char *text, size_t n, const char *words)
 {
     for (const char *end; (end = strchr(words, ' ')) != NULL; words = end + 1) {
@@ -139,7 +145,8 @@ static bool is_decimal(const char *text, size_t n)
     return n_digits > 0 && at == text + n;
 }
 
-/* 16 for 0x1F, 8 for 0o17, else 0. */
+/* Returns 16 for a hexadecimal number such as 0x1F, 8 for an octal number such as 0o17, and
+ * otherwise 0. */
 static unsigned radix_of(const char *text, size_t n)
 {
     if (n < 3 || text[0] != '0') {
@@ -151,7 +158,7 @@ static unsigned radix_of(const char *text, size_t n)
     return text[1] == 'o' && strspn(text + 2, "01234567") == n - 2 ? 8 : 0;
 }
 
-/* Rewrites the number as a decimal one, with leading zeros. */
+/* Replaces the node's hexadecimal or octal text by decimal digits, which may have leading zeros. */
 static bool radix_convert(const struct reader *reader, struct tree_node *node, unsigned radix)
 {
     const size_t n = (size_t)node->n * 5 / 4;
@@ -188,7 +195,8 @@ static enum tree_kind plain_kind(const char *text, size_t n)
                                                                            : TREE_STRING;
 }
 
-/* The kind that a tag of the core schema asks for. */
+/* Returns the kind of node that a standard tag such as !!int demands. Returns `otherwise` for any
+ * other tag, or for NULL. */
 static enum tree_kind tag_kind(const char *tag, enum tree_kind otherwise)
 {
     static const struct {
@@ -248,7 +256,8 @@ static int by_name(const void *left, const void *right)
     return strcmp(((const struct anchor *)left)->name, ((const struct anchor *)right)->name);
 }
 
-/* A name that is defined again means the later node from then on. */
+/* Registers an anchor whose value is still to be parsed. If the name exists already, later aliases
+ * refer to the new definition. Returns NULL if out of memory. */
 static struct anchor *anchor_define(struct reader *reader, const char *name)
 {
     struct anchor *anchor = malloc(sizeof(*anchor)), **found = NULL;
@@ -285,6 +294,8 @@ static bool alias_read(const struct reader *reader, size_t depth, struct value *
     return depth + value->node.height <= TREE_DEPTH_MAX || fail_at(reader, &place, TREE_TOO_DEEP);
 }
 
+/* Applies a merge key (<<): pushes the members of a mapping, or of a list of mappings, as inherited
+ * members. */
 static bool merge(const struct reader *reader, const struct tree_node *value)
 {
     const bool is_list = value->kind == TREE_ARRAY;
@@ -308,7 +319,8 @@ static bool merge(const struct reader *reader, const struct tree_node *value)
 
 static bool value_read(struct reader *reader, size_t depth, struct value *ret_value);
 
-/* Also counts what the value adds to the document. A collection has counted its members. */
+/* Reads a value, and counts it against TREE_NODES_MAX. An alias counts with its whole subtree. Any
+ * other value counts as one node, because its members were counted when they were read. */
 static bool member_read(struct reader *reader, size_t depth, struct value *ret_value)
 {
     const bool is_alias = reader->event.type == YAML_ALIAS_EVENT;
@@ -331,7 +343,8 @@ static bool pair_read(struct reader *reader, size_t depth, bool *has_merged)
         return fail_at(reader, &name.node,
                        "a name cannot be a list or mapping; quote a value that begins with {{");
     }
-    if (is_merge && *has_merged) { /* Parsers differ on which one wins */
+    if (is_merge && *has_merged) {
+        /* Reject a second merge key, because parsers disagree on which one wins. */
         return fail_at(reader, &name.node, "duplicate merge key; write <<: [*first, *second]");
     }
     if (!tree_count(reader->tree, name.written_len / NAME_NODE_BYTES) || !event_next(reader) ||
@@ -370,7 +383,8 @@ static bool collection_read(struct reader *reader, size_t depth, struct tree_nod
     return false;
 }
 
-/* Reads from the current event to the value's last one. */
+/* Reads the value that begins at the current event. Afterwards the current event is the last event
+ * of that value. */
 static bool value_read(struct reader *reader, size_t depth, struct value *ret_value)
 {
     const yaml_event_t *event = &reader->event;
@@ -382,7 +396,8 @@ static bool value_read(struct reader *reader, size_t depth, struct value *ret_va
     if (event->type == YAML_ALIAS_EVENT) {
         return alias_read(reader, depth, ret_value);
     }
-    /* The events of sequences and mappings begin with the same two fields. */
+    /* `data.scalar` also works for sequences and mappings: all three structs of the union begin
+     * with `anchor` and `tag`. */
     const char *name = (const char *)event->data.scalar.anchor;
     const enum tree_kind wanted = tag_kind((const char *)event->data.scalar.tag, TREE_KINDS);
     if ((name != NULL && (anchor = anchor_define(reader, name)) == NULL) ||
@@ -398,7 +413,8 @@ static bool value_read(struct reader *reader, size_t depth, struct value *ret_va
            fail_at(reader, node, "this value does not have the type that its tag names");
 }
 
-/* Empty documents, as after a last ---, do not count. A stream without others is one null. */
+/* Reads all documents of the stream. Skips empty documents, as after a final "---". If no document
+ * remains, the result is a single null. */
 static bool stream_read(struct reader *reader)
 {
     struct tree *tree = reader->tree;

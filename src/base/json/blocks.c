@@ -1,6 +1,10 @@
-/* See blocks.h. A value that is itself JSON has a quote every few bytes. For such text it is
- * faster to spread the bytes, 8 at a time, and put the backslashes into the gaps. A table has the
- * new order for each set of gaps. This needs SSSE3, so the code first checks the processor. */
+/* Escapes text for JSON strings, a block at a time. See blocks.h.
+ *
+ * The portable code copies the runs between special characters. But a value that is itself JSON has
+ * a quote every few bytes. For such text it is faster to spread 8 bytes apart with one shuffle, and
+ * to put backslashes into the gaps. A table has the shuffle mask for each combination of gaps. This
+ * needs SSSE3, which is detected at run time.
+ */
 #include "base/json/blocks.h"
 
 #include <stdbool.h>
@@ -66,8 +70,9 @@ size_t json_blocks_write_anywhere(char **out, const char *limit, const unsigned 
 
 #ifdef __x86_64__
 
-/* Row m tells where each written byte comes from. The bits of m mark the bytes that get a backslash
- * (B) before them. What follows the eighth byte is overwritten later. */
+/* The shuffle masks for escaping 8 bytes. Bit i of the row number is set if input byte i needs a
+ * backslash. For each output byte, the row has the index of the input byte, or B for a backslash.
+ * Output after the eighth input byte is garbage, and is overwritten later. */
 #define B          0x80
 #define ROWS0(...) {0, __VA_ARGS__}, {B, 0, __VA_ARGS__},
 #define ROWS1(...) ROWS0(1, __VA_ARGS__) ROWS0(B, 1, __VA_ARGS__)
@@ -80,7 +85,8 @@ static const unsigned char orders[256][16] __attribute__((aligned(16))) = {ROWS6
 
 #define WITH_SHUFFLE __attribute__((target("ssse3,popcnt")))
 
-/* Spreads the first 8 bytes, with backslashes in the gaps. */
+/* Writes the low 8 bytes of `bytes`, with a backslash before each byte whose bit is set in
+ * `special`. Returns the end of the output. */
 WITH_SHUFFLE static inline char *write_apart(char *out, __m128i bytes, unsigned special)
 {
     __m128i order = _mm_load_si128((const __m128i *)(const void *)orders[special]);
@@ -143,7 +149,8 @@ WITH_SHUFFLE static size_t write_with_shuffle(char **out, const char *limit,
     return done;
 }
 
-/* The last 1 to 8 bytes before `end`, and then blanks. It reads 8. */
+/* Returns a word with the `n` bytes (1 to 8) before `end`, padded with spaces. Always reads the 8
+ * bytes before `end`. */
 static uint64_t last_word(const unsigned char *end, size_t n)
 {
     return ((byte_block_word(end - 8) ^ BYTE_BLOCK_EACH(' ')) >> (64 - 8 * n)) ^
@@ -159,7 +166,8 @@ WITH_SHUFFLE static char *ascii_write(char *out, const unsigned char *at, size_t
             : left > 8 ? _mm_set_epi64x((int64_t)last_word(at + n, left - 8),
                                         (int64_t)byte_block_word(at + done))
                        : _mm_set_epi64x(BYTE_BLOCK_EACH(' '), (int64_t)last_word(at + n, left));
-        /* Plus one, DEL and all higher bytes are at most zero. */
+        /* Find all bytes outside printable ASCII with one signed comparison: after adding 1, DEL
+         * and all higher bytes are zero or negative. */
         const __m128i others =
             _mm_cmplt_epi8(_mm_add_epi8(bytes, _mm_set1_epi8(1)), _mm_set1_epi8(' ' + 1));
         const unsigned special =

@@ -1,4 +1,5 @@
-/* See body_fault.h. It knows the usual mistakes of people, shells, editors and libraries. */
+/* Builds the error messages for a request body that is not valid JSON. The messages name the usual
+ * mistakes of people, shells, editors and libraries. See body_fault.h. */
 #include "base/json/body_fault.h"
 
 #include "base/text.h"
@@ -12,7 +13,8 @@
 
 #define NO_COMMENTS "JSON has no comments; remove this one"
 
-/* The first row whose `begin` matches is used. The last row matches everything. */
+/* A row in a table of messages. cause_of() picks the first row whose `begin` matches the input at
+ * the error. The last row has an empty `begin`, which matches everything. */
 struct cause {
     const char *begin;
     const char *message;
@@ -31,7 +33,7 @@ static bool is_space(char c)
     return c == ' ' || c == '\n' || c == '\r' || c == '\t';
 }
 
-/* ---- Position ---- */
+/* ---- Line and column of an error ---- */
 
 struct body_place body_fault_place(const char *body, size_t n, size_t at)
 {
@@ -51,8 +53,9 @@ struct body_place body_fault_place(const char *body, size_t n, size_t at)
 
 /* ---- Bodies that are not JSON ---- */
 
-/* Recognises UTF-16 and UTF-32, with or without a byte-order mark, because the first characters of
- * a JSON text are ASCII. curl -d @FILE removes the NUL bytes, but leaves the mark. */
+/* Recognises UTF-16 and UTF-32 by a byte-order mark, or by NULs among the first four bytes: JSON
+ * begins with ASCII characters, which have zero bytes in these encodings. The mark alone is enough,
+ * because `curl -d @FILE` removes the NULs but leaves the mark. */
 const char *body_fault_wide_encoding(const char *body, size_t n)
 {
     bool is_marked = text_begins(body, n, "\xff\xfe") || text_begins(body, n, "\xfe\xff");
@@ -128,9 +131,9 @@ void body_fault_add_example(struct body_error *error, const char *example)
     }
 }
 
-/* ---- Faults within the object ---- */
+/* ---- Syntax errors within the object ---- */
 
-/* Mistakes that are wrong anywhere outside of a text. */
+/* Table rows for characters that are wrong anywhere outside a string. */
 #define CAUSES_ANYWHERE                                                                            \
     {"'", "write double quotes instead of single ones"}, {"//", NO_COMMENTS}, {"/*", NO_COMMENTS}, \
         {"#", NO_COMMENTS}, {"\xe2\x80\x98", "this quote is a typographic one; write \" instead"}, \

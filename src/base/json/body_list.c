@@ -1,4 +1,4 @@
-/* See body_list.h. */
+/* Iterates over the elements of a validated JSON array that has no white space. See body_list.h. */
 #include "base/json/body_list.h"
 
 bool body_list_open(const struct body_member *member, struct body_list *ret_list)
@@ -11,7 +11,7 @@ bool body_list_open(const struct body_member *member, struct body_list *ret_list
     return true;
 }
 
-/* Moves behind the text that begins at `at`. */
+/* Returns the position after the string whose opening quote is at `at`. */
 static const char *text_skip(const char *at)
 {
     for (at++; *at != '"'; at++) {

@@ -1,5 +1,10 @@
-/* See body_object.h. Reads the text in one pass. The result is never longer than the input, so that
- * one buffer of the body's size holds everything. body_fault.c explains why reading failed. */
+/* A recursive-descent JSON parser for request bodies. See body_object.h.
+ *
+ * One pass validates the input, and copies names and values to an output buffer. The output is
+ * never longer than the input, so one buffer of the body's size is enough. Afterwards the top-level
+ * names are sorted to find duplicates. The parser stops at the first error, and body_fault.c builds
+ * the message.
+ */
 #include "base/json/body_object.h"
 
 #include "base/array.h"
@@ -15,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DEPTH_MAX 256 /* Nested objects and arrays */
+#define DEPTH_MAX 256 /* The limit for the nesting of objects and arrays */
 
 struct reader {
     const char *begin, *at, *end;
@@ -64,9 +69,9 @@ static void keep_since(struct reader *reader, const char *begin)
     reader->out += n;
 }
 
-/* ---- Texts ---- */
+/* ---- Decoding strings ---- */
 
-/* Reads four hexadecimal digits at `at`. Returns -1 if they are none. */
+/* Parses four hexadecimal digits at `at`. Returns -1 if there are fewer. */
 static long code_unit(const struct reader *reader, const char *at)
 {
     long unit = 0;
@@ -99,7 +104,8 @@ static void keep_character(struct reader *reader, uint32_t character)
     reader->out += n;
 }
 
-/* Reads \uXXXX, or two of them for a character beyond U+FFFF. */
+/* Decodes a \uXXXX escape, or a surrogate pair of two such escapes, and appends the character as
+ * UTF-8. */
 static bool read_code(struct reader *reader)
 {
     long first = code_unit(reader, reader->at + 2), second;
@@ -144,7 +150,8 @@ static bool read_escape(struct reader *reader)
     return true;
 }
 
-/* Reads a text from its opening quote on, and keeps its characters. */
+/* Reads a string, starting at its opening quote, and appends the decoded characters to the result.
+ */
 static bool read_text(struct reader *reader)
 {
     reader->at++;
@@ -183,7 +190,7 @@ static bool copy_text(struct reader *reader)
     return true;
 }
 
-/* Returns whether there was at least one digit. */
+/* Skips decimal digits, and returns whether there was at least one. */
 static bool skip_digits(struct reader *reader)
 {
     const char *begin = reader->at;
@@ -215,7 +222,7 @@ static bool skip_number(struct reader *reader)
             return false;
         }
     }
-    /* Refuses 007, 0x1F, 1.2.3 and 10k. */
+    /* A delimiter must follow the number. This rejects 007, 0x1F, 1.2.3 and 10k. */
     return reader->at == reader->end || strchr(",]} \t\r\n", *reader->at) != NULL;
 }
 
@@ -325,7 +332,7 @@ static bool copy_nested(struct reader *reader, unsigned depth)
     return true;
 }
 
-/* ---- The object ---- */
+/* ---- The top-level object ---- */
 
 static enum body_kind kind_of(char first)
 {
@@ -374,7 +381,7 @@ static bool read_members(struct reader *reader, size_t members_max, struct body_
 {
     size_t capacity = 0;
 
-    reader->at++; /* The opening brace */
+    reader->at++; /* Skip the opening brace */
     skip_space(reader);
     if (is_next(reader, '}')) {
         reader->at++;
@@ -442,7 +449,7 @@ static bool names_differ(struct reader *reader, const struct body_object *object
     return differ;
 }
 
-/* Explains the fault. Returns false. */
+/* Converts reader->fault to an HTTP status and a message in *ret_error. Always returns false. */
 static bool fault_tell(const struct reader *reader, size_t members_max,
                        struct body_error *ret_error)
 {
@@ -459,7 +466,8 @@ static bool fault_tell(const struct reader *reader, size_t members_max,
     }
 }
 
-/* UTF-16 without a byte-order mark has a NUL as its second byte. */
+/* Returns whether the body is UTF-8, and has an opening brace at `first`. A NUL after the brace
+ * indicates UTF-16 without a byte-order mark. */
 static bool is_utf8_object(const char *body, size_t n, const char *first)
 {
     size_t left = n - (size_t)(first - body);
@@ -519,7 +527,7 @@ const struct body_member *body_object_find(const struct body_object *object, con
     return NULL;
 }
 
-/* ---- Ranges: see body_value.h ---- */
+/* ---- Validating any JSON value, for body_value.h ---- */
 
 static bool read_whole(struct reader *reader, struct body_range *ret_value)
 {

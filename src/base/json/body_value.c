@@ -1,4 +1,9 @@
-/* See body_value.h. A closing bracket follows all that is walked here, so nothing needs a bound. */
+/* Validates stored JSON documents, which may have comments, and scans their objects and arrays. See
+ * body_value.h.
+ *
+ * The scanning functions need no bounds checks. They run only within a validated object or array,
+ * so they always reach a closing bracket.
+ */
 #include "base/json/body_value.h"
 
 #include "base/utf8.h"
@@ -8,7 +13,8 @@
 
 #define QUOTED_BYTES_MAX 80
 
-/* Where the comment at `at` ends. `at` if there is none, or it is never closed. */
+/* Returns the end of the comment that starts at `at`. Returns `at` if no comment starts there, or
+ * if the comment is never closed. */
 static char *comment_find(char *at, char *end)
 {
     if (end - at < 2 || at[0] != '/' || (at[1] != '/' && at[1] != '*')) {
@@ -22,7 +28,8 @@ static char *comment_find(char *at, char *end)
     return close != NULL ? close + 2 : at;
 }
 
-/* Overwrites comments and trailing commas with blanks. Lines stay. */
+/* Overwrites comments and trailing commas with spaces. Keeps newlines, so that line numbers stay
+ * the same. */
 static void extras_blank(char *at, char *end)
 {
     char *comma = NULL, last = ',';
@@ -48,6 +55,8 @@ static void extras_blank(char *at, char *end)
     }
 }
 
+/* Tries the text as strict JSON first. If that fails, validates a copy in which comments and
+ * trailing commas are blanked out. Offsets are the same in both texts. */
 bool body_document_read(struct body_range text, char *room, struct body_range *ret_value,
                         struct body_error *ret_error)
 {
@@ -89,7 +98,8 @@ bool body_document_ambiguous(struct body_range name, struct body_error *ret_erro
         (int)utf8_prefix(name.at, n < QUOTED_BYTES_MAX ? n : QUOTED_BYTES_MAX), name.at);
 }
 
-/* Outside strings, a slash begins a comment. */
+/* Returns the end of the comment at `at`. In validated text, every slash outside a string begins a
+ * comment. */
 static const char *comment_end(const char *at)
 {
     const bool is_line = at[1] == '/';

@@ -1,4 +1,6 @@
-/* See exact.h. */
+/* Keeps numbers exact on their way through jansson. Before parsing, each number that jansson would
+ * round or reject is wrapped in a string that begins with MARK. After serializing, these strings
+ * are unwrapped. See exact.h. */
 #include "base/json/exact.h"
 
 #include "base/text.h"
@@ -26,7 +28,7 @@ static const char *number_end(const char *at, const char *end)
     return at;
 }
 
-/* Whether it is a number, and no integer that jansson can hold. */
+/* Returns whether the text is a number that jansson cannot hold as an integer. */
 static bool needs_mark(const char *text, size_t n)
 {
     json_error_t error;
@@ -55,7 +57,9 @@ json_t *json_exact_load(const char *text, size_t n, size_t flags, json_error_t *
     json_t *json =
         marked.failed ? NULL : json_loadb(n > 0 ? marked.bytes : "", marked.n, flags, &error);
     free(marked.bytes);
-    if (json == NULL && ret_error != NULL) { /* The marks have moved the columns */
+    if (json == NULL && ret_error != NULL) {
+        /* The inserted marks have shifted the columns, so parse the original text to get the
+         * error's position. */
         json_decref(json_loadb(text, n, flags, ret_error));
         if (marked.failed) {
             snprintf(ret_error->text, sizeof(ret_error->text), "out of memory");

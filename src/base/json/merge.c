@@ -1,5 +1,14 @@
-/* See merge.h. The members of the patch go into a hash table. One pass then copies the document, and looks up
- * each name on the way. The check of both texts bounds the depth of the recursion. */
+/* Applies a JSON Merge Patch to a document, and preserves the document's formatting. See merge.h.
+ *
+ * 1. Validate the patch, and put its members into a hash table.
+ * 2. Validate the document. The two validations also bound the depth of the recursion.
+ * 3. Copy the document in one pass. Look up each name in the table, and keep, replace, merge or
+ *    remove the member.
+ * 4. At the end of each patched object, append the members that only the patch has.
+ *
+ * The merge fails if either text is invalid, a patched name occurs twice, the patch or the result
+ * is too large, or memory runs out.
+ */
 #include "base/json/merge.h"
 
 #include "base/json/body_fault.h"
@@ -10,25 +19,28 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* ---- The patch ---- */
+/* ---- Parsing the patch ---- */
 
-/* The patch, or a member of one of its objects. All stand in one array, each before its own members. */
+/* The root of the patch, or a member of one of its objects. All edits are stored in one array in
+ * preorder: each edit is followed by its descendants. */
 struct edit {
     struct body_range name, decoded, value;
     const struct edit *parent;
-    const struct edit *end; /* Behind its members */
-    struct edit *next;      /* With the same hash */
+    const struct edit *end; /* Points just past this edit's last descendant */
+    struct edit *next;      /* The next edit in the same hash bucket */
     bool was_met;           /* The document has this member */
 };
 
 struct edits {
     struct body_range text;
     struct edit *all, **table;
-    size_t n, capacity; /* The capacity of both */
+    size_t n, capacity; /* `capacity` is the length of both `all` and `table` */
     char *names;        /* Each decoded name lies at the offset that it has in `text` */
 };
 
-/* The parent's address seeds the hash, so a client cannot choose names that collide. */
+/* Looks up a member of `parent` by name. Returns the link that points to its edit, or the NULL link
+ * at which to insert one. The parent's address seeds the hash, so a client cannot choose names that
+ * collide. */
 static struct edit **edit_place(const struct edits *edits, const struct edit *parent,
                                 const char *name, size_t n)
 {
@@ -53,7 +65,8 @@ static bool edit_removes(const struct edit *edit)
     return *edit->value.at == 'n';
 }
 
-/* Adds the members of an object, and finds its end. */
+/* Recursively adds an edit for each member of the patch object `parent`. Also sets parent->end and
+ * parent->value.end. */
 static bool edits_add(struct edits *edits, struct edit *parent, struct body_error *ret_error)
 {
     struct body_item item;
@@ -96,7 +109,8 @@ static bool merge_lacks_memory(struct body_error *ret_error)
     return false;
 }
 
-/* Call edits_free() in any case. */
+/* Validates the patch, and builds its edits. The caller must call edits_free(), also after a
+ * failure. */
 static bool edits_read(struct edits *edits, struct body_range text, struct body_error *ret_error)
 {
     *edits = (struct edits){.text = text, .n = 1, .capacity = 1};
@@ -130,14 +144,14 @@ bool json_merge_check(struct body_range patch, struct body_error *ret_error)
     return is_valid;
 }
 
-/* ---- Layout ---- */
+/* ---- Detecting the document's formatting ---- */
 
 /* The white space around the name of a member. */
 struct layout {
-    struct body_range newline; /* Empty: the members share a line */
-    struct body_range indent;  /* Behind the newline, or else behind the comma */
-    struct body_range step;    /* Of one level of indentation */
-    unsigned steps;            /* Beyond `indent` */
+    struct body_range newline; /* The line break before a member; empty if members share a line */
+    struct body_range indent;  /* The blanks after that line break, or else after the comma */
+    struct body_range step;    /* The blanks of one level of indentation */
+    unsigned steps;            /* How many times to write `step` after `indent` */
     struct body_range colon;
 };
 
@@ -146,7 +160,8 @@ static bool has_lines(const struct layout *layout)
     return layout->newline.at != layout->newline.end;
 }
 
-/* The spaces and tabs that end here. Something else stands before them. */
+/* Returns the run of spaces and tabs that ends at `end`. There is no bounds check, so another
+ * character must precede the run. */
 static struct body_range blanks_before(const char *end)
 {
     const char *at = end;
@@ -170,17 +185,19 @@ static struct layout layout_of(const struct body_item *member, const struct layo
         if (body_range_bytes(indent) > outer_bytes) {
             layout.step = (struct body_range){indent.at + outer_bytes, indent.end};
         }
-    } else if (indent.at[-1] == '{') { /* No comma shows the style, but the colon does */
+    } else if (indent.at[-1] == '{') {
+        /* A first member has no comma to copy the spacing from, so use the spacing after its colon.
+         */
         layout.indent = blanks_before(member->value);
     }
     return layout;
 }
 
-/* ---- The result ---- */
+/* ---- Writing the result ---- */
 
 struct splice {
     struct edits edits;
-    char *room; /* For one decoded name of the document */
+    char *room; /* A scratch buffer for decoding one name of the document */
     struct text result;
     size_t bytes_max;
     bool is_too_large;
@@ -213,7 +230,8 @@ static void emit_indent(struct splice *splice, const struct layout *layout)
 
 static void emit_new(struct splice *splice, const struct edit *edit, const struct layout *outer);
 
-/* Appends the members that the document lacks. Returns whether the object has any members then. */
+/* Appends the members of the patch that the document lacks. Returns whether the object has any
+ * members afterwards. */
 static bool emit_added(struct splice *splice, const struct edit *parent,
                        const struct layout *layout, bool has_members)
 {
@@ -233,7 +251,9 @@ static bool emit_added(struct splice *splice, const struct edit *parent,
     return has_members;
 }
 
-/* Writes an object that has no member to learn the layout from. `inside` stays if it gets none. */
+/* Writes an object that is new, or is empty in the document, with a layout derived from the
+ * enclosing object. `inside` is the old text between the braces, which is kept if no member is
+ * added. */
 static void emit_filled(struct splice *splice, const struct edit *edit, const struct layout *outer,
                         struct body_range inside)
 {
@@ -249,7 +269,7 @@ static void emit_filled(struct splice *splice, const struct edit *edit, const st
     emit(splice, literal("}"));
 }
 
-/* Writes a value that takes nothing from the document. */
+/* Writes a value of the patch that is not merged with any value of the document. */
 static void emit_new(struct splice *splice, const struct edit *edit, const struct layout *outer)
 {
     if (edit_merges(edit)) {
@@ -259,7 +279,9 @@ static void emit_new(struct splice *splice, const struct edit *edit, const struc
     }
 }
 
-/* What the patch says about a member of the document. NULL: nothing. */
+/* Returns the edit for a member of the document, and marks it as met. Returns NULL if the patch
+ * does not name the member. If the name was met before, records the duplicate in splice->twice and
+ * returns NULL. */
 static const struct edit *edit_meet(struct splice *splice, const struct edit *parent,
                                     struct body_range name)
 {

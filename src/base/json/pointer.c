@@ -1,4 +1,6 @@
-/* See pointer.h. Each object on the way is walked to its end, because a name that stands twice names nothing. */
+/* Finds the part of a JSON text that a JSON Pointer names. See pointer.h. Each object on the path
+ * is scanned to its end, because a duplicate name makes the pointer ambiguous, which is an error.
+ */
 #include "base/json/pointer.h"
 
 #include <stdint.h>
@@ -9,7 +11,7 @@
 
 struct descent {
     const char *pointer_end;
-    char *room; /* For one decoded name */
+    char *room; /* A scratch buffer for decoding one name */
     struct body_range found, twice;
 };
 
@@ -37,7 +39,8 @@ static bool token_names(struct body_range token, struct body_range name, char *r
     return i == n;
 }
 
-/* SIZE_MAX: it is none, such as 01 or -. */
+/* Parses a token as an array index. Returns SIZE_MAX if it is not a valid index, such as "01" or
+ * "-". */
 static size_t token_index(struct body_range token)
 {
     const size_t n = body_range_bytes(token);
@@ -60,7 +63,9 @@ static bool has_items(const char *value)
     return *value == '{' || *value == '[';
 }
 
-/* Follows the pointer from this slash on into an object or array. Returns the end of that. */
+/* Follows the rest of the pointer, which begins at `slash`, into the object or array at `value`.
+ * Stores the result in descent->found, and a duplicate name in descent->twice. Returns the end of
+ * `value`. */
 static const char *descend(struct descent *descent, const char *value, const char *slash)
 {
     const char *next = memchr(slash + 1, '/', (size_t)(descent->pointer_end - slash - 1));

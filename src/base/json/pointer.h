@@ -1,4 +1,5 @@
-/* JSON Pointer (RFC 6901), in time linear in document plus pointer. No I/O; any thread. */
+/* Evaluates a JSON Pointer (RFC 6901) on the text of a document. The time is linear in the sizes of
+ * document and pointer. No I/O; any thread. */
 #ifndef TIERKV_BASE_JSON_POINTER_H
 #define TIERKV_BASE_JSON_POINTER_H
 

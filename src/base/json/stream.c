@@ -1,6 +1,8 @@
-/* See stream.h. Writes as much of the value as certainly fits straight into the caller's
- * buffer. If little room is left, it makes the next part in a buffer of its own and copies from
- * there. */
+/* Encodes a value as a JSON string, piece by piece. See stream.h.
+ *
+ * As much of the value as is certain to fit is encoded straight into the caller's buffer. If little
+ * room is left there, the next part is encoded into the stream's own buffer, and copied from it.
+ */
 #include "base/json/stream.h"
 
 #include "base/base64.h"
@@ -25,7 +27,8 @@ void json_stream_open(struct json_stream *stream, const char *head, size_t head_
     stream->ready_left = head_len;
 }
 
-/* Writes as many of the next bytes of the value as certainly fit. */
+/* Encodes as many of the value's remaining bytes as are certain to fit in `room`. Returns the
+ * number of bytes written. */
 static size_t write_value(struct json_stream *stream, char *out, size_t room)
 {
     const char *value = stream->value;
@@ -41,7 +44,8 @@ static size_t write_value(struct json_stream *stream, char *out, size_t room)
     return base64_encode(out, value, n);
 }
 
-/* Makes the next part in the stream's own buffer. */
+/* Points `ready` at the next output: a part of the value, encoded into the stream's own buffer, or
+ * finally the tail. */
 static void part_prepare(struct json_stream *stream)
 {
     bool is_end = stream->value_left == 0;

@@ -1,5 +1,5 @@
-/* See text.h. Both passes handle blocks of 64 bytes. A bit mask for each block shows what must
- * be escaped. */
+/* Measures and writes JSON strings, and writes integers. See text.h. Strings are processed in
+ * blocks of 64 bytes. A bit mask for each block marks the bytes that must be escaped. */
 #include "base/json/text.h"
 
 #include "base/json/blocks.h"
@@ -12,7 +12,7 @@ _Static_assert(JSON_PART_BYTES >= JSON_ESCAPE_BYTES * BYTE_BLOCK + JSON_BLOCK_BE
 _Static_assert(JSON_SLACK_BYTES >= BYTE_BLOCK + JSON_BLOCK_BEYOND,
                "blanks behind a text, and what is written beyond");
 
-/* The control characters that have a letter: \b \t \n \f \r. */
+/* Returns a mask of the block's control characters that have a short escape: \b \t \n \f \r. */
 static uint64_t lettered(const unsigned char *block)
 {
     return byte_block_from(block, '\b') & ~byte_block_from(block, '\r' + 1) &

@@ -1,6 +1,7 @@
-/* Writes bytes as JSON texts. This is the largest part of the work of a GET. No I/O.
+/* Escapes bytes for JSON strings. This is the largest part of the work of a GET. No I/O.
  *
- * Why not jansson: on values of 256 B and 4 KiB this writes 23 to 34 times as fast. */
+ * We do not use jansson here: this code is 23 to 34 times as fast on values of 256 B and 4 KiB.
+ */
 #ifndef TIERKV_BASE_JSON_TEXT_H
 #define TIERKV_BASE_JSON_TEXT_H
 
@@ -11,17 +12,19 @@
 #define JSON_NUMBER_BYTES 20 /* Digits of UINT64_MAX */
 #define JSON_ESCAPE_BYTES 6  /* The longest escape of one byte: \u001f */
 #define JSON_SLACK_BYTES  80
-#define JSON_PART_BYTES   464 /* Room for the next 64 bytes, whatever they are */
+#define JSON_PART_BYTES   464 /* Enough room to escape any 64 bytes */
 
-/* Returns whether the bytes are UTF-8, and so can stand in a JSON text. If so, *ret_size is the
- * size of that text without its quotes. One pass. */
+/* Returns whether the bytes are UTF-8, and so can be written as a JSON string. If so, *ret_size is
+ * the size of the escaped string without its quotes. Reads the bytes once. */
 bool json_text_measure(const char *bytes, size_t n, size_t *ret_size);
 
-/* Writes the number of bytes that json_text_measure() returned. Returns their end. Overwrites the
- * next JSON_SLACK_BYTES, too. A text may be written in parts, cut anywhere. */
+/* Writes the escaped string without quotes, and returns its end. `out` needs room for the size from
+ * json_text_measure(), plus JSON_SLACK_BYTES that may be overwritten. A string may be written in
+ * several calls, split at any byte. */
 char *json_text_write(char *out, const char *bytes, size_t n);
-/* Writes as much of the text as certainly fits into `room`, which is at least JSON_PART_BYTES.
- * Moves *bytes and *n past it. Returns the number of bytes written. */
+/* Escapes as much of the input as is certain to fit in `room`, which must be at least
+ * JSON_PART_BYTES. Advances *bytes and reduces *n by the input consumed. Returns the number of
+ * bytes written. */
 size_t json_text_fill(char *out, size_t room, const char **bytes, size_t *n);
 
 /* Writes a decimal number of at most JSON_NUMBER_BYTES. Returns its end. */

@@ -1,9 +1,11 @@
-/* See tree.h. */
+/* Estimates the size of a jansson tree before parsing, by counting brackets and commas. See tree.h.
+ */
 #include "base/json/tree.h"
 
 #include <string.h>
 
-/* From the opening quote to the closing one, or to the end of the text. */
+/* Returns the offset of the quote that closes the string starting at `at`, or `n` if the string is
+ * never closed. */
 static size_t string_skip(const char *text, size_t n, size_t at)
 {
     size_t backslashes;
@@ -28,7 +30,7 @@ bool json_tree_fits(const char *text, size_t n)
         if (c == '{' || c == '[') {
             depth++;
             containers++;
-            values++; /* Its first one */
+            values++; /* Count the container's first value, which no comma precedes */
         } else if (c == ' ' || c == '\t' || c == '\r' || c == '\n') {
             continue;
         } else if (depth == 0 || ((c == '}' || c == ']') && --depth == 0)) {

@@ -1,4 +1,5 @@
-/* See writer.h. Each value asks for room once, unless it is a string with many escapes. */
+/* Appends JSON values to a growing buffer. See writer.h. Space is reserved once for each value,
+ * except for a string with many escapes. */
 #include "base/json/writer.h"
 
 #include "base/base64.h"
@@ -13,8 +14,8 @@ static bool ends_value(char c)
     return c == '"' || c == '}' || c == ']' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z');
 }
 
-/* Writes the comma and the name. Returns where the value goes, with room for `room` bytes.
- * NULL: out of memory. */
+/* Writes a comma if needed, and the member's name followed by `suffix`. Reserves `room` bytes for
+ * the value, and returns their address, or NULL if out of memory. */
 static inline char *value_begin(struct text *text, const char *name, const char *suffix,
                                 size_t room)
 {
@@ -119,7 +120,9 @@ void json_put_base64(struct text *text, const char *name, const void *bytes, siz
     base64_put(text, name, "", bytes, n);
 }
 
-/* Saves the measuring where the text has room to spare. False: nothing was added. */
+/* The fast path of json_put_bytes(): writes an ASCII value without measuring it first, if the
+ * buffer has enough spare capacity. Returns false, and adds nothing, if the fast path does not
+ * apply. */
 static bool ascii_put(struct text *text, const char *name, const unsigned char *bytes, size_t n)
 {
     const size_t room = 2 + 2 * (n + JSON_BLOCK_BEYOND);

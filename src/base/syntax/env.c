@@ -1,7 +1,13 @@
-/* .env files, which have no standard. The reader takes what people write for sh and for the dotenv libraries. The
- * writer uses the forms on which those agree, and escapes only if there is none. References to other variables
- * stay references; commands become text. So does a $word that the file does not define: it may be part of a
- * password. */
+/* Reads and writes .env files, which have no standard.
+ *
+ * The reader accepts what people write for sh and for the dotenv libraries. The writer uses a
+ * quoting on which sh and these libraries agree, and backslash escapes only if there is no such
+ * quoting.
+ *
+ * Nothing is expanded. References to other variables are written back as references. Command
+ * substitutions become literal text. A $word that the file does not define also becomes literal
+ * text, because it may be part of a password.
+ */
 #include "base/syntax/syntax.h"
 #include "base/syntax/unicode.h"
 
@@ -12,10 +18,10 @@
 #define BLANKS   " \t"
 #define VARIABLE SYNTAX_LETTERS SYNTAX_DIGITS "_"
 
-/* A $ before one of these means something to sh. */
+/* sh starts an expansion if one of these characters follows a $. */
 #define EXPANDED VARIABLE "{(["
 
-/* Counts the $ and ` that sh would act on. */
+/* Counts the $ and ` characters that sh would expand in a value as it is written in the file. */
 static size_t active_count(const char *at, const char *end)
 {
     const bool is_quoted = *at == '"' || *at == '\'';
@@ -33,7 +39,8 @@ static size_t active_count(const char *at, const char *end)
     return n;
 }
 
-/* Counts $NAME, ${NAME} and ${NAME:-default}. Returns 0 if double quotes would let a shell do more than that. */
+/* Counts the references $NAME, ${NAME} and ${NAME:-default} in a value. Returns 0 if the value has
+ * anything else that a shell would expand within double quotes, such as a command. */
 static size_t references_count(const char *value)
 {
     size_t n = 0, depth = 0;
@@ -61,7 +68,9 @@ static size_t references_count(const char *value)
     return depth == 0 ? n : 0;
 }
 
-/* `written` and `end` enclose the value as the file has it. */
+/* Records in the setting's shape whether its name keeps its letter case, and whether its value has
+ * references. Sets a warning if a shell would expand the value. The range from `written` to `end`
+ * is the value's source text, with any quotes. */
 static void shape_find(struct setting *setting, const char *written, const char *end)
 {
     const size_t n_active = active_count(written, end);
@@ -103,7 +112,8 @@ static bool is_line_over(const struct cursor *cursor)
     return *cursor->at == '\0' || *cursor->at == '\n' || *cursor->at == '#';
 }
 
-/* Backslashes stay, as in C:\temp, unless one continues the line. */
+/* Reads an unquoted value up to a comment or the end of the line. Backslashes are kept, as in
+ * C:\temp, except for one that continues the line. */
 static bool bare_read(struct cursor *cursor, struct text *value)
 {
     while (*cursor->at != '\0' && *cursor->at != '\n' &&
@@ -130,7 +140,8 @@ static bool bare_read(struct cursor *cursor, struct text *value)
     return true;
 }
 
-/* Stops at the closing quote. In "C:\new" and "\dir\new" the author hardly meant a line break. */
+/* Reads and unescapes the contents of double quotes, and stops at the closing quote. Fails if \n,
+ * \r or \t seems to be part of a Windows path, as in "C:\new" or "\dir\new". */
 static bool double_quoted_read(struct cursor *cursor, struct text *value)
 {
     const char *begin = cursor->at;
@@ -158,7 +169,8 @@ static bool double_quoted_read(struct cursor *cursor, struct text *value)
                        "use single quotes, or write a backslash as \\\\");
 }
 
-/* Joins adjacent parts, as in sh's 'it'\''s'. */
+/* Reads a quoted value, and sets *ret_end to its end in the source. Joins adjacent quoted parts, as
+ * sh does with 'it'\''s'. */
 static bool quoted_read(struct cursor *cursor, struct text *value, const char **ret_end)
 {
     const size_t line = cursor->line;
@@ -231,7 +243,8 @@ bool syntax_read_env(struct cursor *cursor, struct settings *settings)
     return ok;
 }
 
-/* `at` is a $ in a value with references. */
+/* Returns whether the $ at `at` begins a $word without braces that names none of the settings. Such
+ * a "loose word" is literal text, not a reference. */
 static bool is_loose_word(const struct settings *settings, const char *at)
 {
     return at[1] != '{' && settings_find(settings, at + 1, strspn(at + 1, VARIABLE)) == NULL;
@@ -268,8 +281,9 @@ static bool is_invisible(uint32_t c)
            (c >= 0x2028 && c <= 0x202f) || c == 0x205f || c == 0x3000 || c == 0xfeff;
 }
 
-/* Docker and kubectl keep quotes as part of the value, so it gets them only if sh or a dotenv library needs them.
- * In an assignment, sh expands neither patterns nor braces, and ~ only at the start or after a colon. */
+/* Returns whether sh or a dotenv library needs quotes around the value. We avoid needless quotes,
+ * because Docker and kubectl keep them as part of the value. In an assignment, sh expands neither
+ * globs nor braces, and expands ~ only at the start or after a colon. */
 static bool needs_quotes(const char *value, size_t n)
 {
     for (const char *at = value; at < value + n;) {
@@ -281,7 +295,9 @@ static bool needs_quotes(const char *value, size_t n)
     return *value == '~' || strstr(value, ":~") != NULL;
 }
 
-/* Within single quotes, Python's dotenv takes \\ and \' as escapes. */
+/* Returns the quote to write around a value, or "" for none. Prefers single quotes, but not if the
+ * value has a single quote, two backslashes in a row or a final backslash. Python's dotenv takes \\
+ * and \' as escapes even within single quotes. */
 static const char *quote_for(const char *value, size_t n)
 {
     if (!needs_quotes(value, n)) {
@@ -302,7 +318,8 @@ static bool has_loose_words(const struct setting *setting)
     return (setting->shape & SHAPE_LOOSE_WORDS) != 0 && format_has_references(setting);
 }
 
-/* The characters that get a backslash. */
+/* Returns the characters that must be escaped with a backslash when this setting's value is
+ * written. */
 static const char *escaped_in(const struct setting *setting)
 {
     if (format_has_references(setting)) {
@@ -358,7 +375,8 @@ bool syntax_write_env(const struct settings *settings, struct text *out, struct 
     if (turns == NULL) {
         return syntax_fail_memory(error);
     }
-    /* Those without a place come first here, because others may refer to them. */
+    /* Write the settings in their original order. Unlike in other formats, settings with no
+     * recorded position (place 0) come first, because others may refer to them. */
     for (size_t i = 0; i < settings->n; i++) {
         turns[i] = (struct turn){&settings->list[i], 1, 0, settings->list[i].place};
     }

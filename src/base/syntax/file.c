@@ -1,4 +1,5 @@
-/* See syntax.h. Encodings, line endings and duplicate names are handled here, once for all formats. */
+/* The steps of reading a configuration file that all formats share: converts the encoding,
+ * normalizes line endings, and rejects duplicate names. See syntax.h. */
 #include "base/syntax/unicode.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* See hint.h. */
+/* Decodes the format flags in which `tierkv import` records the position, type and nesting of a
+ * field. hint.h describes their layouts. */
 #include "base/syntax/hint.h"
 
 #include "base/syntax/syntax.h"
@@ -6,7 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define TYPED_BYTES_MAX 1000 /* A longer text is a string */
+/* A longer text always counts as a string, not as a number or timestamp. */
+#define TYPED_BYTES_MAX 1000
 
 bool hint_is_word(const char *text, size_t n)
 {
@@ -21,7 +23,7 @@ bool hint_is_word(const char *text, size_t n)
     return n == 0 || (n == 1 && *text == '~');
 }
 
-/* As 2001-12-14 21:59:43.10 -5 */
+/* Returns whether the text looks like a YAML timestamp, such as 2001-12-14 21:59:43.10 -5. */
 static bool is_time_in_yaml(const char *text, size_t n)
 {
     return strspn(text, SYNTAX_DIGITS) == 4 && text[4] == '-' &&

@@ -1,5 +1,5 @@
-/* .properties files, by the rules of java.util.Properties. Dots in names stay dots. The writer emits only ASCII,
- * which means the same to readers of Latin-1 and of UTF-8. */
+/* Reads and writes .properties files, by the rules of java.util.Properties. Dots in names are kept.
+ * The writer emits only ASCII, so the file can be read as either Latin-1 or UTF-8. */
 #include "base/syntax/unicode.h"
 
 #include <ctype.h>
@@ -16,7 +16,8 @@ static void blanks_skip(struct cursor *cursor)
     } while (cursor_take(cursor, "\\\n"));
 }
 
-/* Reads a name or a value. `stops` includes the backslash. */
+/* Reads and unescapes a name or a value, up to an unescaped character of `stops`. `stops` must
+ * include the backslash. */
 static bool part_read(struct cursor *cursor, const char *stops, struct text *out)
 {
     static const char letters[] = "fnrt", meanings[] = "\f\n\r\t";
@@ -83,7 +84,9 @@ static bool is_separator(const char *line)
            line[4 + strspn(line + 4, BLANKS)] == '\n';
 }
 
-/* Spring's #--- begins a document. In a file without a condition, it is taken for a comment. */
+/* Returns whether the file sets one of Spring's activation conditions, such as
+ * spring.config.activate.on-profile. Only then does a line "#---" begin a new document; otherwise
+ * it is a comment. */
 static bool has_condition(struct cursor cursor)
 {
     do {
@@ -126,8 +129,12 @@ bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
     return ok;
 }
 
-/* A last blank is written as a code, so that no editor trims it. A first ` or < could pass for debris,
- * and C: before an escape for a path. */
+/* Writes a name or a value with escapes. Besides the characters in `special` and all that are not
+ * printable ASCII, it escapes:
+ * - a trailing space, as \u0020, so that no editor trims it;
+ * - a leading space;
+ * - a leading ` or <, which our reader could take for a Markdown fence or a merge conflict;
+ * - a colon in the second position, because C: before an escape would look like a Windows path. */
 static void part_write(struct text *out, const char *bytes, size_t n, const char *special)
 {
     for (const char *at = bytes; at < bytes + n;) {

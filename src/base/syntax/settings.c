@@ -1,4 +1,4 @@
-/* See settings.h. */
+/* A growing list of names with their values, which can be sorted and searched. See settings.h. */
 #include "base/syntax/settings.h"
 
 #include "base/array.h"

@@ -1,4 +1,5 @@
-/* Names with their values, as a configuration file or a prefix has them. No I/O. */
+/* A list of settings: names with their values, from a configuration file or from the keys under a
+ * prefix. No I/O. */
 #ifndef TIERKV_BASE_SYNTAX_SETTINGS_H
 #define TIERKV_BASE_SYNTAX_SETTINGS_H
 
@@ -6,57 +7,67 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SETTINGS_NAMES_MAX 1000000 /* A file with more is refused */
+#define SETTINGS_NAMES_MAX 1000000 /* A file with more names is rejected */
 
-/* How a setting stood in its file. These bits are stored. */
-#define SHAPE_QUOTED 1u /* A string that looks like something else: "1.10" */
-/* Quotes would change its meaning in YAML: no, ~, 0644. In an array, a blank follows each such string. */
+/* The *shape* of a setting is a set of bits that say how the setting was written in its file. These
+ * bits are stored in a key's flags, so they must not change. */
+#define SHAPE_QUOTED 1u /* The value is a string that looks like another type, such as "1.10" */
+/* The value was unquoted in YAML, and quotes would change its meaning: no, ~, 0644. An array is
+ * stored as JSON, in which a space after a string marks such an element. */
 #define SHAPE_BARE       2u
-#define SHAPE_REFERENCES 4u /* In .env, its $NAME and ${NAME} stand for other variables */
-#define SHAPE_VARIABLE   8u /* Its name is that of a variable, and keeps its letter case */
-/* The lowest of the bits that describe the name, from its end backwards. A slash has one, which is set if it opens
- * no level, as in kubernetes.io/name. A part that looks like a number or truth value has one, set if it is bare. */
+#define SHAPE_REFERENCES 4u /* In .env, $NAME and ${NAME} in the value refer to other variables */
+#define SHAPE_VARIABLE   8u /* The name is an environment variable that keeps its letter case */
+/* The lowest of the bits that describe the name. They are assigned from the name's end backwards:
+ * - Each slash has a bit, which is set if the slash does not separate levels, as in
+ *   kubernetes.io/name.
+ * - Each part between slashes that looks like a number or a boolean has a bit, which is set if the
+ *   part was unquoted. */
 #define SHAPE_NAME 16u
-/* Only from .env, whose names have no such bits: a $word that names no setting is text, as in pa$word. */
+/* A $word in the value that names no other setting is literal text, as in pa$word. Only .env uses
+ * this bit. It lies among the SHAPE_NAME bits, which names in .env do not need. */
 #define SHAPE_LOOSE_WORDS (1u << 23)
 
 struct setting {
-    char *name,
-        *value; /* Any bytes, each followed by a NUL. One block, which begins with the name */
+    char *name, *value; /* Any bytes, each with a final NUL. One allocation, owned by `name` */
     size_t name_len, value_len;
-    size_t line;       /* In its file, from 1 on; 0: none */
-    uint32_t shape;    /* SHAPE_QUOTED and so on */
-    uint32_t place;    /* Lower ones come first in a file; 0: none. A reader counts from 1 on */
-    const char *loss;  /* From a reader, static: what a key cannot keep of it. Or NULL */
-    uint64_t revision; /* Of its key; 0: none */
+    size_t line;    /* The line in the file, counted from 1; 0 if unknown */
+    uint32_t shape; /* A set of the SHAPE_ bits above */
+    uint32_t place; /* The position in the file's order, counted from 1; 0 if unknown */
+    /* A static warning from the parser about meaning that is lost when the setting is stored as a
+     * key, or NULL. */
+    const char *loss;
+    uint64_t revision; /* The revision of the key that holds the setting, or 0 */
 };
 
-/* Begins as zeros. */
+/* A list of settings, which owns their names and values. Initialize it to zeros. */
 struct settings {
     struct setting *list;
     size_t n, capacity;
-    size_t n_max; /* For a reader; 0: SETTINGS_NAMES_MAX */
+    size_t n_max; /* The most settings that a parser may add; 0 means SETTINGS_NAMES_MAX */
 };
 
 struct format_error {
-    size_t line;       /* From 1 on; 0: none */
-    char message[512]; /* The cause, and the remedy if there is one. It names no file */
+    size_t line;       /* The line of the error, counted from 1; 0 if unknown */
+    char message[512]; /* The cause and any remedy, without the file's name */
 };
 
-/* Copies name and value. The result is valid until the next change. NULL: out of memory. */
+/* Appends a setting with copies of the name and the value. The returned pointer is valid until the
+ * list changes again. Returns NULL if out of memory. */
 struct setting *settings_add(struct settings *settings, const void *name, size_t name_len,
                              const void *value, size_t value_len);
-/* The same, with all that is known about the setting. */
+/* Like settings_add(), but copies all fields of `from`. */
 struct setting *settings_copy(struct settings *settings, const struct setting *from);
-/* Sorts by name, as keys are, and then by line. Returns the first one that repeats the name before it, or NULL. */
+/* Sorts the settings by name, in the order of keys, and then by line. Returns the first setting
+ * that has the same name as its predecessor, or NULL if all names differ. */
 const struct setting *settings_sort(struct settings *settings);
-/* They must be sorted. NULL: there is none. */
+/* Returns the setting with this name, or NULL. The list must be sorted. */
 const struct setting *settings_find(const struct settings *settings, const void *name,
                                     size_t name_len);
-/* Leaves them empty. */
+/* Frees all settings, and leaves the list empty. */
 void settings_free(struct settings *settings);
 
-/* Whether the value is written to .env with references: $NAME, or ${NAME and more. */
+/* Returns whether $NAME and ${NAME...} in the value must be written to .env as references, and not
+ * as literal text. */
 bool format_has_references(const struct setting *setting);
 
 #endif

@@ -1,4 +1,5 @@
-/* See syntax.h. */
+/* Helpers that the parsers and writers of configuration files share: error messages, the order of
+ * output, and a text cursor. See syntax.h. */
 #include "base/syntax/syntax.h"
 
 #include "base/utf8.h"
@@ -17,7 +18,8 @@ bool syntax_fail(struct format_error *error, size_t line, const char *format, ..
     va_start(arguments, format);
     vsnprintf(error->message, sizeof(error->message), format, arguments);
     va_end(arguments);
-    /* A name may hold any bytes, and the message goes to a terminal. */
+    /* Replace control characters and invalid UTF-8. The message goes to a terminal, and a name in
+     * it may hold any bytes. */
     for (char *c = error->message; *c != '\0'; c++) {
         if (utf8_is_control((const unsigned char *)c)) {
             *c = '?';
@@ -75,7 +77,8 @@ bool syntax_is_web_page(const char *text, size_t n)
     }
     for (size_t i = 0; i < sizeof(starts) / sizeof(*starts); i++) {
         const size_t len = strlen(starts[i]);
-        /* <header-name> is no <head>, but any word may follow <! or <? */
+        /* The tag's name must end here, so that <header-name> does not count as <head>. The entries
+         * that begin with <! or <? may be followed by anything. */
         if (n > len && strncasecmp(text, starts[i], len) == 0 &&
             (strchr("!?", text[1]) != NULL || text[len] == '>' ||
              (unsigned char)text[len] <= ' ')) {

@@ -1,4 +1,5 @@
-/* See unicode.h. Why not iconv: it loads modules at run time, which small container images lack. */
+/* Converts between UTF-8, other encodings and \uXXXX escapes. See unicode.h. We do not use iconv,
+ * because it loads modules at run time, which small container images lack. */
 #include "base/syntax/unicode.h"
 
 #include "base/number.h"
@@ -25,7 +26,7 @@ static uint32_t surrogates_join(uint32_t high, uint32_t low)
                                          : NO_CHARACTER;
 }
 
-/* False: Unicode has no such character. */
+/* Appends a code point as UTF-8. Returns false for a surrogate, or a value above U+10FFFF. */
 static bool character_add(struct text *out, uint32_t character)
 {
     static const unsigned char leads[] = {0, 0, 0xc0, 0xe0, 0xf0};
@@ -78,7 +79,8 @@ static bool decode_wide(const struct encoding *encoding, const char *bytes, size
     return true;
 }
 
-/* Windows has printable characters where Latin-1 has control characters that nobody types. */
+/* Converts Latin-1 to UTF-8. Reads the bytes 0x80 to 0x9f as Windows-1252, which has printable
+ * characters there. In Latin-1 they are control characters that nobody types. */
 static void decode_latin1(const char *bytes, size_t n, struct text *out)
 {
     static const uint16_t windows_1252[] = u"€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ";
@@ -99,12 +101,15 @@ static bool has_utf8_sequence(const char *bytes, size_t n)
     return false;
 }
 
+/* Detects the encoding of a file, and appends the file as UTF-8. Falls back to Latin-1 only if that
+ * is allowed, and the file has no valid multi-byte sequence of UTF-8. */
 static bool decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                    struct format_error *error)
 {
     static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
 
-    /* Without a byte-order mark, the zeros of a first character in ASCII show the encoding. */
+    /* Recognize UTF-32 and UTF-16 by a byte-order mark, or by a first code unit that is an ASCII
+     * character. */
     for (size_t i = 0; i < sizeof(wide) / sizeof(*wide); i++) {
         const uint32_t first = unit_at(&wide[i], bytes, n, 0);
         if (first == 0xfeff || (first > 0 && first < 0x80)) {

@@ -4,15 +4,17 @@
 
 #include "base/syntax/syntax.h"
 
-/* Appends a file as UTF-8 without a byte-order mark, and a NUL that out->n does not count. It recognises UTF-8,
- * UTF-16 and UTF-32. */
+/* Converts a file to UTF-8 without a byte-order mark, and appends it to `out`. Adds a NUL that
+ * out->n does not count. Recognises UTF-8, UTF-16 and UTF-32, and Latin-1 if `may_be_latin1` is
+ * set. */
 bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                     struct format_error *error);
 /* Returns the character at *at, which is well-formed UTF-8, and moves past it. */
 uint32_t unicode_next(const char **at);
-/* Reads what follows a \u, with the second escape of a surrogate pair. False: it is no character. */
+/* Decodes the four digits after a \u, and the second escape of a surrogate pair, and appends the
+ * character as UTF-8. Returns false if they do not form a valid character. */
 bool unicode_unescape(struct cursor *cursor, struct text *out);
-/* Appends \n, \r, \t, \uXXXX, or a surrogate pair. */
+/* Appends the character as an escape: \n, \r, \t, \uXXXX, or two \uXXXX for a surrogate pair. */
 void unicode_escape(struct text *out, uint32_t character);
 
 #endif

@@ -1,4 +1,4 @@
-/* See syntax.h. It names the usual mistakes behind libyaml's errors. */
+/* Turns libyaml's errors into messages that name the usual mistakes. See syntax.h. */
 #include "base/syntax/syntax.h"
 
 #include <yaml.h>
@@ -36,7 +36,9 @@ bool syntax_fail_yaml(struct format_error *error, const yaml_parser_t *parser, c
                        parser->context, parser->context_mark.line + 1);
 }
 
-/* A no-break space in the indentation, or after a colon or dash, silently changes the structure. */
+/* Checks the start of the scalar, or the text after a colon or a leading dash. YAML does not count
+ * a no-break space as white space, so in these positions it silently changes the document's
+ * structure. */
 bool syntax_check_yaml_scalar(const char *text, size_t line, struct format_error *error)
 {
     const char *colon = strstr(text, ":" SYNTAX_NBSP);
