@@ -88,10 +88,14 @@ static uint64_t group_cores(const char *folder)
     char text[NUMBERS_BYTES];
     control_group_text(folder, "cpu.max", text, sizeof(text));
     const char *space = strchr(text, ' ');
-    const uint64_t quota_us =
-        space != NULL ? limit_parse(text) : control_group_number(folder, "cpu.cfs_quota_us");
-    const uint64_t period_us =
-        space != NULL ? limit_parse(space + 1) : control_group_number(folder, "cpu.cfs_period_us");
+    uint64_t quota_us, period_us;
+    if (space != NULL) {
+        quota_us = limit_parse(text);
+        period_us = limit_parse(space + 1);
+    } else {
+        quota_us = control_group_number(folder, "cpu.cfs_quota_us");
+        period_us = control_group_number(folder, "cpu.cfs_period_us");
+    }
     if (quota_us == 0 || quota_us == UINT64_MAX || period_us == 0 || period_us == UINT64_MAX) {
         return UINT64_MAX;
     }

@@ -76,8 +76,10 @@ static bool setting_read(const char *text, uint64_t *ret_ms)
     decimal_blanks_skip(&text);
     for (bool is_first = true; is_first || *text != '\0'; is_first = false) {
         struct decimal decimal;
-        const struct unit *unit =
-            decimal_take(&text, &decimal) ? unit_take(DURATION_SETTING, &text, is_first) : NULL;
+        if (!decimal_take(&text, &decimal)) {
+            return false;
+        }
+        const struct unit *unit = unit_take(DURATION_SETTING, &text, is_first);
         if (unit == NULL || !decimal_scale(&decimal, unit->ns / NS_PER_MS, &ms) ||
             __builtin_add_overflow(sum_ms, ms, &sum_ms)) {
             return false;

@@ -27,7 +27,10 @@ void file_faults_set(const struct file_faults *faults)
 static bool operation_allowed(const struct file_op *op)
 {
     const struct file_faults *faults = atomic_load(&faults_installed);
-    int error = faults == NULL ? 0 : faults->before(faults->context, op);
+    if (faults == NULL) {
+        return true;
+    }
+    const int error = faults->before(faults->context, op);
     if (error != 0) {
         errno = error;
     }
@@ -47,7 +50,10 @@ int file_open(int folder_fd, const char *name, int flags, mode_t mode)
     unsigned tries = 0;
     int fd;
     do {
-        fd = operation_allowed(&op) ? openat(folder_fd, name, flags | O_CLOEXEC, mode) : -1;
+        fd = -1;
+        if (operation_allowed(&op)) {
+            fd = openat(folder_fd, name, flags | O_CLOEXEC, mode);
+        }
     } while (call_interrupted(fd, &tries));
     return fd;
 }
@@ -55,10 +61,13 @@ int file_open(int folder_fd, const char *name, int flags, mode_t mode)
 int file_open_direct(int folder_fd, const char *name, int flags, size_t block_bytes)
 {
     const int fd = file_open(folder_fd, name, flags | O_DIRECT, 0600);
-    if (fd >= 0 ? file_direct_fits(fd, block_bytes) : errno != EINVAL) {
-        return fd;
+    if (fd < 0 && errno != EINVAL) {
+        return -1;
     }
     if (fd >= 0) {
+        if (file_direct_fits(fd, block_bytes)) {
+            return fd;
+        }
         (void)close(fd);
     }
     return file_open(folder_fd, name, flags, 0600);
@@ -89,25 +98,37 @@ int file_close(int fd, int result)
 int file_unlink(int folder_fd, const char *name)
 {
     const struct file_op op = {.kind = FILE_UNLINK, .fd = folder_fd, .name = name};
-    return operation_allowed(&op) ? unlinkat(folder_fd, name, 0) : -1;
+    if (!operation_allowed(&op)) {
+        return -1;
+    }
+    return unlinkat(folder_fd, name, 0);
 }
 
 int file_rename(int folder_fd, const char *name, const char *new_name)
 {
     const struct file_op op = {.kind = FILE_RENAME, .fd = folder_fd, .name = name};
-    return operation_allowed(&op) ? renameat(folder_fd, name, folder_fd, new_name) : -1;
+    if (!operation_allowed(&op)) {
+        return -1;
+    }
+    return renameat(folder_fd, name, folder_fd, new_name);
 }
 
 int file_folder_make(int folder_fd, const char *name, mode_t mode)
 {
     const struct file_op op = {.kind = FILE_FOLDER_MAKE, .fd = folder_fd, .name = name};
-    return operation_allowed(&op) ? mkdirat(folder_fd, name, mode) : -1;
+    if (!operation_allowed(&op)) {
+        return -1;
+    }
+    return mkdirat(folder_fd, name, mode);
 }
 
 int file_folder_remove(const char *path)
 {
     const struct file_op op = {.kind = FILE_UNLINK, .fd = AT_FDCWD, .name = path};
-    return operation_allowed(&op) ? rmdir(path) : -1;
+    if (!operation_allowed(&op)) {
+        return -1;
+    }
+    return rmdir(path);
 }
 
 int file_exists(const char *path, char *error_text, size_t error_text_size)
@@ -116,7 +137,10 @@ int file_exists(const char *path, char *error_text, size_t error_text_size)
     if (stat(path, &status) == 0) {
         return 1;
     }
-    return errno == ENOENT ? 0 : file_explain("look for", path, error_text, error_text_size);
+    if (errno == ENOENT) {
+        return 0;
+    }
+    return file_explain("look for", path, error_text, error_text_size);
 }
 
 bool file_was_rotated(const char *path, int fd)
@@ -147,7 +171,21 @@ int file_explain(const char *action, const char *path, char *error_text, size_t 
  * retries are unlimited, because any number of signals may arrive while a pipe blocks. */
 static bool transfer_interrupted(uint64_t offset, unsigned *tries)
 {
-    return offset == FILE_STREAM ? errno == EINTR : call_interrupted(-1, tries);
+    if (offset == FILE_STREAM) {
+        return errno == EINTR;
+    }
+    return call_interrupted(-1, tries);
+}
+
+static ssize_t read_once(const struct file_op *op, void *to)
+{
+    if (!operation_allowed(op)) {
+        return -1;
+    }
+    if (op->offset == FILE_STREAM) {
+        return read(op->fd, to, op->bytes);
+    }
+    return pread(op->fd, to, op->bytes, (off_t)op->offset);
 }
 
 ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset)
@@ -156,9 +194,7 @@ ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset)
     unsigned tries = 0;
     while (op.bytes > 0) {
         void *to = (unsigned char *)buffer + (n_bytes - op.bytes);
-        const ssize_t n = !operation_allowed(&op) ? -1
-                          : offset == FILE_STREAM ? read(fd, to, op.bytes)
-                                                  : pread(fd, to, op.bytes, (off_t)op.offset);
+        const ssize_t n = read_once(&op, to);
         if (n == 0) {
             break;
         }
@@ -175,9 +211,27 @@ ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset)
 ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size)
 {
     const int fd = file_open(folder_fd, name, O_RDONLY, 0);
-    const ssize_t n = fd >= 0 ? file_read(fd, buffer, size - 1, FILE_STREAM) : -1;
+    if (fd < 0) {
+        *(char *)buffer = '\0';
+        return -1;
+    }
+    const ssize_t n = file_read(fd, buffer, size - 1, FILE_STREAM);
     ((char *)buffer)[n > 0 ? n : 0] = '\0';
-    return fd >= 0 && file_close(fd, n < 0 ? -1 : 0) == 0 ? n : -1;
+    if (file_close(fd, n < 0 ? -1 : 0) != 0) {
+        return -1;
+    }
+    return n;
+}
+
+static ssize_t write_once(const struct file_op *op, const void *from)
+{
+    if (!operation_allowed(op)) {
+        return -1;
+    }
+    if (op->offset == FILE_STREAM) {
+        return write(op->fd, from, op->bytes);
+    }
+    return pwrite(op->fd, from, op->bytes, (off_t)op->offset);
 }
 
 int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset)
@@ -186,9 +240,7 @@ int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset)
     unsigned tries = 0;
     while (op.bytes > 0) {
         const void *from = (const unsigned char *)bytes + (n_bytes - op.bytes);
-        const ssize_t n = !operation_allowed(&op) ? -1
-                          : offset == FILE_STREAM ? write(fd, from, op.bytes)
-                                                  : pwrite(fd, from, op.bytes, (off_t)op.offset);
+        const ssize_t n = write_once(&op, from);
         if (n > 0) {
             op.bytes -= (size_t)n;
             op.offset += offset == FILE_STREAM ? 0 : (size_t)n;
@@ -206,7 +258,10 @@ int file_truncate(int fd, uint64_t bytes)
     unsigned tries = 0;
     int result;
     do {
-        result = operation_allowed(&op) ? ftruncate(fd, (off_t)bytes) : -1;
+        result = -1;
+        if (operation_allowed(&op)) {
+            result = ftruncate(fd, (off_t)bytes);
+        }
     } while (call_interrupted(result, &tries));
     return result;
 }
@@ -218,7 +273,10 @@ int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes)
     unsigned tries = 0;
     int result;
     do {
-        result = operation_allowed(&op) ? fallocate(fd, mode, (off_t)offset, (off_t)bytes) : -1;
+        result = -1;
+        if (operation_allowed(&op)) {
+            result = fallocate(fd, mode, (off_t)offset, (off_t)bytes);
+        }
     } while (call_interrupted(result, &tries));
     return result;
 }
@@ -238,7 +296,10 @@ int file_reserve(int fd, uint64_t offset, uint64_t bytes)
     unsigned tries = 0;
     int result;
     do {
-        result = operation_allowed(&op) ? blocks_reserve(fd, (off_t)offset, (off_t)bytes) : -1;
+        result = -1;
+        if (operation_allowed(&op)) {
+            result = blocks_reserve(fd, (off_t)offset, (off_t)bytes);
+        }
     } while (call_interrupted(result, &tries));
     return result;
 }
@@ -248,19 +309,28 @@ int file_reserve(int fd, uint64_t offset, uint64_t bytes)
 int file_sync(int fd)
 {
     const struct file_op op = {.kind = FILE_SYNC, .fd = fd};
-    return operation_allowed(&op) ? fsync(fd) : -1;
+    if (!operation_allowed(&op)) {
+        return -1;
+    }
+    return fsync(fd);
 }
 
 int file_sync_data(int fd)
 {
     const struct file_op op = {.kind = FILE_SYNC, .fd = fd};
-    return operation_allowed(&op) ? fdatasync(fd) : -1;
+    if (!operation_allowed(&op)) {
+        return -1;
+    }
+    return fdatasync(fd);
 }
 
 int file_path_sync(const char *path)
 {
     const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
-    return fd >= 0 ? file_close(fd, file_sync(fd)) : -1;
+    if (fd < 0) {
+        return -1;
+    }
+    return file_close(fd, file_sync(fd));
 }
 
 /* Concatenates `path` and `suffix`. Returns false, with errno set, if the result is too long. */
@@ -273,14 +343,19 @@ static bool path_make(const char *path, const char *suffix, char ret_path[PATH_M
 static int parent_open(const char *path)
 {
     char copy[PATH_MAX];
-    return path_make(path, "", copy) ? file_open(AT_FDCWD, dirname(copy), O_RDONLY | O_DIRECTORY, 0)
-                                     : -1;
+    if (!path_make(path, "", copy)) {
+        return -1;
+    }
+    return file_open(AT_FDCWD, dirname(copy), O_RDONLY | O_DIRECTORY, 0);
 }
 
 int file_parent_sync(const char *path)
 {
     const int fd = parent_open(path);
-    return fd >= 0 ? file_close(fd, file_sync(fd)) : -1;
+    if (fd < 0) {
+        return -1;
+    }
+    return file_close(fd, file_sync(fd));
 }
 
 int file_write_back(int fd)
@@ -298,7 +373,13 @@ int file_folder_open(const char *path)
         return -1;
     }
     const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
-    return fd < 0 || file_sync(fd) == 0 ? fd : file_close(fd, -1);
+    if (fd < 0) {
+        return -1;
+    }
+    if (file_sync(fd) != 0) {
+        return file_close(fd, -1);
+    }
+    return fd;
 }
 
 /* Renames the file and syncs its folder. Opens the folder first, so that nothing is renamed if the
@@ -306,19 +387,31 @@ int file_folder_open(const char *path)
 int file_publish(const char *draft_path, const char *path)
 {
     const int fd = parent_open(path);
-    return fd >= 0
-               ? file_close(fd, file_rename(AT_FDCWD, draft_path, path) == 0 ? file_sync(fd) : -1)
-               : -1;
+    if (fd < 0) {
+        return -1;
+    }
+    int result = file_rename(AT_FDCWD, draft_path, path);
+    if (result == 0) {
+        result = file_sync(fd);
+    }
+    return file_close(fd, result);
 }
 
 int file_replace(const char *path, const void *bytes, size_t n_bytes)
 {
     char draft[PATH_MAX];
-    const int fd = path_make(path, ".new", draft)
-                       ? file_open(AT_FDCWD, draft, O_WRONLY | O_CREAT | O_TRUNC, 0600)
-                       : -1;
-    if (fd < 0 || file_close(fd, file_write(fd, bytes, n_bytes, FILE_STREAM) == 0 ? file_sync(fd)
-                                                                                  : -1) != 0) {
+    if (!path_make(path, ".new", draft)) {
+        return -1;
+    }
+    const int fd = file_open(AT_FDCWD, draft, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (fd < 0) {
+        return -1;
+    }
+    int result = file_write(fd, bytes, n_bytes, FILE_STREAM);
+    if (result == 0) {
+        result = file_sync(fd);
+    }
+    if (file_close(fd, result) != 0) {
         return -1;
     }
     return file_publish(draft, path);

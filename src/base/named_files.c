@@ -30,7 +30,13 @@ static int entries_walk(DIR *folder, const regex_t *names, bool removes)
         }
         n++;
     }
-    return errno != 0 || (removes && n > 0 && file_sync(dirfd(folder)) != 0) ? -1 : n;
+    if (errno != 0) {
+        return -1;
+    }
+    if (removes && n > 0 && file_sync(dirfd(folder)) != 0) {
+        return -1;
+    }
+    return n;
 }
 
 static int folder_walk(const char *path, const char *names, bool removes)
@@ -41,9 +47,12 @@ static int folder_walk(const char *path, const char *names, bool removes)
         return -1;
     }
     DIR *folder = opendir(path);
-    const int n = folder != NULL                        ? entries_walk(folder, &compiled, removes)
-                  : errno == ENOENT || errno == ENOTDIR ? 0
-                                                        : -1;
+    int n = -1;
+    if (folder != NULL) {
+        n = entries_walk(folder, &compiled, removes);
+    } else if (errno == ENOENT || errno == ENOTDIR) {
+        n = 0;
+    }
     const int cause = errno;
     if (folder != NULL) {
         closedir(folder);

@@ -35,7 +35,10 @@ void *published_exchange(struct published *published, void *own);
  */
 static inline void *published_renew(struct published *published, void *own)
 {
-    return atomic_load(&published->present) == own ? own : published_exchange(published, own);
+    if (atomic_load(&published->present) == own) {
+        return own;
+    }
+    return published_exchange(published, own);
 }
 
 #endif

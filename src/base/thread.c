@@ -68,9 +68,10 @@ bool thread_pause(struct thread *thread, uint64_t ms)
 
 bool thread_wait(struct thread *thread, const struct timespec *until)
 {
-    return (until != NULL
-                ? pthread_cond_clockwait(&thread->changed, &thread->mutex, CLOCK_MONOTONIC, until)
-                : pthread_cond_wait(&thread->changed, &thread->mutex)) == 0;
+    if (until == NULL) {
+        return pthread_cond_wait(&thread->changed, &thread->mutex) == 0;
+    }
+    return pthread_cond_clockwait(&thread->changed, &thread->mutex, CLOCK_MONOTONIC, until) == 0;
 }
 
 void thread_notify(struct thread *thread)

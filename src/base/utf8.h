@@ -4,6 +4,19 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+/* Returns the number of bytes that a code point takes in UTF-8. */
+static inline size_t utf8_encoded_length(uint32_t character)
+{
+    if (character < 0x80) {
+        return 1;
+    }
+    if (character < 0x800) {
+        return 2;
+    }
+    return character < 0x10000 ? 3 : 4;
+}
 
 /* Returns the length of the well-formed sequence at the start of a NUL-terminated text, or 0 if
  * there is none. For the NUL itself it returns 1. */

@@ -33,7 +33,10 @@ struct compiler {
 static void *take_zeros(struct compiler *compiler, size_t bytes)
 {
     void *memory = tree_take(compiler->walk.tree, bytes);
-    return memory != NULL ? memset(memory, 0, bytes) : NULL;
+    if (memory == NULL) {
+        return NULL;
+    }
+    return memset(memory, 0, bytes);
 }
 
 /* Copies a spot (a node and the link to its parent) into the tree's memory, so that later passes
@@ -172,7 +175,10 @@ static bool enum_compile(struct compiler *compiler, struct clause *clause)
     const size_t bytes = clause->value->n * sizeof(*clause->sorted);
     const struct tree_node **sorted = walk_sort(&compiler->walk, clause->value);
 
-    clause->sorted = sorted != NULL ? tree_take(compiler->walk.tree, bytes) : NULL;
+    if (sorted == NULL) {
+        return false;
+    }
+    clause->sorted = tree_take(compiler->walk.tree, bytes);
     if (clause->sorted != NULL) {
         memcpy(clause->sorted, sorted, bytes);
     }
@@ -315,14 +321,24 @@ static bool pointer_follow(struct compiler *compiler, const struct spot *ref, ch
             return ref_fail(compiler, ref, "names nothing in this schema");
         }
         *target = schema_at(compiler, node);
-        base = *target != NULL ? (*target)->base : base;
-        spot = *target != NULL ? &(*target)->spot : spot_keep(compiler, (struct spot){node, spot});
+        if (*target != NULL) {
+            base = (*target)->base;
+            spot = &(*target)->spot;
+            continue;
+        }
+        spot = spot_keep(compiler, (struct spot){node, spot});
         if (spot == NULL) {
             return false;
         }
     }
-    return *target != NULL || (keywords_check(&compiler->walk, spot) &&
-                               (*target = schema_new(compiler, *spot, base)) != NULL);
+    if (*target != NULL) {
+        return true;
+    }
+    if (!keywords_check(&compiler->walk, spot)) {
+        return false;
+    }
+    *target = schema_new(compiler, *spot, base);
+    return *target != NULL;
 }
 
 /* Stores the target of a $ref in clause->schemas[0]. Looks up the whole URI first. Otherwise looks
@@ -353,8 +369,10 @@ static bool ref_resolve(struct compiler *compiler, const struct schema *schema,
         return ref_fail(compiler, &ref,
                         "is remote, and nothing is fetched; copy its schema into definitions");
     }
-    return *fragment == '/' ? pointer_follow(compiler, &ref, fragment, &clause->schemas[0])
-                            : ref_fail(compiler, &ref, "names nothing in this schema");
+    if (*fragment != '/') {
+        return ref_fail(compiler, &ref, "names nothing in this schema");
+    }
+    return pointer_follow(compiler, &ref, fragment, &clause->schemas[0]);
 }
 
 /* Searches depth-first through the schemas that apply to the same value as `schema`, such as by
@@ -398,22 +416,40 @@ static void leave(void *entry)
     (void)entry;
 }
 
-bool schema_compile(struct form_schema *schema)
+/* Checks the keywords, compiles the subschemas, resolves each $ref, and rejects cycles. */
+static bool run_passes(struct compiler *compiler)
 {
-    struct compiler compiler = {schema, {.tree = &schema->tree}, &schema->root, NULL, NULL};
+    struct form_schema *schema = compiler->result;
     const struct spot root = {&schema->tree.open[0], NULL};
 
     schema->ref_has_siblings = is_later_draft(root.node);
-    bool ok = keywords_check(&compiler.walk, &root) && schema_new(&compiler, root, "") != NULL;
-    for (struct schema *each = schema->root; ok && each != NULL; each = each->next) {
-        if (each->clauses != NULL && each->clauses->keyword == KEYWORD_REF) {
-            ok = ref_resolve(&compiler, each, each->clauses);
-            each->clauses->next = schema->ref_has_siblings ? each->clauses->next : NULL;
+    if (!keywords_check(&compiler->walk, &root) || schema_new(compiler, root, "") == NULL) {
+        return false;
+    }
+    for (struct schema *each = schema->root; each != NULL; each = each->next) {
+        if (each->clauses == NULL || each->clauses->keyword != KEYWORD_REF) {
+            continue;
+        }
+        if (!ref_resolve(compiler, each, each->clauses)) {
+            return false;
+        }
+        if (!schema->ref_has_siblings) {
+            each->clauses->next = NULL;
         }
     }
-    for (struct schema *each = schema->root; ok && each != NULL; each = each->next) {
-        ok = circles_check(&compiler, each, 0);
+    for (struct schema *each = schema->root; each != NULL; each = each->next) {
+        if (!circles_check(compiler, each, 0)) {
+            return false;
+        }
     }
+    return true;
+}
+
+bool schema_compile(struct form_schema *schema)
+{
+    struct compiler compiler = {schema, {.tree = &schema->tree}, &schema->root, NULL, NULL};
+    const bool ok = run_passes(&compiler);
+
     tdestroy(compiler.by_node, leave);
     tdestroy(compiler.by_uri, leave);
     return ok;

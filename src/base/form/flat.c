@@ -30,10 +30,16 @@ uint8_t tree_other_kind(const char *text, size_t n)
     if ((n == 4 && memcmp(text, "true", n) == 0) || (n == 5 && memcmp(text, "false", n) == 0)) {
         return TREE_BOOLEAN;
     }
-    return digits_skip(&at, end, "+-") && (!skip(&at, end, ".") || digits_skip(&at, end, "")) &&
-                   (!skip(&at, end, "eE") || digits_skip(&at, end, "+-")) && at == end
-               ? TREE_NUMBER
-               : 0;
+    if (!digits_skip(&at, end, "+-")) {
+        return 0;
+    }
+    if (skip(&at, end, ".") && !digits_skip(&at, end, "")) {
+        return 0;
+    }
+    if (skip(&at, end, "eE") && !digits_skip(&at, end, "+-")) {
+        return 0;
+    }
+    return at == end ? TREE_NUMBER : 0;
 }
 
 /* Adds the document that begins at setting number *i to the tree, and advances *i past its
@@ -91,10 +97,13 @@ static bool flat_read(struct tree *tree, syntax_reader *read, bool may_be_latin1
     if (encoding != NULL) {
         return tree_fail(tree, 0, 0, TREE_WIDE, encoding);
     }
-    const bool ok = syntax_file_decode(bytes, n, may_be_latin1, &text, &error) &&
-                            read(&(struct cursor){text.bytes, 1, &error}, &settings)
-                        ? settings_push(tree, &settings)
-                        : tree_fail_syntax(tree, &error, 0);
+    bool ok;
+    if (syntax_file_decode(bytes, n, may_be_latin1, &text, &error) &&
+        read(&(struct cursor){text.bytes, 1, &error}, &settings)) {
+        ok = settings_push(tree, &settings);
+    } else {
+        ok = tree_fail_syntax(tree, &error, 0);
+    }
     settings_free(&settings);
     free(text.bytes);
     return ok;

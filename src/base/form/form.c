@@ -50,6 +50,21 @@ bool tree_read_text(struct tree *tree, const char *bytes, size_t n)
     return size_check(tree, n) && syntaxes[tree->syntax].read(tree, n > 0 ? bytes : "", n);
 }
 
+/* Parses and compiles a schema. Copies the text first, because the result points into it. */
+static bool load_schema(struct form_schema *schema, const char *text, size_t n)
+{
+    struct tree *tree = &schema->tree;
+
+    if (!size_check(tree, n)) {
+        return false;
+    }
+    const char *copy = tree_copy(tree, text, n);
+    if (copy == NULL || !tree_read_json(tree, copy, n)) {
+        return false;
+    }
+    return schema_compile(schema);
+}
+
 enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
                                  struct form_fault *ret_fault)
 {
@@ -61,8 +76,7 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
     }
     struct tree *tree = &schema->tree;
     tree->fault = ret_fault;
-    const char *copy = size_check(tree, n) ? tree_copy(tree, text, n) : NULL;
-    if (copy == NULL || !tree_read_json(tree, copy, n) || !schema_compile(schema)) {
+    if (!load_schema(schema, text, n)) {
         const enum form_result result = tree_failure(tree);
         form_schema_free(schema);
         return result;

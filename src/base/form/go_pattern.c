@@ -134,9 +134,14 @@ const char *go_pattern_translate(const char *pattern, struct text *out)
             !(isxdigit((unsigned char)at[2]) && isxdigit((unsigned char)at[3]))) {
             return "\\x needs two hexadecimal digits, or braces";
         }
-        size_t n = *at == '\\'               ? escape_write(&translation, at)
-                   : translation.is_in_class ? class_item_write(&translation, at)
-                                             : item_write(&translation, at);
+        size_t n;
+        if (*at == '\\') {
+            n = escape_write(&translation, at);
+        } else if (translation.is_in_class) {
+            n = class_item_write(&translation, at);
+        } else {
+            n = item_write(&translation, at);
+        }
         if (at_set && tolower(at[1]) == 'p' && n == 2 && at[2] != '\0') {
             /* Copy the one-letter property name, as in \pL. */
             text_add(out, at + n++, 1);

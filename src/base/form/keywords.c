@@ -129,9 +129,11 @@ static bool keyword_check(struct walk *walk, const struct keyword_row *row, cons
     }
     for (size_t i = 0; row->takes > TAKES_SCHEMA && row->takes < TAKES_LATER && i < value->n; i++) {
         const struct spot member = spot_member(spot, i);
-        if (!(row->takes == TAKES_DEPENDENCIES && member.node->kind == TREE_ARRAY
-                  ? names_check(walk, &member)
-                  : keywords_check(walk, &member))) {
+        if (row->takes == TAKES_DEPENDENCIES && member.node->kind == TREE_ARRAY) {
+            if (!names_check(walk, &member)) {
+                return false;
+            }
+        } else if (!keywords_check(walk, &member)) {
             return false;
         }
     }

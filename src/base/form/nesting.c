@@ -72,8 +72,11 @@ static int by_name(const void *left, const void *right)
 
 static void *room_take(struct walk *walk, struct tree *room, size_t n, size_t size)
 {
-    void *taken = walk_spend(walk, 1 + n / 4) ? tree_take(room, n * size) : NULL;
+    void *taken = NULL;
 
+    if (walk_spend(walk, 1 + n / 4)) {
+        taken = tree_take(room, n * size);
+    }
     if (room->is_out_of_memory) {
         walk_stop_memory(walk);
     }
@@ -127,9 +130,11 @@ static bool heads_join(struct walk *walk, struct tree *room, struct piece *piece
         for (size_t k = i; kind == TREE_ARRAY && k < end; k++) {
             head_take(&pieces[k], index_length(&pieces[k].rest));
         }
-        ok = kind == TREE_ARRAY
-                 ? heads_join(walk, room, pieces + i, member, depth + 1)
-                 : kind == TREE_STRING || object_fill(walk, room, pieces + i, member);
+        if (kind == TREE_ARRAY) {
+            ok = heads_join(walk, room, pieces + i, member, depth + 1);
+        } else if (kind == TREE_OBJECT) {
+            ok = object_fill(walk, room, pieces + i, member);
+        }
     }
     return ok;
 }

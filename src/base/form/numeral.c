@@ -108,7 +108,10 @@ uint32_t numeral_count(const struct numeral *number)
     uint64_t count = 0;
 
     for (int64_t i = 0; i < number->exponent && count < UINT32_MAX; i++) {
-        count = count * 10 + (i < number->n_digits ? digit_next(&at) : 0);
+        count *= 10;
+        if (i < number->n_digits) {
+            count += digit_next(&at);
+        }
     }
     return count < UINT32_MAX ? (uint32_t)count : UINT32_MAX;
 }

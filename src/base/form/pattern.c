@@ -206,9 +206,10 @@ bool pattern_matches(const struct pattern *pattern, struct walk *walk, const cha
     if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
         return result >= 0;
     }
-    return result == PCRE2_ERROR_NOMEMORY
-               ? walk_stop_memory(walk)
-               : walk_stop(walk, "a pattern of the schema takes too many steps or too much memory");
+    if (result == PCRE2_ERROR_NOMEMORY) {
+        return walk_stop_memory(walk);
+    }
+    return walk_stop(walk, "a pattern of the schema takes too many steps or too much memory");
 }
 
 void pattern_matcher_free(struct matcher *matcher)

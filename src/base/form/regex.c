@@ -39,25 +39,32 @@ void regexes_free(struct regexes *regexes)
     }
 }
 
-const struct pattern *regexes_add(struct regexes *regexes, const char *text, const char **ret_why)
+/* Translates and compiles a pattern. `translated` is a scratch buffer, which the caller frees. */
+static const struct pattern *compile_translated(struct regexes *regexes, const char *text,
+                                                struct text *translated, const char **ret_why)
 {
-    struct text translated = {0};
-    const char *why = go_pattern_translate(text, &translated);
-    text_add(&translated, "", 1);
-    if (why != NULL || translated.failed) {
-        free(translated.bytes);
+    const char *why = go_pattern_translate(text, translated);
+    text_add(translated, "", 1);
+    if (why != NULL || translated->failed) {
         *ret_why = why != NULL ? why : "out of memory";
         return NULL;
     }
     const struct pattern *pattern =
-        pattern_new(&regexes->patterns, &regexes->walk, NULL, translated.bytes, translated.n - 1);
-    free(translated.bytes);
+        pattern_new(&regexes->patterns, &regexes->walk, NULL, translated->bytes, translated->n - 1);
     const bool is_large = regexes->patterns.bytes > REGEXES_BYTES_MAX;
     if (pattern == NULL || is_large) {
         *ret_why =
             is_large ? "the patterns take more than 64 KiB when compiled" : regexes->fault.message;
         return NULL;
     }
+    return pattern;
+}
+
+const struct pattern *regexes_add(struct regexes *regexes, const char *text, const char **ret_why)
+{
+    struct text translated = {0};
+    const struct pattern *pattern = compile_translated(regexes, text, &translated, ret_why);
+    free(translated.bytes);
     return pattern;
 }
 

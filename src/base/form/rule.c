@@ -65,10 +65,13 @@ size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t ke
          * split. So it has no fields. */
         return *rule->suffix == '\0' ? 0 : SIZE_MAX;
     }
-    return !text_begins(key, key_len, rule->prefix) ? SIZE_MAX
-           : rule->prefix[n - 1] == '/'             ? n
-           : n < key_len && key[n] == '/'           ? n + 1
-                                                    : SIZE_MAX;
+    if (!text_begins(key, key_len, rule->prefix)) {
+        return SIZE_MAX;
+    }
+    if (rule->prefix[n - 1] == '/') {
+        return n;
+    }
+    return n < key_len && key[n] == '/' ? n + 1 : SIZE_MAX;
 }
 
 bool form_rule_may_name(const char *schema, const char *path, size_t n)
@@ -180,8 +183,10 @@ static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
     if (clause->keyword == KEYWORD_ADDITIONAL_PROPERTIES) {
         return takes_any;
     }
-    return takes_any ? pattern_matches(clause->patterns[i], walk, path->name, n)
-                     : pattern_names(walk, clause->patterns[i], path->name, n);
+    if (takes_any) {
+        return pattern_matches(clause->patterns[i], walk, path->name, n);
+    }
+    return pattern_names(walk, clause->patterns[i], path->name, n);
 }
 
 /* A test for spelling_describes(): returns whether the whole path leads to a single value that the
@@ -390,11 +395,16 @@ static enum claim claim_find(const struct form_rule *rule, const struct form_key
     path.kind = key->value != NULL && key->value_len == 2 && memcmp(key->value, "{}", 2) == 0
                     ? TREE_OBJECT
                     : TREE_STRING;
-    const enum claim claim = !spelling_describes(&walk, root, names_path, &path) ? CLAIM_FILE
-                             : has_hint                                          ? CLAIM_HINT
-                             : spelling_describes(&walk, root, declares_path, &path)
-                                 ? CLAIM_VALUE
-                                 : CLAIM_SECTION;
+    enum claim claim;
+    if (!spelling_describes(&walk, root, names_path, &path)) {
+        claim = CLAIM_FILE;
+    } else if (has_hint) {
+        claim = CLAIM_HINT;
+    } else if (spelling_describes(&walk, root, declares_path, &path)) {
+        claim = CLAIM_VALUE;
+    } else {
+        claim = CLAIM_SECTION;
+    }
     pattern_matcher_free(walk.matcher);
     return claim;
 }
@@ -513,8 +523,11 @@ static bool typed_read(struct tree *tree, const struct form_key *key,
         is_yaml =
             is_yaml && (tree->syntax == FORM_YAML || strchr(SYNTAX_DIGITS ".", text[i]) == NULL);
     }
-    if (tree_is_flat(tree) || text_begins(text, n, "--") || text_begins(text, n, "..") ||
-        !(is_yaml ? tree_read_yaml : tree_read_json)(tree, text, n)) {
+    if (tree_is_flat(tree) || text_begins(text, n, "--") || text_begins(text, n, "..")) {
+        return false;
+    }
+    tree_reader *parse = is_yaml ? tree_read_yaml : tree_read_json;
+    if (!parse(tree, text, n)) {
         return false;
     }
     *ret_node = tree->open[0];
@@ -601,11 +614,16 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
     if (claim == CLAIM_FILE) {
         return is_covered(rule, key) ? FORM_FILE : FORM_UNKNOWN;
     }
-    return claim == CLAIM_HINT                                      ? FORM_SETTING
-           : key->value == NULL                                     ? FORM_UNKNOWN
-           : is_named_whole(rule, key)                              ? FORM_FILE
-           : claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING
-                                                                    : FORM_UNKNOWN;
+    if (claim == CLAIM_HINT) {
+        return FORM_SETTING;
+    }
+    if (key->value == NULL) {
+        return FORM_UNKNOWN;
+    }
+    if (is_named_whole(rule, key)) {
+        return FORM_FILE;
+    }
+    return claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
 }
 
 /* Classifies a stored key. Its format flags may be missing, because most APIs drop them. But if the
@@ -639,14 +657,19 @@ bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *k
     if (claim == CLAIM_FILE || claim == CLAIM_HINT) {
         return claim == CLAIM_HINT;
     }
-    return *rule->suffix == '\0' ? whole_find(rule, key) == WHOLE_NOT
-                                 : claim == CLAIM_VALUE || fits_as_setting(rule, key);
+    if (*rule->suffix == '\0') {
+        return whole_find(rule, key) == WHOLE_NOT;
+    }
+    return claim == CLAIM_VALUE || fits_as_setting(rule, key);
 }
 
 static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
                                 bool of_neighbours)
 {
-    return rule->store_ask != NULL ? rule->store_ask(rule, key, of_neighbours) : FORM_UNKNOWN;
+    if (rule->store_ask == NULL) {
+        return FORM_UNKNOWN;
+    }
+    return rule->store_ask(rule, key, of_neighbours);
 }
 
 /* Decides between field and file for a value that is valid only as the field that the schema
@@ -677,7 +700,10 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
     const enum whole whole = whole_find(rule, key);
 
     if (claim == CLAIM_VALUE && whole == WHOLE_NOT) {
-        return fits && *rule->suffix == '\0' ? declared_kind_decide(rule, key) : FORM_SETTING;
+        if (fits && *rule->suffix == '\0') {
+            return declared_kind_decide(rule, key);
+        }
+        return FORM_SETTING;
     }
     if (fits && whole != WHOLE_NOT && utf8_mark_bytes(key->value, key->value_len) > 0) {
         return FORM_FILE;
@@ -686,17 +712,22 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
         return FORM_UNKNOWN;
     }
     enum form_kind kind = store_ask(rule, key, false);
-    if (kind == FORM_UNKNOWN) {
-        kind =
-            claim == CLAIM_SECTION && whole == WHOLE_NAMED ? FORM_FILE : store_ask(rule, key, true);
+    if (kind != FORM_UNKNOWN) {
+        return kind;
+    }
+    if (claim == CLAIM_SECTION && whole == WHOLE_NAMED) {
+        return FORM_FILE;
+    }
+    kind = store_ask(rule, key, true);
+    if (kind != FORM_UNKNOWN) {
+        return kind;
+    }
+    if (claim == CLAIM_VALUE || (whole == WHOLE_NOT && resembles_field(rule, key))) {
+        return FORM_SETTING;
     }
     /* A value that is valid neither as an object nor as a field counts as a field, so that it is
      * rejected. As a file it could pass, if the schema has no `type`. */
-    return kind != FORM_UNKNOWN ? kind
-           : claim == CLAIM_VALUE || (whole == WHOLE_NOT && (resembles_field(rule, key) ||
-                                                             (!fits && *rule->suffix == '\0')))
-               ? FORM_SETTING
-               : FORM_FILE;
+    return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? FORM_SETTING : FORM_FILE;
 }
 
 bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
@@ -750,7 +781,9 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
         *ret_fault = (struct form_fault){0};
         tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
     }
-    fits = is_file ? !is_covered(rule, key) || document_fits(rule, key, &tree) : fits;
+    if (is_file) {
+        fits = !is_covered(rule, key) || document_fits(rule, key, &tree);
+    }
     /* A single value that has failed as a document was probably meant as a field. Say so in the
      * message. */
     if (!fits && is_file && *rule->suffix == '\0' && !rule->is_former && !rule->takes_files &&

@@ -117,7 +117,10 @@ char *form_source_write(json_t *schema)
                               form_source_visit(schema, annotations_drop, &dropping);
         json_decref(dropping.steps);
         free(text);
-        text = is_brief ? json_exact_dump(schema) : NULL;
+        if (!is_brief) {
+            return NULL;
+        }
+        text = json_exact_dump(schema);
     }
     return text;
 }

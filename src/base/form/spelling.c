@@ -25,7 +25,11 @@ bool spelling_describes(struct walk *walk, const struct schema *schema,
         const bool stays = keyword == KEYWORD_REF || keyword == KEYWORD_THEN ||
                            keyword == KEYWORD_ELSE ||
                            (keyword >= KEYWORD_ALL_OF && keyword <= KEYWORD_ONE_OF);
-        does = test != NULL ? test(walk, clause, member) : clause_is_about_members(clause);
+        if (test != NULL) {
+            does = test(walk, clause, member);
+        } else {
+            does = clause_is_about_members(clause);
+        }
         for (size_t i = 0; stays && i < clause->n_schemas && !does; i++) {
             does = spelling_describes(walk, clause->schemas[i], test, member);
         }

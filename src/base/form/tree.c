@@ -160,12 +160,14 @@ static bool members_keep(struct tree *tree, const struct tree_node *members, siz
                          struct tree_node *kept)
 {
     const struct tree_node *few[INSERTION_MAX];
-    const struct tree_node **sorted =
-        *n <= INSERTION_MAX ? few : tree_take(tree, *n * sizeof(*sorted));
+    const struct tree_node **sorted = few;
     size_t n_kept = 0;
 
-    if (sorted == NULL) {
-        return false;
+    if (*n > INSERTION_MAX) {
+        sorted = tree_take(tree, *n * sizeof(*sorted));
+        if (sorted == NULL) {
+            return false;
+        }
     }
     members_sort(members, *n, sorted);
     for (size_t i = 0; i < *n; i++) {

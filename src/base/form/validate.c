@@ -127,6 +127,24 @@ static unsigned other_types(struct walk *walk, const struct clause *clause,
     return (types >> node->kind & 1) == 0 ? types : 0;
 }
 
+/* Returns the text that stands for a value in an error message. Returns NULL for a string or a
+ * number, which is shown with its own text. */
+static const char *fixed_text_of(const struct tree_node *value)
+{
+    switch (value->kind) {
+    case TREE_NULL:
+        return "null";
+    case TREE_BOOLEAN:
+        return value->n != 0 ? "true" : "false";
+    case TREE_ARRAY:
+        return "[...]";
+    case TREE_OBJECT:
+        return "{...}";
+    default:
+        return NULL;
+    }
+}
+
 /* Reports a violation of `const` or `enum`, and returns false. The message lists as many allowed
  * values as fit in SHOWN_BYTES_MAX. Not inlined, to keep its buffer out of the stack frames of the
  * recursion. */
@@ -140,11 +158,7 @@ __attribute__((noinline)) static bool constant_fail(struct walk *walk, const str
     for (size_t i = 0, n = 0; walk->n_trials == 0 && i < n_values; i++) {
         const struct tree_node *value = &values[i];
         const char *quote = value->kind == TREE_STRING ? "\"" : "", *comma = i > 0 ? "," : ":";
-        const char *word = value->kind == TREE_NULL      ? "null"
-                           : value->kind == TREE_BOOLEAN ? (value->n != 0 ? "true" : "false")
-                           : value->kind == TREE_ARRAY   ? "[...]"
-                           : value->kind == TREE_OBJECT  ? "{...}"
-                                                         : NULL;
+        const char *word = fixed_text_of(value);
         const size_t len = word != NULL ? strlen(word) : value->n;
         if (n + len + strlen(", \"\"") > SHOWN_BYTES_MAX) {
             snprintf(list + n, sizeof(list) - n, "%s ...", comma);
@@ -382,8 +396,11 @@ static bool properties_fit(struct walk *walk, const struct clause *clause,
         const struct spot member = spot_member(object, i);
         const struct tree_node *known =
             member_find(walk, clause->value, member.node->name, member.node->name_len);
-        if (known != NULL ? !fits(walk, clause->schemas[known - clause->value->members], &member)
-                          : has_dotted_names(walk) && !dotted_fits(walk, clause, &member)) {
+        if (known != NULL) {
+            if (!fits(walk, clause->schemas[known - clause->value->members], &member)) {
+                return false;
+            }
+        } else if (has_dotted_names(walk) && !dotted_fits(walk, clause, &member)) {
             return false;
         }
     }
@@ -448,9 +465,14 @@ static bool dependencies_fit(struct walk *walk, const struct clause *clause,
 {
     for (size_t i = 0; i < clause->n_schemas; i++) {
         const struct tree_node *dependency = &clause->value->members[i];
-        if (member_find(walk, object->node, dependency->name, dependency->name_len) != NULL &&
-            !(clause->schemas[i] != NULL ? fits(walk, clause->schemas[i], object)
-                                         : has_names(walk, dependency, object))) {
+        if (member_find(walk, object->node, dependency->name, dependency->name_len) == NULL) {
+            continue;
+        }
+        if (clause->schemas[i] != NULL) {
+            if (!fits(walk, clause->schemas[i], object)) {
+                return false;
+            }
+        } else if (!has_names(walk, dependency, object)) {
             return false;
         }
     }
@@ -460,8 +482,11 @@ static bool dependencies_fit(struct walk *walk, const struct clause *clause,
 static bool all_fit(struct walk *walk, const struct clause *clause, const struct spot *spot)
 {
     for (size_t i = 0; i < clause->n_schemas; i++) {
-        if (!(clause->schemas[i] != NULL ? fits(walk, clause->schemas[i], spot)
-                                         : keywords_check(walk, spot))) {
+        if (clause->schemas[i] != NULL) {
+            if (!fits(walk, clause->schemas[i], spot)) {
+                return false;
+            }
+        } else if (!keywords_check(walk, spot)) { /* NULL stands for a $ref to the meta-schema */
             return false;
         }
     }
@@ -533,9 +558,13 @@ static bool choice_fits(struct walk *walk, const struct clause *clause, const st
         }
     }
     walk->guesses = guesses + (n > 0 ? fewest : 0);
-    return n == 0 ? choice_fail(walk, clause, spot, closest, miss)
-                  : n <= 1 + n_unchecked || fewest >= GUESS_BLIND ||
-                        walk_fail(walk, spot, "fits more than one of the schemas of oneOf");
+    if (n == 0) {
+        return choice_fail(walk, clause, spot, closest, miss);
+    }
+    if (n <= 1 + n_unchecked || fewest >= GUESS_BLIND) {
+        return true;
+    }
+    return walk_fail(walk, spot, "fits more than one of the schemas of oneOf");
 }
 
 static bool branch_fits(struct walk *walk, const struct schema *schema, const struct clause *clause,

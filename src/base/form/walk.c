@@ -31,7 +31,11 @@ static bool pointer_write(const struct spot *spot, char *out, size_t size)
         /* Derive the index from the node's address. A temporary copy of an element lies outside the
          * array, so its pointer ends at the array. */
         const size_t i = ((uintptr_t)node - (uintptr_t)parent->members) / sizeof(*node);
-        n = i < parent->n ? n + (size_t)snprintf(out + n, size - n, "%zu", i) : size;
+        if (i < parent->n) {
+            n += (size_t)snprintf(out + n, size - n, "%zu", i);
+        } else {
+            n = size;
+        }
     }
     for (size_t i = 0; parent->kind == TREE_OBJECT && i < node->name_len && n < size; i++) {
         const char c = node->name[i];
@@ -92,7 +96,10 @@ static int members_order(struct walk *walk, const struct tree_node *a, const str
         if (a->kind == TREE_OBJECT && walk_spend(walk, left->name_len / WALK_STEP_BYTES)) {
             order = tree_name_order(left, right);
         }
-        order = order != 0 ? order : walk_order(walk, left, right);
+        if (order != 0) {
+            return order;
+        }
+        order = walk_order(walk, left, right);
     }
     return order;
 }

@@ -67,9 +67,10 @@ bool walk_stop_memory(struct walk *walk);
 static inline bool walk_spend(struct walk *walk, size_t n_steps)
 {
     walk->n_steps += n_steps;
-    return walk->n_steps <= WALK_STEPS_MAX
-               ? !walk->is_stopped
-               : walk_stop(walk, "checking against the schema takes more than 1000000 steps");
+    if (walk->n_steps > WALK_STEPS_MAX) {
+        return walk_stop(walk, "checking against the schema takes more than 1000000 steps");
+    }
+    return !walk->is_stopped;
 }
 
 /* Compares two values in a total order, and returns 0 if they are equal as JSON. Always returns 0

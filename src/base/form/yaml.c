@@ -356,7 +356,10 @@ static bool pair_read(struct reader *reader, size_t depth, bool *has_merged)
     value.node.name_len = (uint32_t)name.written_len;
     value.node.line = name.node.line;
     value.node.column = name.node.column;
-    return is_merge ? merge(reader, &value.node) : tree_push(reader->tree, &value.node);
+    if (is_merge) {
+        return merge(reader, &value.node);
+    }
+    return tree_push(reader->tree, &value.node);
 }
 
 static bool collection_read(struct reader *reader, size_t depth, struct tree_node *node)
@@ -374,10 +377,12 @@ static bool collection_read(struct reader *reader, size_t depth, struct tree_nod
             reader->event.type == YAML_SEQUENCE_END_EVENT) {
             return tree_close(reader->tree, first, node);
         }
-        if (!(node->kind == TREE_OBJECT
-                  ? pair_read(reader, depth + 1, &has_merged)
-                  : member_read(reader, depth + 1, &item) && tree_push(reader->tree, &item.node))) {
-            break;
+        if (node->kind == TREE_OBJECT) {
+            if (!pair_read(reader, depth + 1, &has_merged)) {
+                return false;
+            }
+        } else if (!member_read(reader, depth + 1, &item) || !tree_push(reader->tree, &item.node)) {
+            return false;
         }
     }
     return false;
@@ -400,9 +405,17 @@ static bool value_read(struct reader *reader, size_t depth, struct value *ret_va
      * with `anchor` and `tag`. */
     const char *name = (const char *)event->data.scalar.anchor;
     const enum tree_kind wanted = tag_kind((const char *)event->data.scalar.tag, TREE_KINDS);
-    if ((name != NULL && (anchor = anchor_define(reader, name)) == NULL) ||
-        !(event->type == YAML_SCALAR_EVENT ? scalar_read(reader, ret_value)
-                                           : collection_read(reader, depth, node))) {
+    if (name != NULL) {
+        anchor = anchor_define(reader, name);
+        if (anchor == NULL) {
+            return false;
+        }
+    }
+    if (event->type == YAML_SCALAR_EVENT) {
+        if (!scalar_read(reader, ret_value)) {
+            return false;
+        }
+    } else if (!collection_read(reader, depth, node)) {
         return false;
     }
     if (anchor != NULL && !anchor->is_complete) {
@@ -471,10 +484,13 @@ bool tree_read_yaml(struct tree *tree, const char *bytes, size_t n)
 {
     struct format_error error = {0};
     struct text text = {0};
-    const bool ok = syntax_file_decode(bytes, n, false, &text, &error)
-                        ? directives_check(tree, text.bytes) && text_read(tree, text.bytes)
-                        : tree_fail_syntax(tree, &error, 0);
+    bool ok;
 
+    if (syntax_file_decode(bytes, n, false, &text, &error)) {
+        ok = directives_check(tree, text.bytes) && text_read(tree, text.bytes);
+    } else {
+        ok = tree_fail_syntax(tree, &error, 0);
+    }
     free(text.bytes);
     return ok;
 }

@@ -190,13 +190,18 @@ static bool has_shuffle(void)
 
 char *json_ascii_write(char *out, const unsigned char *bytes, size_t n)
 {
-    return n >= 8 && has_shuffle() ? ascii_write(out, bytes, n) : NULL;
+    if (n < 8 || !has_shuffle()) {
+        return NULL;
+    }
+    return ascii_write(out, bytes, n);
 }
 
 size_t json_blocks_write(char **out, const char *limit, const unsigned char *blocks, size_t n)
 {
-    return has_shuffle() ? write_with_shuffle(out, limit, blocks, n)
-                         : json_blocks_write_anywhere(out, limit, blocks, n);
+    if (has_shuffle()) {
+        return write_with_shuffle(out, limit, blocks, n);
+    }
+    return json_blocks_write_anywhere(out, limit, blocks, n);
 }
 
 #else

@@ -92,7 +92,7 @@ static long code_unit(const struct reader *reader, const char *at)
 static void keep_character(struct reader *reader, uint32_t character)
 {
     unsigned char bytes[4];
-    size_t n = character < 0x80 ? 1 : character < 0x800 ? 2 : character < 0x10000 ? 3 : 4;
+    size_t n = utf8_encoded_length(character);
     static const unsigned char leads[] = {0, 0, 0xc0, 0xe0, 0xf0};
 
     for (size_t i = n - 1; i > 0; i--) {
@@ -369,7 +369,11 @@ static bool read_member(struct reader *reader, struct body_member *ret_member)
     }
     member.value = reader->out;
     member.kind = reader->at < reader->end ? kind_of(*reader->at) : BODY_NULL;
-    if (!(member.kind == BODY_TEXT ? read_text(reader) : copy_value(reader, 1))) {
+    if (member.kind == BODY_TEXT) {
+        if (!read_text(reader)) {
+            return false;
+        }
+    } else if (!copy_value(reader, 1)) {
         return false;
     }
     member.value_len = (size_t)(reader->out - member.value);

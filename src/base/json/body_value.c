@@ -66,11 +66,11 @@ bool body_document_read(struct body_range text, char *room, struct body_range *r
         return true;
     }
     const size_t n = body_range_bytes(text);
-    char *strict = n > 0 ? malloc(n) : NULL;
-    if (strict == NULL && n > 0) {
-        return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
-    }
-    if (strict != NULL) {
+    if (n > 0) {
+        char *strict = malloc(n);
+        if (strict == NULL) {
+            return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
+        }
         struct body_range value;
         extras_blank(memcpy(strict, text.at, n), strict + n);
         const bool is_json =

@@ -54,8 +54,10 @@ json_t *json_exact_load(const char *text, size_t n, size_t flags, json_error_t *
         text_add_string(&marked, marks ? "\"" : "");
     }
     flags |= JSON_ALLOW_NUL;
-    json_t *json =
-        marked.failed ? NULL : json_loadb(n > 0 ? marked.bytes : "", marked.n, flags, &error);
+    json_t *json = NULL;
+    if (!marked.failed) {
+        json = json_loadb(n > 0 ? marked.bytes : "", marked.n, flags, &error);
+    }
     free(marked.bytes);
     if (json == NULL && ret_error != NULL) {
         /* The inserted marks have shifted the columns, so parse the original text to get the

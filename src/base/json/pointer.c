@@ -31,7 +31,11 @@ static bool token_names(struct body_range token, struct body_range name, char *r
     size_t i = 0;
 
     for (const char *at = token.at; at < token.end; at++, i++) {
-        const char *meant = *at != '~' ? at : *++at == '0' ? "~" : "/";
+        const char *meant = at;
+        if (*at == '~') {
+            at++;
+            meant = *at == '0' ? "~" : "/";
+        }
         if (i == n || room[i] != *meant) {
             return false;
         }
@@ -78,9 +82,11 @@ static const char *descend(struct descent *descent, const char *value, const cha
 
     for (size_t i = 0; body_item_next(at, is_object, &item); i++) {
         const bool fits = is_object ? token_names(token, item.name, descent->room) : i == index;
-        at = fits && !was_met && next != NULL && has_items(item.value)
-                 ? descend(descent, item.value, next)
-                 : body_value_end(item.value);
+        if (fits && !was_met && next != NULL && has_items(item.value)) {
+            at = descend(descent, item.value, next);
+        } else {
+            at = body_value_end(item.value);
+        }
         if (fits && was_met) {
             descent->twice = item.name;
         } else if (fits && next == NULL) {

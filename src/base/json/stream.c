@@ -48,11 +48,13 @@ static size_t write_value(struct json_stream *stream, char *out, size_t room)
  * finally the tail. */
 static void part_prepare(struct json_stream *stream)
 {
-    bool is_end = stream->value_left == 0;
-
-    stream->ready_left =
-        is_end ? stream->tail_len : write_value(stream, stream->part, sizeof(stream->part));
-    stream->ready = is_end ? stream->tail : stream->part;
+    if (stream->value_left == 0) {
+        stream->ready_left = stream->tail_len;
+        stream->ready = stream->tail;
+        return;
+    }
+    stream->ready_left = write_value(stream, stream->part, sizeof(stream->part));
+    stream->ready = stream->part;
 }
 
 size_t json_stream_read(struct json_stream *stream, char *out, size_t room)

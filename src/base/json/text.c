@@ -49,8 +49,10 @@ bool json_text_measure(const char *bytes, size_t n, size_t *ret_size)
     size_t size = n;
 
     for (; n > 0; n -= n < BYTE_BLOCK ? n : BYTE_BLOCK, bytes += BYTE_BLOCK) {
-        const unsigned char *block =
-            n < BYTE_BLOCK ? padded(last, bytes, n) : (const unsigned char *)bytes;
+        const unsigned char *block = (const unsigned char *)bytes;
+        if (n < BYTE_BLOCK) {
+            block = padded(last, bytes, n);
+        }
         if (!utf8_block_fits(&check, block)) {
             return false;
         }

@@ -132,12 +132,16 @@ static bool ascii_put(struct text *text, const char *name, const unsigned char *
         return false;
     }
     char *out = value_begin(text, name, "", room);
-    char *end = out != NULL ? json_ascii_write(out + 1, bytes, n) : NULL;
-    if (end != NULL) {
-        *out = *end = '"';
-        value_end(text, end + 1);
+    if (out == NULL) {
+        return false;
     }
-    return end != NULL;
+    char *end = json_ascii_write(out + 1, bytes, n);
+    if (end == NULL) {
+        return false;
+    }
+    *out = *end = '"';
+    value_end(text, end + 1);
+    return true;
 }
 
 void json_put_bytes(struct text *text, const char *name, const void *bytes, size_t n)
@@ -155,7 +159,11 @@ void json_put_bytes(struct text *text, const char *name, const void *bytes, size
     char *out = value_begin(text, name, "", size + 2 + JSON_SLACK_BYTES);
     if (out != NULL) {
         *out++ = '"';
-        out = size == n && n > 0 ? mempcpy(out, bytes, n) : json_text_write(out, bytes, n);
+        if (size == n && n > 0) {
+            out = mempcpy(out, bytes, n);
+        } else {
+            out = json_text_write(out, bytes, n);
+        }
         *out++ = '"';
         value_end(text, out);
     }

@@ -216,10 +216,14 @@ static bool assignment_read(struct cursor *cursor, struct text *name, struct tex
             "a backtick is a quote to Node.js and a command to sh; use 'single quotes'");
     }
     const char *written = cursor->at, *end = NULL;
-    if (!(*written == '\'' || *written == '"'
-              ? quoted_read(cursor, value, &end)
-              : cursor_check_debris(cursor) && bare_read(cursor, value)) ||
-        !syntax_add(settings, name, value, line, cursor->error)) {
+    if (*written == '\'' || *written == '"') {
+        if (!quoted_read(cursor, value, &end)) {
+            return false;
+        }
+    } else if (!cursor_check_debris(cursor) || !bare_read(cursor, value)) {
+        return false;
+    }
+    if (!syntax_add(settings, name, value, line, cursor->error)) {
         return false;
     }
     shape_find(&settings->list[settings->n - 1], written, end != NULL ? end : cursor->at);

@@ -30,7 +30,7 @@ static uint32_t surrogates_join(uint32_t high, uint32_t low)
 static bool character_add(struct text *out, uint32_t character)
 {
     static const unsigned char leads[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    const size_t n = character < 0x80 ? 1 : character < 0x800 ? 2 : character < 0x10000 ? 3 : 4;
+    const size_t n = utf8_encoded_length(character);
     char bytes[4];
 
     if (character > 0x10ffff || (character >= 0xd800 && character < 0xe000)) {
@@ -195,8 +195,17 @@ void unicode_escape(struct text *out, uint32_t character)
         character = 0xdc00 + (character & 0x3ff);
     }
     snprintf(code, sizeof(code), "\\u%04X", character);
-    text_add_string(out, character == '\n'   ? "\\n"
-                         : character == '\r' ? "\\r"
-                         : character == '\t' ? "\\t"
-                                             : code);
+    switch (character) {
+    case '\n':
+        text_add_string(out, "\\n");
+        break;
+    case '\r':
+        text_add_string(out, "\\r");
+        break;
+    case '\t':
+        text_add_string(out, "\\t");
+        break;
+    default:
+        text_add_string(out, code);
+    }
 }
