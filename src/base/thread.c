@@ -20,7 +20,7 @@ bool thread_signal_stack_set(void *bytes)
            sigaltstack(&(stack_t){.ss_sp = bytes, .ss_size = THREAD_SIGNAL_STACK_BYTES}, NULL) == 0;
 }
 
-static void end_tell(struct thread *thread)
+static void announce_end(struct thread *thread)
 {
     thread_lock(thread);
     thread->ended = true;
@@ -44,7 +44,7 @@ static void *thread_main(void *argument)
     pthread_setname_np(pthread_self(), thread->name);
     thread->run(thread->context);
     if (may_be_left) {
-        end_tell(thread);
+        announce_end(thread);
     }
     if (has_signal_stack) {
         sigaltstack(&(stack_t){.ss_flags = SS_DISABLE}, NULL);

@@ -12,19 +12,19 @@
 struct worker {
     struct thread thread;
     struct worker_job *first, **end;
-    size_t given_room;
+    size_t given_slots_left;
     int event_fd;
 };
 
 /* Dequeues the first job, runs it, and reports its result if the owner wants one. The caller holds
  * the lock, which is released while the job runs. */
-static void first_run(struct worker *worker)
+static void run_first_job(struct worker *worker)
 {
     struct worker_job *job = worker->first;
     const bool is_given = !job->under_way;
     worker->first = job->next;
     worker->end = job->next == NULL ? &worker->first : worker->end;
-    worker->given_room += is_given;
+    worker->given_slots_left += is_given;
     thread_unlock(&worker->thread);
     const int result = job->run(job);
     thread_lock(&worker->thread);
@@ -47,7 +47,7 @@ static void worker_run(void *context)
     thread_lock(&worker->thread);
     while (worker->first != NULL || !worker->thread.stopping) {
         if (worker->first != NULL) {
-            first_run(worker);
+            run_first_job(worker);
         } else {
             thread_wait(&worker->thread, NULL);
         }
@@ -61,7 +61,8 @@ struct worker *worker_new(const char *name, int event_fd, size_t given_max)
     if (worker == NULL) {
         return NULL;
     }
-    *worker = (struct worker){.end = &worker->first, .given_room = given_max, .event_fd = event_fd};
+    *worker =
+        (struct worker){.end = &worker->first, .given_slots_left = given_max, .event_fd = event_fd};
     if (thread_start(&worker->thread, name, worker_run, worker) != 0) {
         free(worker);
         return NULL;
@@ -81,9 +82,9 @@ static bool job_put(struct worker *worker, struct worker_job *job, bool is_given
 {
     assert(!job->under_way);
     thread_lock(&worker->thread);
-    const bool fits = !is_given || worker->given_room > 0;
+    const bool fits = !is_given || worker->given_slots_left > 0;
     if (fits) {
-        worker->given_room -= is_given;
+        worker->given_slots_left -= is_given;
         job->under_way = !is_given;
         job->next = NULL;
         *worker->end = job;

@@ -377,7 +377,7 @@ static bool ref_resolve(struct compiler *compiler, const struct schema *schema,
 
 /* Searches depth-first through the schemas that apply to the same value as `schema`, such as by
  * $ref or allOf. Fails if they form a cycle or too long a chain. */
-static bool circles_check(struct compiler *compiler, struct schema *schema, size_t depth)
+static bool check_cycles(struct compiler *compiler, struct schema *schema, size_t depth)
 {
     if (schema == NULL || schema->search == SCHEMA_ENDS) {
         return true;
@@ -394,7 +394,7 @@ static bool circles_check(struct compiler *compiler, struct schema *schema, size
             clause->keyword == KEYWORD_REF ||
             (clause->keyword >= KEYWORD_DEPENDENCIES && clause->keyword <= KEYWORD_ELSE);
         for (size_t i = 0; stays && i < clause->n_schemas; i++) {
-            if (!circles_check(compiler, clause->schemas[i], depth + 1)) {
+            if (!check_cycles(compiler, clause->schemas[i], depth + 1)) {
                 return false;
             }
         }
@@ -411,7 +411,7 @@ static bool is_later_draft(const struct tree_node *root)
            memmem(draft->text, draft->n, "/draft/20", strlen("/draft/20")) != NULL;
 }
 
-static void leave(void *entry)
+static void free_nothing(void *entry)
 {
     (void)entry;
 }
@@ -438,7 +438,7 @@ static bool run_passes(struct compiler *compiler)
         }
     }
     for (struct schema *each = schema->root; each != NULL; each = each->next) {
-        if (!circles_check(compiler, each, 0)) {
+        if (!check_cycles(compiler, each, 0)) {
             return false;
         }
     }
@@ -450,7 +450,7 @@ bool schema_compile(struct form_schema *schema)
     struct compiler compiler = {schema, {.tree = &schema->tree}, &schema->root, NULL, NULL};
     const bool ok = run_passes(&compiler);
 
-    tdestroy(compiler.by_node, leave);
-    tdestroy(compiler.by_uri, leave);
+    tdestroy(compiler.by_node, free_nothing);
+    tdestroy(compiler.by_uri, free_nothing);
     return ok;
 }

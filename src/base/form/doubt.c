@@ -55,7 +55,7 @@ static bool is_never_flat(const struct schema *schema, enum form_syntax syntax)
 
 /* Returns whether an unknown keyword looks like a common annotation or extension, which nobody
  * expects to check anything. */
-static bool is_remark(const struct tree_node *member)
+static bool is_annotation(const struct tree_node *member)
 {
     static const char *const starts[] = {"x-",        "$",        "default",
                                          "deprecat",  "example",  "markdown",
@@ -71,8 +71,8 @@ static bool is_remark(const struct tree_node *member)
 
 /* Returns a message that explains why a known keyword has no effect in this schema, or NULL if it
  * has an effect. */
-static const char *idleness(const struct form_schema *whole, const struct tree_node *schema,
-                            enum keyword keyword, bool is_flat)
+static const char *why_ineffective(const struct form_schema *whole, const struct tree_node *schema,
+                                   enum keyword keyword, bool is_flat)
 {
     const struct tree_node *type = keyword_find(schema, KEYWORD_TYPE);
     const struct tree_node *items = keyword_find(schema, KEYWORD_ITEMS);
@@ -105,14 +105,14 @@ static const char *idleness(const struct form_schema *whole, const struct tree_n
 /* Checks one keyword of a schema. Returns true if it deserves a warning, which is then stored in
  * the fault of the walk's tree. With `wants_mistake`, reports only probable mistakes. Without it,
  * reports only keywords that may be intended as annotations. */
-static bool member_doubt(struct walk *walk, const struct form_schema *whole,
+static bool find_warning(struct walk *walk, const struct form_schema *whole,
                          const struct spot *member, bool wants_mistake)
 {
     const struct tree_node *schema = member->parent->node;
 
     for (enum keyword keyword = 0; keyword < KEYWORD_UNKNOWN; keyword++) {
         if (keyword_find(schema, keyword) == member->node) {
-            const char *cause = idleness(whole, schema, keyword, tree_is_flat(walk->tree));
+            const char *cause = why_ineffective(whole, schema, keyword, tree_is_flat(walk->tree));
             return cause != NULL && wants_mistake == (keyword < KEYWORD_FORMAT) &&
                    !walk_fail(walk, member, "the keyword %s checks nothing: %s",
                               keywords[keyword].name, cause);
@@ -127,14 +127,14 @@ static bool member_doubt(struct walk *walk, const struct form_schema *whole,
                !walk_fail(walk, member, "this unknown keyword checks nothing; did you mean %s?",
                           meant);
     }
-    return !wants_mistake && !is_remark(member->node) &&
+    return !wants_mistake && !is_annotation(member->node) &&
            !walk_fail(walk, member, "this unknown keyword checks nothing");
 }
 
-/* Calls `tell` for the warnings of one class in all subschemas. See member_doubt() for
+/* Calls `tell` for the warnings of one class in all subschemas. See find_warning() for
  * `wants_mistake`. */
-static void doubts_tell(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell,
-                        bool wants_mistake)
+static void report_warnings(const struct form_schema *schema, enum form_syntax syntax,
+                            form_tell *tell, bool wants_mistake)
 {
     struct form_fault doubt;
     struct walk walk = {.tree = &(struct tree){.fault = &doubt, .syntax = syntax}};
@@ -143,7 +143,7 @@ static void doubts_tell(const struct form_schema *schema, enum form_syntax synta
         const struct tree_node *node = each->spot.node;
         for (size_t i = 0; node->kind == TREE_OBJECT && i < node->n; i++) {
             const struct spot member = spot_member(&each->spot, i);
-            if (member_doubt(&walk, schema, &member, wants_mistake)) {
+            if (find_warning(&walk, schema, &member, wants_mistake)) {
                 tell(&doubt);
             }
         }
@@ -160,6 +160,6 @@ static void doubts_tell(const struct form_schema *schema, enum form_syntax synta
  * few. */
 void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell)
 {
-    doubts_tell(schema, syntax, tell, true);
-    doubts_tell(schema, syntax, tell, false);
+    report_warnings(schema, syntax, tell, true);
+    report_warnings(schema, syntax, tell, false);
 }

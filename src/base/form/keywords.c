@@ -12,7 +12,7 @@ const struct keyword_row keywords[] = {KEYWORDS(KEYWORD_ROW)};
 const char *const keyword_type_names[] = {"null",  "boolean", "number", "string",
                                           "array", "object",  "integer"};
 
-static const char *const wishes[] = {
+static const char *const expected_values[] = {
     [TAKES_BOOLEAN] = "true or false",
     [TAKES_NUMBER] = "a number",
     [TAKES_POSITIVE] = "a number above 0",
@@ -72,7 +72,7 @@ static bool number_fits(enum takes takes, const struct tree_node *value)
 
 /* Returns whether a keyword's value has the type and range that `takes` demands. Does not check
  * nested schemas or property names. */
-static bool outside_fits(enum takes takes, const struct tree_node *value)
+static bool has_expected_type(enum takes takes, const struct tree_node *value)
 {
     switch (takes) {
     case TAKES_BOOLEAN:
@@ -118,8 +118,9 @@ static bool keyword_check(struct walk *walk, const struct keyword_row *row, cons
     const struct tree_node *value = spot->node;
 
     if (!walk_spend(walk, value->kind == TREE_NUMBER ? value->n / WALK_STEP_BYTES : 0) ||
-        !outside_fits(row->takes, value)) {
-        return walk_fail(walk, spot, "the keyword %s takes %s", row->name, wishes[row->takes]);
+        !has_expected_type(row->takes, value)) {
+        return walk_fail(walk, spot, "the keyword %s takes %s", row->name,
+                         expected_values[row->takes]);
     }
     if (row->takes == TAKES_NAMES) {
         return names_check(walk, spot);

@@ -146,7 +146,7 @@ static size_t item_reach(const char *item, size_t n, size_t left)
 
 /* PCRE2's callout before each item of the pattern. Charges the walk for the bytes that the previous
  * item has read, and for the next item. Aborts the match if the step budget is used up. */
-static int item_pay(pcre2_callout_block *block, void *context)
+static int charge_item(pcre2_callout_block *block, void *context)
 {
     struct walk *walk = context;
     struct matcher *matcher = walk->matcher;
@@ -188,7 +188,7 @@ static bool matcher_prepare(struct walk *walk)
     }
     pcre2_set_match_limit(matcher->context, WALK_STEPS_MAX);
     pcre2_set_heap_limit(matcher->context, HEAP_KIB_MAX);
-    pcre2_set_callout(matcher->context, item_pay, walk);
+    pcre2_set_callout(matcher->context, charge_item, walk);
     return true;
 }
 

@@ -294,7 +294,7 @@ static bool may_be_object(const struct tree *tree, const char *value, size_t n)
 enum whole { WHOLE_NOT, WHOLE_FITS, WHOLE_NAMED };
 
 /* Parses and validates the value as a whole document, ignoring a byte-order mark. */
-static enum whole whole_find(const struct form_rule *rule, const struct form_key *key)
+static enum whole check_as_document(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
@@ -333,7 +333,7 @@ static bool may_name_member(struct walk *walk, const struct clause *clause,
 /* Returns whether the value is a valid document with a member that the schema names. To save time,
  * a short value is parsed only if it may contain a property name. A backslash counts as such a
  * sign, because an escape can hide a name. */
-static bool is_named_whole(const struct form_rule *rule, const struct form_key *key)
+static bool is_recognized_document(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
     const struct tree_node value = {.text = key->value, .n = (uint32_t)key->value_len};
@@ -341,7 +341,7 @@ static bool is_named_whole(const struct form_rule *rule, const struct form_key *
                         spelling_describes(&(struct walk){.tree = &tree}, rule->schema->root,
                                            may_name_member, &value);
 
-    return may_be && whole_find(rule, key) == WHOLE_NAMED;
+    return may_be && check_as_document(rule, key) == WHOLE_NAMED;
 }
 
 /* Returns whether the schema expects an object, but the value is a single line that was clearly not
@@ -376,7 +376,7 @@ enum claim {
 
 /* Classifies a key by the rule, the schema and its format flags, without parsing its value. Returns
  * CLAIM_HINT if the format flags show that the key is a field. */
-static enum claim claim_find(const struct form_rule *rule, const struct form_key *key)
+static enum claim classify_key(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
@@ -411,7 +411,7 @@ static enum claim claim_find(const struct form_rule *rule, const struct form_key
 
 bool form_rule_names(const struct form_rule *rule, const struct form_key *key)
 {
-    return claim_find(rule, &(struct form_key){.key = key->key, .key_len = key->key_len}) !=
+    return classify_key(rule, &(struct form_key){.key = key->key, .key_len = key->key_len}) !=
            CLAIM_FILE;
 }
 
@@ -609,7 +609,7 @@ static bool is_covered(const struct form_rule *rule, const struct form_key *key)
 
 enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key)
 {
-    const enum claim claim = claim_find(rule, key);
+    const enum claim claim = classify_key(rule, key);
 
     if (claim == CLAIM_FILE) {
         return is_covered(rule, key) ? FORM_FILE : FORM_UNKNOWN;
@@ -620,7 +620,7 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
     if (key->value == NULL) {
         return FORM_UNKNOWN;
     }
-    if (is_named_whole(rule, key)) {
+    if (is_recognized_document(rule, key)) {
         return FORM_FILE;
     }
     return claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
@@ -635,7 +635,7 @@ enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct for
     if (shown != FORM_UNKNOWN || key->value == NULL || form_key_is_marker(key)) {
         return shown;
     }
-    const bool may_be_file = *rule->suffix != '\0' || whole_find(rule, key) != WHOLE_NOT;
+    const bool may_be_file = *rule->suffix != '\0' || check_as_document(rule, key) != WHOLE_NOT;
     if (!fits_as_setting(rule, key)) {
         return may_be_file ? FORM_FILE : FORM_UNKNOWN;
     }
@@ -647,18 +647,18 @@ enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct for
 bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key)
 {
     return !plain_is_file(rule, key) && !resembles_document(rule, key) &&
-           whole_find(rule, key) == WHOLE_NOT;
+           check_as_document(rule, key) == WHOLE_NOT;
 }
 
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
 {
-    const enum claim claim = claim_find(rule, key);
+    const enum claim claim = classify_key(rule, key);
 
     if (claim == CLAIM_FILE || claim == CLAIM_HINT) {
         return claim == CLAIM_HINT;
     }
     if (*rule->suffix == '\0') {
-        return whole_find(rule, key) == WHOLE_NOT;
+        return check_as_document(rule, key) == WHOLE_NOT;
     }
     return claim == CLAIM_VALUE || fits_as_setting(rule, key);
 }
@@ -697,7 +697,7 @@ static enum form_kind declared_kind_decide(const struct form_rule *rule, const s
 static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
                                   enum claim claim, bool fits)
 {
-    const enum whole whole = whole_find(rule, key);
+    const enum whole whole = check_as_document(rule, key);
 
     if (claim == CLAIM_VALUE && whole == WHOLE_NOT) {
         if (fits && *rule->suffix == '\0') {
@@ -733,9 +733,9 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
 bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
                            bool is_into_section)
 {
-    const enum claim claim = claim_find(rule, key);
+    const enum claim claim = classify_key(rule, key);
 
-    if (claim == CLAIM_FILE || *rule->suffix != '\0' || whole_find(rule, key) != WHOLE_NOT ||
+    if (claim == CLAIM_FILE || *rule->suffix != '\0' || check_as_document(rule, key) != WHOLE_NOT ||
         !fits_as_setting(rule, key)) {
         return false;
     }
@@ -771,7 +771,7 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
 {
     struct tree tree = {.fault = ret_fault, .syntax = rule->syntax, .is_former = rule->is_former};
     struct walk walk = {.tree = &tree};
-    const enum claim claim = claim_find(rule, key);
+    const enum claim claim = classify_key(rule, key);
     bool fits = claim != CLAIM_FILE && setting_fits(rule, key, &walk, NULL);
     const bool is_file = claim == CLAIM_FILE || (claim != CLAIM_HINT && !tree.is_out_of_memory &&
                                                  kind_decide(rule, key, claim, fits) == FORM_FILE);

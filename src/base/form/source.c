@@ -64,7 +64,7 @@ bool form_source_visit(json_t *schema, bool (*visit)(void *context, json_t *sche
 
 /* Adds each path segment of the schema's $ref to the set `steps`, which is a JSON object. Returns
  * false if out of memory. */
-static bool steps_note(void *steps, json_t *schema)
+static bool collect_ref_names(void *steps, json_t *schema)
 {
     const char *at = json_string_value(json_object_get(schema, "$ref"));
 
@@ -78,7 +78,7 @@ static bool steps_note(void *steps, json_t *schema)
 }
 
 struct dropping {
-    json_t *steps; /* The names that occur in the path of any $ref, from steps_note() */
+    json_t *steps; /* The names that occur in the path of any $ref, from collect_ref_names() */
     bool keeps_format;
 };
 
@@ -113,7 +113,7 @@ char *form_source_write(json_t *schema)
          round++) {
         struct dropping dropping = {json_object(), .keeps_format = round == 0};
         const bool is_brief = dropping.steps != NULL &&
-                              form_source_visit(schema, steps_note, dropping.steps) &&
+                              form_source_visit(schema, collect_ref_names, dropping.steps) &&
                               form_source_visit(schema, annotations_drop, &dropping);
         json_decref(dropping.steps);
         free(text);

@@ -26,7 +26,7 @@
 
 /* The amount that a placeholder adds to walk->guesses. It exceeds the number of values in any
  * document, so one placeholder outweighs all ordinary guesses. */
-#define GUESS_BLIND (UINT64_C(1) << 32)
+#define PLACEHOLDER_GUESSES (UINT64_C(1) << 32)
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot);
 
@@ -561,7 +561,7 @@ static bool choice_fits(struct walk *walk, const struct clause *clause, const st
     if (n == 0) {
         return choice_fail(walk, clause, spot, closest, miss);
     }
-    if (n <= 1 + n_unchecked || fewest >= GUESS_BLIND) {
+    if (n <= 1 + n_unchecked || fewest >= PLACEHOLDER_GUESSES) {
         return true;
     }
     return walk_fail(walk, spot, "fits more than one of the schemas of oneOf");
@@ -662,7 +662,7 @@ __attribute__((noinline)) static bool untyped_fits(struct walk *walk, const stru
  * placeholder without a default passes. Returns false if the caller must validate the literal text
  * instead. Otherwise the result is in *ret_fits, which the caller presets to true. Not inlined, to
  * keep its copy of the node out of the stack frames of the recursion. */
-__attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
+__attribute__((noinline)) static bool check_placeholder(struct walk *walk,
                                                         const struct schema *schema,
                                                         const struct spot *spot, bool *ret_fits)
 {
@@ -675,7 +675,7 @@ __attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
     if (!spelling_is_placeholder(spot->node, &value) || holds_strictly(walk, schema, spot)) {
         return false;
     }
-    walk->guesses += GUESS_BLIND;
+    walk->guesses += PLACEHOLDER_GUESSES;
     value.also = tree_other_kind(value.text, value.n);
     if (value.n == 0 || (walk->tree->syntax != FORM_ENV && tries(walk, schema, &copy))) {
         return true;
@@ -716,8 +716,8 @@ __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const stru
 /* If the schema expects a list or null instead of this string, converts the string, validates it
  * into *ret_fits, and returns true. Otherwise returns false. Not inlined, to keep its local tree
  * out of the stack frames of the recursion. */
-__attribute__((noinline)) static bool list_judge(struct walk *walk, const struct schema *schema,
-                                                 const struct spot *spot, bool *ret_fits)
+__attribute__((noinline)) static bool check_as_list(struct walk *walk, const struct schema *schema,
+                                                    const struct spot *spot, bool *ret_fits)
 {
     struct tree room = {.fault = &(struct form_fault){0}};
     struct tree_node value = *spot->node;
@@ -763,8 +763,8 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
     walk->n_formats += schema->has_format;
     const bool is_judged = spot->node->kind == TREE_STRING && !walk->is_strict &&
                            walk->tree->syntax != FORM_JSON &&
-                           (placeholder_judge(walk, schema, spot, &result) ||
-                            (walk->is_dotted && list_judge(walk, schema, spot, &result)));
+                           (check_placeholder(walk, schema, spot, &result) ||
+                            (walk->is_dotted && check_as_list(walk, schema, spot, &result)));
     bool is_grouped = false;
     for (const struct clause *clause = schema->clauses; result && !is_judged && clause != NULL;
          clause = clause->next) {

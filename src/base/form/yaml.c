@@ -45,7 +45,7 @@ static bool fail_at(const struct reader *reader, const struct tree_node *node, c
     return tree_fail(reader->tree, node->line, node->column, "%s", message);
 }
 
-static void doubt_tell(const struct reader *reader, size_t line, size_t column, const char *message)
+static void warn_at(const struct reader *reader, size_t line, size_t column, const char *message)
 {
     tree_fail(reader->tree, line + 1, column + 1, "%s", message);
     reader->tree->tell(reader->tree->fault);
@@ -64,8 +64,8 @@ static void tabs_search(struct reader *reader, const yaml_mark_t *until, bool ar
         const char c = *reader->seen;
         is_comment = c != '\n' && (is_comment || (c == '#' && (unsigned char)last <= ' '));
         if (c == '\t' && last != '\t' && !is_comment && !are_harmless) {
-            doubt_tell(reader, reader->seen_line, reader->seen_column,
-                       "PyYAML and SnakeYAML refuse a tab here; use blanks");
+            warn_at(reader, reader->seen_line, reader->seen_column,
+                    "PyYAML and SnakeYAML refuse a tab here; use blanks");
         }
         reader->seen_line += c == '\n';
         reader->seen_column =
@@ -75,7 +75,7 @@ static void tabs_search(struct reader *reader, const yaml_mark_t *until, bool ar
 
 /* Warns about tabs and tags up to the current event that are valid YAML 1.2, but that common
  * parsers reject. */
-static void event_doubt(struct reader *reader)
+static void warn_about_event(struct reader *reader)
 {
     const yaml_event_t *event = &reader->event;
 
@@ -84,9 +84,9 @@ static void event_doubt(struct reader *reader)
     } else if (event->type == YAML_SCALAR_EVENT) {
         tabs_search(reader, &event->start_mark, false);
         if (event->data.scalar.tag != NULL && *event->data.scalar.tag == '!') {
-            doubt_tell(reader, event->start_mark.line, event->start_mark.column,
-                       "! begins a tag, which most parsers refuse or drop; quote a value that "
-                       "begins with !");
+            warn_at(reader, event->start_mark.line, event->start_mark.column,
+                    "! begins a tag, which most parsers refuse or drop; quote a value that "
+                    "begins with !");
         }
         tabs_search(reader, &event->end_mark, event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE);
     }
@@ -99,7 +99,7 @@ static bool event_next(struct reader *reader)
     yaml_event_delete(&reader->event);
     if (yaml_parser_parse(&reader->parser, &reader->event)) {
         if (reader->tree->tell != NULL) {
-            event_doubt(reader);
+            warn_about_event(reader);
         }
         return true;
     }

@@ -87,7 +87,7 @@ static const unsigned char orders[256][16] __attribute__((aligned(16))) = {ROWS6
 
 /* Writes the low 8 bytes of `bytes`, with a backslash before each byte whose bit is set in
  * `special`. Returns the end of the output. */
-WITH_SHUFFLE static inline char *write_apart(char *out, __m128i bytes, unsigned special)
+WITH_SHUFFLE static inline char *write_with_backslashes(char *out, __m128i bytes, unsigned special)
 {
     __m128i order = _mm_load_si128((const __m128i *)(const void *)orders[special]);
     __m128i slashes =
@@ -132,8 +132,8 @@ WITH_SHUFFLE static char *write_quarter(char *out, const unsigned char *quarter)
         }
         return out;
     }
-    out = write_apart(out, bytes, special & 255);
-    return write_apart(out, _mm_srli_si128(bytes, 8), special >> 8);
+    out = write_with_backslashes(out, bytes, special & 255);
+    return write_with_backslashes(out, _mm_srli_si128(bytes, 8), special >> 8);
 }
 
 WITH_SHUFFLE static size_t write_with_shuffle(char **out, const char *limit,
@@ -177,8 +177,8 @@ WITH_SHUFFLE static char *ascii_write(char *out, const unsigned char *at, size_t
         if (_mm_movemask_epi8(others) != 0 && !letter_controls(&bytes, others)) {
             return NULL;
         }
-        out = write_apart(out, bytes, special & 255);
-        out = write_apart(out, _mm_srli_si128(bytes, 8), special >> 8);
+        out = write_with_backslashes(out, bytes, special & 255);
+        out = write_with_backslashes(out, _mm_srli_si128(bytes, 8), special >> 8);
     }
     return out - (16 - n % 16) % 16;
 }

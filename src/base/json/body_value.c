@@ -30,7 +30,7 @@ static char *comment_find(char *at, char *end)
 
 /* Overwrites comments and trailing commas with spaces. Keeps newlines, so that line numbers stay
  * the same. */
-static void extras_blank(char *at, char *end)
+static void blank_out_extensions(char *at, char *end)
 {
     char *comma = NULL, last = ',';
 
@@ -72,7 +72,7 @@ bool body_document_read(struct body_range text, char *room, struct body_range *r
             return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
         }
         struct body_range value;
-        extras_blank(memcpy(strict, text.at, n), strict + n);
+        blank_out_extensions(memcpy(strict, text.at, n), strict + n);
         const bool is_json =
             body_value_read((struct body_range){strict, strict + n}, room, &value, &error);
         if (is_json) {

@@ -282,8 +282,8 @@ static void emit_new(struct splice *splice, const struct edit *edit, const struc
 /* Returns the edit for a member of the document, and marks it as met. Returns NULL if the patch
  * does not name the member. If the name was met before, records the duplicate in splice->twice and
  * returns NULL. */
-static const struct edit *edit_meet(struct splice *splice, const struct edit *parent,
-                                    struct body_range name)
+static const struct edit *match_edit(struct splice *splice, const struct edit *parent,
+                                     struct body_range name)
 {
     struct edit *edit =
         *edit_place(&splice->edits, parent, splice->room, body_string_decode(name, splice->room));
@@ -315,7 +315,7 @@ static const char *emit_merged(struct splice *splice, const char *object, const 
     const struct body_range first_gap = item.gap;
     emit(splice, literal("{"));
     do {
-        const struct edit *edit = edit_meet(splice, parent, item.name);
+        const struct edit *edit = match_edit(splice, parent, item.name);
         layout = layout_of(&item, outer);
         if (edit != NULL && edit_removes(edit)) {
             end = body_value_end(item.value);

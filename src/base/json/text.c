@@ -13,7 +13,7 @@ _Static_assert(JSON_SLACK_BYTES >= BYTE_BLOCK + JSON_BLOCK_BEYOND,
                "blanks behind a text, and what is written beyond");
 
 /* Returns a mask of the block's control characters that have a short escape: \b \t \n \f \r. */
-static uint64_t lettered(const unsigned char *block)
+static uint64_t short_escape_mask(const unsigned char *block)
 {
     return byte_block_from(block, '\b') & ~byte_block_from(block, '\r' + 1) &
            ~byte_block_equal(block, '\v');
@@ -26,7 +26,7 @@ static size_t added_bytes(const unsigned char *block)
     size_t added = (size_t)__builtin_popcountll(json_block_quotes(block));
 
     if (control != 0) {
-        letter = lettered(block);
+        letter = short_escape_mask(block);
         added += (size_t)__builtin_popcountll(letter) +
                  5 * (size_t)__builtin_popcountll(control & ~letter);
     }

@@ -22,7 +22,7 @@
 #define EXPANDED VARIABLE "{(["
 
 /* Counts the $ and ` characters that sh would expand in a value as it is written in the file. */
-static size_t active_count(const char *at, const char *end)
+static size_t count_expansions(const char *at, const char *end)
 {
     const bool is_quoted = *at == '"' || *at == '\'';
     size_t n = 0;
@@ -73,7 +73,7 @@ static size_t references_count(const char *value)
  * is the value's source text, with any quotes. */
 static void shape_find(struct setting *setting, const char *written, const char *end)
 {
-    const size_t n_active = active_count(written, end);
+    const size_t n_active = count_expansions(written, end);
 
     if (strspn(setting->name, VARIABLE) == setting->name_len &&
         strpbrk(setting->name, "abcdefghijklmnopqrstuvwxyz") != NULL) {
