@@ -9,6 +9,7 @@
  */
 #include "tiers/finding.h"
 
+#include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
 #include "owner.h"
@@ -107,18 +108,29 @@ static bool can_read_file(const struct check *check, uint64_t *offset)
     return true;
 }
 
+/* Appends the place of the failed check to the error text, unless the warm tier has done so. */
+static void name_failed_check(const struct check *check)
+{
+    if (check->error_text != NULL && check->error_text_size > 0 &&
+        strstr(check->error_text, " (found at ") == NULL) {
+        (void)warm_damage_site_append(check->error_text, check->error_text_size);
+    }
+}
+
 /* Runs the three steps that the head of this file lists. */
 static enum tiers_finding check_content(const struct check *check, uint64_t *offset)
 {
     assert(check->file_bytes > 0);
     if (can_read_file(check, offset)) {
         bool has_damaged_blocks = false;
+        damage_site_clear();
         const int error = warm_index_check(check->directory, &has_damaged_blocks, check->error_text,
                                            check->error_text_size);
         if (error == 0) {
             return has_damaged_blocks ? TIERS_FOUND_DAMAGED_BLOCKS : TIERS_FOUND_NOTHING;
         }
         if (error == TIERS_CORRUPT) {
+            name_failed_check(check);
             return TIERS_FOUND_DAMAGED_INDEX;
         }
         if (error != TIERS_IO || can_read_file(check, offset)) {

@@ -829,6 +829,17 @@ static void it_is_vital_if_system_keys_may_be_long(void **state)
         TIERS_CORRUPT);
 }
 
+static void a_failed_index_check_names_one_check(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t offset = 0;
+    long_rows_lose(f);
+    assert_int_equal(tiers_index_check(f->folder, &offset, f->text, sizeof(f->text)),
+                     TIERS_FOUND_DAMAGED_INDEX);
+    const char *site = strstr(f->text, "(found at warm/");
+    assert_true(site != NULL && strstr(site + 1, "(found at ") == NULL);
+}
+
 static void a_failed_reindex_names_its_check(void **state)
 {
     struct fixture *f = *state;
@@ -910,6 +921,7 @@ int main(void)
         ROWS(zeroed_stretches_of_long_rows_bring_no_wrong_answer),
         ROWS(a_long_key_without_a_name_takes_no_other_key),
         ROWS(it_is_vital_if_system_keys_may_be_long),
+        ROWS(a_failed_index_check_names_one_check),
         ROWS(a_failed_reindex_names_its_check),
         ROWS(a_flipped_bit_before_the_rows_of_a_leaf_costs_none),
         ROWS(a_zeroed_sector_of_a_leaf_costs_only_its_rows),
